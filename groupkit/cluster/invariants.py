@@ -92,7 +92,15 @@ def copied_invariants(invariants: Iterable[Callable[..., Any]]) -> list[Callable
 class InvariantMonitor:
     """Checks a cluster's invariants, and the conditions of ``when().holds(...)``, after every event.
 
-    A violation is reported when it begins, and again only after the invariant has held in between."""
+    A violation is reported when it begins, and again only after the invariant has held in between.
+
+    Two invariants get special treatment:
+
+    - ``Linearizable`` has ``after_answers = True``: only a new answer to a client can change its result, so it is
+      skipped after all other events. It is also replaced by a faster check, see ``_continued_check``.
+    - ``committed_entries_equal`` has a second half, ``_check_step``, which compares each node before and after an
+      event. ``checks_each_step(functions)`` only says whether this invariant is among the functions.
+    """
 
     def __init__(self, run: Run, protocol: RaftCluster | NodeProtocol) -> None:
         self._run = run
@@ -101,7 +109,7 @@ class InvariantMonitor:
         self._conditions: list[tuple[weakref.ref[Wait[None]], Callable[[Any], Any]]] = []  # each with its future
         # The next three are keyed by the position in ``_invariants``.
         self._broken: set[int] = set()  # the invariants that do not hold now
-        self._answers: dict[int, int] = {}  # how many answers the clients had at the last check
+        self._answers: dict[int, int] = {}  # only for ``after_answers``: the number of answers at the last check
         self._continued: dict[int, Callable[..., Any] | None] = {}  # for each ``Linearizable``
         self._committed: CommittedEntries | None = None  # if ``committed_entries_equal`` is among the invariants
         # With ``strict``, for the report of a storm: the first invariant that was violated, and its failed assert.
@@ -132,8 +140,12 @@ class InvariantMonitor:
         if self._run.ended or not (self._invariants or self._conditions):
             return
         nodes, clocks = self._protocol.nodes(), self._run.pump.clocks
-        # If the cluster was given a ``VirtualTime``, users' functions must see simulated ``time`` and ``random``. The
-        # last line patches those modules. With invariants, the pump does so itself for each turn (a batch of events).
+        # ``clocks.given`` is the ``VirtualTime`` of ``Cluster(app_time=...)``, or None. With one, users' functions must
+        # see simulated ``time`` and ``random``. The cases:
+        # - No ``VirtualTime``: call them directly.
+        # - The pump, which runs the events in batches (turns), has patched both modules for this turn: call them
+        #   directly, too. It has always done so if there are invariants; a condition may be newer than the turn.
+        # - Otherwise ``call`` patches the modules. A watched check always needs ``call``, which starts the watcher.
         watched = clocks.given is not None and next(self._watched)
         already_patched = self._run.pump.in_turn and self._invariants
         if clocks.given is None or (already_patched and not watched):
@@ -155,7 +167,7 @@ class InvariantMonitor:
 
     def _check_invariant(self, position: int, check: Any, wanted: frozenset[str], nodes: Nodes) -> None:
         """Call one invariant, and report a new violation. ``wanted`` names its arguments besides the nodes."""
-        if getattr(check, "after_answers", False):  # as ``Linearizable``: only a new answer can change its result
+        if getattr(check, "after_answers", False):
             before = self._answers.get(position)
             self._answers[position] = self._protocol.answers()
             if self._answers[position] == before:
@@ -168,7 +180,9 @@ class InvariantMonitor:
         if "history" in wanted:
             more["history"] = self._protocol.history()
         world, asserts = self._run.world, list[AssertionError]()
-        if world.writing and position not in self._answers:  # a node waits for its disk; ``after_answers`` is exempt
+        # ``world.writing`` has the nodes that wait for a slow disk. An ``after_answers`` invariant (those are the keys
+        # of ``_answers``) gets all nodes even then: it is not called again until the next answer.
+        if world.writing and position not in self._answers:
             why = _why_violated_during_writes(partial(why_violated, check, more=more, asserts=asserts), nodes, world)
             if not why:  # the invariant may not have seen all nodes, so an earlier violation stays in ``_broken``
                 return
@@ -188,13 +202,18 @@ class InvariantMonitor:
         Nothing is reported while that invariant is violated already.
         """
         for peer, index, why in committed.changes(nodes):
+            # True unless ``committed_entries_equal`` is among the invariants that are violated now.
             if not checks_each_step(self._invariants[position][0] for position in self._broken):
                 if self._run.strict and self.first_broken is None:
                     self.first_broken = committed_entries_equal, AssertionError(why)
                 self._run.report_broken_invariant(name_of(committed_entries_equal), why, (peer,), index)
 
     def _continued_check(self, position: int, check: Any, wanted: frozenset[str]) -> Invariant:
-        """Returns, for a ``Linearizable``, a check that continues from its last call. Other invariants stay."""
+        """Returns, for a ``Linearizable``, a check that continues from its last call. Other invariants stay.
+
+        ``Linearizable._continued_in_run`` makes that check, once for each run. It reads the clients' history itself,
+        so it takes only the nodes. A subclass with its own ``__call__`` gives None, and is called as it is.
+        """
         if position not in self._continued and hasattr(type(check), "_continued_in_run"):
             self._continued[position] = check._continued_in_run(self._protocol.growing_history)
         continued = self._continued.get(position)
@@ -205,13 +224,18 @@ def _why_violated_during_writes(why_not: Callable[[Nodes], str], nodes: Nodes, w
     """Returns ``why_not(nodes)``, the reason why an invariant does not hold, while some nodes wait for slow disks.
 
     A crash would undo the state of those nodes, so an invariant that keeps state must not see it yet. The invariant
-    first gets only the other nodes. If it fails twice with them, it may need all nodes, and gets them.
+    first gets only the other nodes, as if the waiting ones were down. If it fails, a second call tells two cases apart:
+
+    - "No term goes down" remembers the terms of its last call. It fails for 3 -> 2, and then holds for 2 -> 2. The
+      violation is real, and a call with all nodes would miss it. So the first reason is returned.
+    - "Some node has the token" fails both times if that node is left out. So a third call, with all nodes, decides.
+      That call also decides after an exception, which the missing nodes may have caused.
     """
     safe = {node.id: node for node in nodes if node.id not in world.writing}
     others = Nodes(safe.values(), world.processes.keys() - safe.keys())
     with suppress(Exception):
         why = why_not(others) if safe else ""
-        if not why or not why_not(others):  # an invariant with state may fail only once
+        if not why or not why_not(others):  # it holds, or has failed only the first time
             return why
     return why_not(nodes)
 

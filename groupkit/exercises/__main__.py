@@ -37,7 +37,7 @@ EXERCISES = f"{', '.join(ALL)}; or one of your own: my.py:lock"
 
 def main(arguments: list[str] | None = None) -> int:
     """Runs the command line, and returns the exit status."""
-    print_any_text()
+    print_any_text()  # from now on, ``print`` escapes characters that the encoding of stdout lacks
     arguments = sys.argv[1:] if arguments is None else arguments
     try:
         match arguments:
@@ -192,8 +192,8 @@ def _save_tables(path: Path, course: submissions.Course, marks: list[class_gradi
     print(f"{path}: {len(marks)} submissions{f', {not_graded} of them without a grade' if not_graded else ''}")
     rows = tables.files(course, marks)
     print(f"{tables.save_table(path.with_stem(f'{path.stem}-files'), rows)}: what became of {len(rows) - 1} files")
-    for file, why in course.others.items():
-        if why != submissions.OF_THE_SYSTEM:
+    for file, why in course.others.items():  # the files that are in no submission
+        if why != submissions.OF_THE_SYSTEM:  # hidden files and those of the operating system are not worth a line
             print(f"  {file} {why}")
     return path
 
@@ -238,7 +238,9 @@ def notebook(entry: Entry) -> dict[str, Any]:
     imports, variable = "from groupkit import Node, exercises", f"exercises.{entry.variable}"
     if entry.file:
         imports, variable = f"{imports}\nfrom {entry.file.stem} import {entry.variable}", entry.variable
-    names = ["Mine", *dict(classes_in(exercise.begin))]  # the last class of the template is checked, if it has one
+    # ``begin`` is the code that students complete, and ``classes_in`` gives (name, hash) for each class in it. The cell
+    # checks the last class, or "Mine" if there is none. If ``check`` needs several classes, ``takes`` names them.
+    names = ["Mine", *dict(classes_in(exercise.begin))]
     classes = ", ".join(exercise.takes) if len(exercise.takes) > 1 else names[-1]
     cells = [
         ("markdown", "task", exercise.task),

@@ -69,7 +69,10 @@ def _pickled(value: Any) -> bytes:
 
 
 def exact_text(value: Any, owner: Any = None) -> str:
-    """Returns everything that ``value`` holds, as text. References to ``owner`` are not followed.
+    """Returns everything that ``value`` holds, as text.
+
+    ``owner`` is the node that has the value. A reference back to it is written as "(owner)", or else the text would
+    include all other attributes of the node.
 
     For ordinary data it is ``stable_repr``: sets are sorted, and a ``PeerId`` or a number of numpy counts as its plain
     value. Other objects are numbered and described at the end, since they may refer to each other.
@@ -111,5 +114,7 @@ def _shows_all(value: Any) -> bool:
     """Whether the ``repr`` of ``value`` identifies it: a named function, or a value of groupkit such as a request."""
     kind = type(value)
     if kind is FunctionType:
-        return "<" not in value.__qualname__
+        return "<" not in value.__qualname__  # different functions can share a name with <lambda> or <locals>
+    # A class of groupkit with its own ``__eq__``, such as ``Request``, counts as a value with a complete ``repr``. A
+    # dataclass does not: its ``__eq__`` is generated, and its ``repr`` may leave out fields.
     return kind.__module__.startswith("groupkit.") and "__eq__" in vars(kind) and not is_dataclass(kind)

@@ -175,6 +175,7 @@ def height_of(lane_count: int) -> float:
 def add_title(scene: Scene, title: str, *, shows_messages: bool = False) -> None:
     """Adds a title over the axes, with a note if rules are off or records are missing."""
     timeline = scene.timeline
+    # Both notes say which old records were dropped. ``timeline.note`` also counts messages; ``note_on_rows`` does not.
     lines = [title, rules_note(timeline.meta), timeline.note if shows_messages else note_on_rows(timeline)]
     left_title(scene.ax, "\n".join(filter(None, lines)))
 
@@ -182,7 +183,8 @@ def add_title(scene: Scene, title: str, *, shows_messages: bool = False) -> None
 def add_legend(scene: Scene, entries: Sequence[LegendEntry], points: float = 38) -> None:
     """Adds a legend ``points`` below the axes, under the label of the x axis, with as many columns as fit.
 
-    A constrained layout makes room for a legend that is wider than its axes, and each drawing narrows them further.
+    It tries fewer and fewer columns; each ``ax.legend`` replaces the one before. The legend should not be wider than
+    the axes, or matplotlib's constrained layout would shrink them further each time that the figure is drawn.
     """
     if not entries:
         return

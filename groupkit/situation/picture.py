@@ -32,7 +32,7 @@ class Panel(NamedTuple):
     down: Collection[str] = ()
     committed: Mapping[str, int] = {}  # the entries up to this index have a thick border
     notes: Mapping[str, str] = {}  # after the logs
-    gone: Collection[str] = ()
+    gone: Collection[str] = ()  # the peers that never come back; one that is only ``down`` may restart
     first: int = 1  # the index of the first entry of each log
 
     def state(self, name: str) -> str:

@@ -189,7 +189,11 @@ class Apps:
 
 
 def _call_setup(cluster: Cluster, setup: Callable[[Cluster], Any]) -> Any:
-    """Returns ``setup(cluster)``. It sees the real time, unless the clocks of this run begin at another one."""
+    """Returns ``setup(cluster)``. Usually ``setup`` sees the real ``time`` module.
+
+    ``clocks.given`` is the cluster's ``VirtualTime``, if any. With ``VirtualTime(time=1000)``, the clocks of apps begin
+    at 1000. Then ``setup`` gets the simulated module too, so that a deadline like ``time.time() + 60`` fits the apps.
+    """
     clocks = run_of(cluster).pump.clocks
     if clocks.given is None or clocks.given.time is None:
         return setup(cluster)
@@ -220,8 +224,11 @@ def play_watched(plan: Any, play: Callable[[Any], Storm], clocks: StormClocks) -
     may_draw = names_random or bool(clocks.calls.draws) or random.getstate() != random_before
     repeats = True
     if may_draw or not result:  # a second run takes as long as the first, so most storms that held have none
+        # The state of the global ``random`` is compared too, and is not reset in between. So a run that draws from it
+        # without seeding it does not repeat.
         first_course = _course_of(result), random.getstate()
         with silence(logs=True):
+            # The first run has found out whether later runs need a ``VirtualTime``: that is its plan's ``app_time``.
             second_course = _course_of(play(replace(plan, app_time=result.plan.app_time))), random.getstate()
             repeats = first_course == second_course
     if not repeats:

@@ -63,14 +63,16 @@ class RunOutcome(NamedTuple):
     result: dict[str, Any]  # what the scenario returned; empty after an error
     error: str | None = None  # the exception in one line
     misuse: type[Exception] | None = None  # what to raise if the scenario returned something that cannot be a row
-    fingerprint: str = ""  # see ``SeedUse``
+    # A hash of the networks' seeds, the calls and the result. If two seeds give the same hash, the scenario may ignore
+    # its seed. It is "" if the run has no network, or one that got the run's seed by default.
+    fingerprint: str = ""
     default_faults: bool = False  # whether it has called ``random_faults()`` without a seed
 
 
 Plan, Outcome = SweepPlan, RunOutcome  # the names in pickles of 0.4.0
 
 
-@signals_end_it()
+@signals_end_it()  # an exception from a signal handler ends the sweep, even if a run catches it
 def run_plan(plan: SweepPlan, report: Callable[[RunOutcome], None]) -> bool:
     """Does every run, and calls ``report`` with its outcome. Returns False if it was interrupted before the last.
 
@@ -172,7 +174,10 @@ class _LoopOfRuns:
 def _run_one(
     loop: _LoopOfRuns, scenario: Scenario, job: Job, parameters: Collection[str], thread: BackgroundThread | None
 ) -> RunOutcome:
-    """Does one run on ``loop``. Its networks have pace ``inf`` and the run's seed.
+    """Does one run on ``loop``.
+
+    By default, a cluster or network that the scenario makes runs as fast as it can (``pace=inf``), and has the seed of
+    the run. That seed reaches it through the context variable ``run_seed``.
 
     Every exception becomes the outcome's ``error``, except an interrupt. The run gets copies of its parameters, as it
     would in another process.

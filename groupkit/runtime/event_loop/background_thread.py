@@ -1,6 +1,7 @@
 """A thread for work that needs its own event loop while another loop runs, as ``run`` and ``sweep`` do in a notebook.
 
-The calling thread blocks until the work has ended. Only the main thread receives interrupts, so it passes them on.
+The caller calls ``start()``, and then waits with ``over()``. Python raises ``KeyboardInterrupt`` only in the main
+thread, so the caller catches it and calls ``pass_on_interrupt()`` to stop the work.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ class BackgroundThread:
     """Calls ``work(self)`` on a thread of its own after ``start()``, in a copy of the caller's context."""
 
     def __init__(self, work: Callable[[BackgroundThread], object], name: str) -> None:
-        nesting.show_tasks()
+        nesting.show_tasks()  # repairs ``asyncio.current_task``, which nest_asyncio breaks from Python 3.14 on
         self.failure: BaseException | None = None  # the exception that the work has raised
         self.stopped = False  # the work checks this before it begins something new
         self._over = threading.Event()  # after an interrupted join(), Python 3.11 takes a running thread for ended

@@ -15,6 +15,8 @@ from typing import Any, Final
 from groupkit.internal.borrowed import PrivateNameGuard
 
 AWAITED: Final = "f"  # the local variable in which nest-asyncio's ``run_until_complete`` keeps its future
+# A ``PrivateNameGuard`` gives up a feature if a library lacks a private name. Its text says what users lose then. A
+# "nested wait" is ``run_until_complete`` inside a running loop; "hints" say why a wait does not end.
 _LOSS: Final = "a nested wait gets no hints, and only run_sync lets virtual time pass in it"
 NESTED: Final = {name: PrivateNameGuard(name, _LOSS) for name in ("nest_asyncio", "nest_asyncio2")}
 HIDDEN_TASKS: Final = PrivateNameGuard(
@@ -54,7 +56,8 @@ def nested_wait() -> Any:
 def called_by_nested_run() -> bool:
     """Whether nest-asyncio's ``run_until_complete`` has called the caller, with only asyncio in between.
 
-    It must still be preparing its future. Once it runs the loop, all callbacks are called by it."""
+    This counts only until ``run_until_complete`` has set its variable ``AWAITED``. After that it runs the loop, and is
+    on the stack of every callback, also of those that have nothing to do with its future."""
     frames = (frame for frame, _ in traceback.walk_stack(sys._getframe(2)))
     caller = next((frame for frame in frames if not str(frame.f_globals.get("__name__")).startswith("asyncio")), None)
     return caller is not None and _is_nested_run(caller) and AWAITED not in caller.f_locals
@@ -73,8 +76,9 @@ _may_hide_tasks = sys.version_info >= (3, 14)
 def show_tasks() -> None:
     """Lets ``asyncio.current_task`` and ``all_tasks`` find the tasks again, if ``nest_asyncio`` has hidden them.
 
-    It replaces asyncio's tasks in C by those in Python. From Python 3.14 on, these two functions know only the former,
-    so apps, ``run`` and ``asyncio.timeout`` would find no task at all."""
+    asyncio has two ``Task`` classes, one in C and one in Python, and ``nest_asyncio`` switches to the one in Python.
+    From Python 3.14 on, the two functions find only tasks of the C class. So apps (users' coroutines on peers), ``run``
+    and ``asyncio.timeout`` would find no task at all. The replacements below look for both classes."""
     global _may_hide_tasks
     tasks: Any = asyncio.tasks
     if not _may_hide_tasks or not isinstance(tasks.Task.get_coro, FunctionType):  # the class is still the one in C

@@ -4,13 +4,20 @@
 peers, and ``Writes`` links log entries to the calls of clients. If the row has changed what is lost, a ``Loss`` is
 added, with a sentence such as "c was elected without them". A *write* is one call, with one or more commands.
 
-A command is lost when all of its entries are reverted (``entries.py``): their last copy has gone, or the history has
-other entries in their place. The cause makes no difference: a wiped disk, a rule that is off, or a wrong protocol.
-The *history* is the committed log of the group, and a *rule* is a part of Raft that users can turn off.
+One ``Entry`` (``entries.py``) stands for all copies of a log entry. It is:
+
+- *promised* if it was committed, or *acknowledged*: a client got the answer that it is committed;
+- *discarded* by a running peer that removes it from its log. A copy that a disk loses is not discarded;
+- *replaced* if the *history*, the committed log of the group, has other entries in its place. Copies may still exist;
+- *gone* if it is replaced, or no copy is left;
+- *reverted* if it is both promised and gone.
+
+A command is lost when all of its entries are reverted. The cause makes no difference: a wiped disk, a wrong protocol,
+or a *rule* (a part of Raft) that the user has turned off.
 
 A *bonded quorum* is a majority of the connected peers only. Then both sides of a split have a history, and either may
 still win. There an entry counts as replaced when the last running peer with a copy takes another log, or the peer that
-acknowledged it does. That peer records this, too (``raft/acknowledged.py``).
+acknowledged it (the write's *origin*) does. That peer records this, too (``raft/acknowledged.py``).
 
 A lost command can come back, as when a peer with a copy restarts and wins an election.
 """
@@ -81,15 +88,19 @@ class Losses:
         entries = self.entries
         entries.take(row)
         self.writes.take(row)
-        lost_before: dict[Write, int] = {}  # how many commands were lost, for each write that this row may change
+        # ``_set_lost`` fills this: for each write that it touches, the number of lost commands before this row.
+        lost_before: dict[Write, int] = {}
         if self._is_bonded:
             self._take_bonded(row, lost_before)
+        # ``entries.changed`` only grows: an entry is appended whenever it is committed, loses a copy, goes or comes
+        # back. So the items from ``_read`` on are due to this row. Even without any, ``_take_bonded`` may have changed
+        # a write, which is then in ``lost_before``.
         if len(entries.changed) == self._read and not lost_before:
             return
         changed, self._read = entries.changed[self._read :], len(entries.changed)
         if not self._is_raft and (entries.is_compacted or not entries.leaders):
             return  # a user's protocol that compacts logs, or has no leader: a removed entry need not be lost
-        reverted = []
+        reverted = []  # the entries from which the ``Loss`` gets its indexes and its reason
         for entry in changed:
             if not (entry.is_gone and entry.was_promised):
                 self._reverted.discard(entry)
@@ -100,7 +111,8 @@ class Losses:
                 continue
             for write, position in self.writes.commands_of.get(entry, ()):
                 is_lost = self.writes.is_lost(write, position)
-                # A newly lost command names its entry, even one reverted earlier: the acknowledgement may come late.
+                # An entry that an earlier row has reverted was not added above. If its command is acknowledged only
+                # now, the ``Loss`` still needs that entry. An entry that is added twice does no harm.
                 if is_lost and position not in self._lost.get(write, ()):
                     reverted.append(entry)
                 self._set_lost(write, position, is_lost, lost_before)
@@ -109,7 +121,8 @@ class Losses:
     def _take_bonded(self, row: Row, lost_before: dict[Write, int]) -> None:
         """Under bonded quorum: marks entries as replaced when a peer discards them, or records them as reverted."""
         time, entries = row[TIME], self.entries
-        if id(row) in entries.discards:
+        if id(row) in entries.discards:  # in this row, a running peer has removed entries from its log
+            # These are the entries that this row has changed. ``take`` reads them again and advances ``_read``.
             for entry in entries.changed[self._read :]:
                 holders = {peer.name for peer in entries.peers.values() if peer.holds(entry) and not peer.is_down}
                 # The entry was committed or acknowledged, and the peer of this row has discarded it.
@@ -164,7 +177,9 @@ class Losses:
     def _why(self, row: Row, reverted: Sequence[Entry]) -> str:
         """Returns what the rows show of the reason why these entries are reverted by ``row``."""
         disks = _disk_reason(reverted)
-        if disks and row[KIND] == "log" and id(row) not in self.entries.discards:  # the last copy was on a disk
+        # A "log" row that discards nothing can remove entries by showing what a disk holds after a crash or restart.
+        # Then the disk has lost the last copy, and no leader is to blame.
+        if disks and row[KIND] == "log" and id(row) not in self.entries.discards:
             return disks
         why = self._leader_reason(row[PEER], reverted)
         if disks:
@@ -181,7 +196,9 @@ class Losses:
         """Returns as text which leader has replaced the entries. ``name`` is the peer whose row reverted them."""
         entries, first, last = self.entries, reverted[0], reverted[-1]
         peer = entries.peers[name]
-        if peer.holds(first):  # this peer is on the side that has lost
+        # ``successor`` is an entry of the winning log. If this peer still holds the reverted entry, its own log has
+        # lost, so look in the history. That may end before ``last.index``; then take its last entry.
+        if peer.holds(first):
             successor = entries.history.get(min(last.index, entries.highest_committed()))
         else:
             successor = peer.log.get(first.index)

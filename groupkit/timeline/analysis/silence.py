@@ -4,8 +4,9 @@ If messages get lost or a leader waits for its disk, no recorded event (*row*) s
 timeout does. ``unavailability.py`` then calls ``Silence.start``, and dates the outage back. For example, with an
 election timeout of 2 s, followers that go offline at 7 s last heard from their leader at 5 s.
 
-A follower goes offline exactly one election timeout after the last message of its leader. A leader steps down one
-election timeout after the last answer of a majority. Only groupkit's Raft records these moments.
+A follower is *offline* if it still runs but has lost contact with its leader. It records a row "online" with False
+exactly one election timeout after the leader's last message. A leader steps down one election timeout after the last
+answer of a majority. Only groupkit's Raft records these moments.
 """
 
 from __future__ import annotations
@@ -54,6 +55,7 @@ class Silence:
             case (time, "online", peer, False) if self._heard.get(peer) == math.inf and peer in self._state.peers:
                 self._heard[peer] = time - self._timeout_of(peer)
             case (time, "unseated", peer, term, why) if reason_code(why) == "no_quorum" and peer in self._state.peers:
+                # The leader has stepped down for lack of answers. Only the newest such case is kept.
                 self._answered = {(peer, term): time - self._timeout_of(peer)}
 
     def _timeout_of(self, peer: str) -> float:

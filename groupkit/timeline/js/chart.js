@@ -3,6 +3,18 @@
 // without it. chart_layout.js has the shapes, and groupkit/timeline/pictures/bands.py the bands and the sentence.
 // A band is a period in the chart: red for an outage of the group, amber for a stuck client.
 // The sentence sums up the run.
+//
+// The fields of the store (store.js) that decide what is shown. Times are virtual seconds.
+// - `isLive`: the run may go on; false in a replay. `time` is its newest known time, and `latest` its state then.
+// - `viewTime`: the past time that is shown, or null for the present. `playing` is truthy while the past is played.
+// - `handleTime`: the time that the user has chosen, even if its events are not loaded yet.
+// - `closeUp`: a `CloseUp`, or null for the whole run. Raising `version` asks for a new drawing.
+// - `canFork`: the widget has controls and has not ended, so it can repeat the run with a change (a fork).
+// - `meta.election`: the shortest election timeout. `meta.fork` has the bars and commits of a fork's original run.
+// - `history.first`: where the chart begins. Before `history.start`, the page has only samples (the outline).
+// - `history.group`, `history.steps`: the committed index over time, of the group and by peer.
+// - `history.titled`: the leaders' bars of a protocol that has a role such as "primary" in place of "leader".
+// - `history.sentence`: its clauses as [text, band or null]. "{duration}" in a text stands for the band's length.
 
 import { Chart, FAULT_ROW, SIZE, indexAt } from "./chart_layout.js";
 import { commitDetails } from "./commit_details.js";
@@ -49,6 +61,7 @@ export function contentOf({ history, latest, meta: { fork } }, now) {
 
 /**
  * Marks the points that are samples, so that the line rises evenly up to them.
+ * `exact` is the period [from, to] in which the points are no samples; null stands for the whole run.
  * @type {(fork: {committed: Steps, exact: number[] | null}) => Steps}
  */
 function stepsOfOriginal({ committed, exact }) {
@@ -278,6 +291,7 @@ export class ChartPanel extends CanvasPanel {
   writeLines(low, high, now) {
     const { closeUp, history, isLive } = this.store;
     this.heading.hidden = !closeUp;
+    // Both times end in " s". Only the second keeps that unit.
     const stretch = `${formatTime(low).replace(" s", "")} to ${formatTime(high)}`;
     setText(this.title, isLive && high >= now ? `The last ${durationText(high - low)}` : `${isLive ? "Past" : "Close-up"}: ${stretch}`);
     /** @type {[string, Band | null][]} */

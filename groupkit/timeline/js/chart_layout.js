@@ -2,6 +2,10 @@
 // explanations. A test compares both.
 // A band is a period in the chart: red for an outage of the group, amber for a stuck client.
 // A mark is a bar for a moment, such as a join. A fall is a moment at which the committed index went back.
+//
+// The `look` of a bar is its style, such as "leads" or "minority" (it leads without a majority). Its `labels` are
+// alternatives, the longest first; "{duration}" in them stands for its length. A fault `lasts` if nothing has ended it
+// yet. Its `stops` are the periods in which it stops the service.
 
 import { NO_TERM, firstAfter } from "./drawing.js";
 import {
@@ -110,6 +114,7 @@ export class Chart {
       if (free || bar.look === "leads") (free ?? rows[rows.length - 1]).push(bar);
     }
     const [first, ...others] = rows;
+    // The last two labels are the shortest, such as "a" and "term 2". They also stay without the prefix.
     const before = leading(original).map((bar) => ({ ...bar, look: "original", labels: [...bar.labels.map((text) => `original: ${text}`), ...bar.labels.slice(-2)] }));
     return [first, ...[...others, before].filter((row) => row.length)];
   }
@@ -324,6 +329,7 @@ function withOutages(leaders, outages) {
   for (const bar of leaders) {
     const [outage, place] = [outages.find(({ end }) => end >= bar.end), pale.get(`${bar.subject} ${bar.start}`)];
     if (bar.look === "leads" && outage && bar.start <= outage.start && outage.start < bar.end) {
+      // The labels are ["a leads term 2", ..., "a", "term 2"], or without a term ["a leads", ..., "a"].
       const name = bar.labels[bar.labels.length - (bar.term ? 2 : 1)];
       const labels = [`${bar.labels[0]} without a majority`, `${name}: no majority`, name];
       bars.push({ ...bar, end: outage.start }, { ...bar, start: outage.start, look: "minority", labels });
@@ -390,7 +396,7 @@ function burstOfDiscards(marks) {
 const isDiscard = ({ subject }) => subject === "discard";
 
 /** @type {(bar: Bar) => boolean} */
-const isWipe = ({ subject }) => subject === "fault";
+const isWipe = ({ subject }) => subject === "fault"; // only a restart with an empty disk has this subject
 
 /** @type {(bar: Bar) => boolean} */
 const isFault = (bar) => bar.members.length > 0 || isWipe(bar);

@@ -1,5 +1,8 @@
 // The clients: a small computer beside each peer that is written to, with a short arrow. It has words only while a call
 // waits or fails. groupkit/timeline/pictures/clients.py finds what each client does.
+//
+// From the store (store.js): `clock()` is the time that is shown, and `rate` its speed in virtual seconds per wall
+// second. `meta.election` is the shortest election timeout.
 
 import { drawArrow, h, label, setAttribute, strokeLines } from "./drawing.js";
 import { lastingBands } from "./health_line.js";
@@ -29,6 +32,7 @@ export function signsOf(store) {
   /** @type {Map<string, {number: number, since: number, fails: boolean}[]>} */
   const atPeers = new Map();
   for (const [number, { peer: last, open, fails = false }] of /** @type {Map<number, Client>} */ (store.cluster().clients)) {
+    // `stops` has the time at which each client was stopped. For the others, `undefined <= time` is false.
     const runs = number > 0 && !(store.stops.get(number) <= time);
     for (const [peer, since] of Object.entries(open ?? (runs ? { [last]: time } : {}))) {
       atPeers.set(peer, [...(atPeers.get(peer) ?? []), { number, since, fails: number > 0 && fails }]);

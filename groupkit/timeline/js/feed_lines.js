@@ -5,11 +5,12 @@
 
 const OMITTED = "earlier events are left out";
 export const VOTING = new Set(["election", "vote", "defeated"]);
-// These may be repeated all the time while writes go on, so they divide no writes.
+// Writes are merged across lines of these kinds. They can come between any two writes, and would prevent all merging.
 const BESIDE_WRITES = new Set(["values", "print", ...VOTING]);
 
 /**
  * A sentence without what differs between two writes of the same command: its index.
+ * "<command> is committed: index 4, term 2" becomes "<command> is committed".
  * @param {Line} line
  */
 export const headline = ([, kind, , text]) => (kind === "command" ? text.split(": ")[0] : text);

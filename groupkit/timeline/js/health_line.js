@@ -2,6 +2,9 @@
 // groupkit/timeline/pictures/health.py decides it. Here the verdict of the shown time is picked.
 // A band is a period in the chart: red for an outage of the group, amber for a stuck client.
 // A verdict has a `head` in bold, and `rests`: wordings of what follows it, of which the first that fits is shown.
+//
+// The `level` of a verdict is "starting" (the first election), "well", "hurt" (the group works despite a fault) or
+// "stopped" (an outage, a split brain, lost writes or a violation). Its `leaders` are names of peers.
 
 import { h, setAttribute, setData, setText } from "./drawing.js";
 
@@ -56,6 +59,8 @@ export class HealthLine {
     this.fitted = wanted;
     const { leaders } = store.cluster().health;
     setData(this.head, { leader: leaders[0], calm: leaders.length === 1 });
+    // `obstacle` says why no election or commit is possible now, or is "". It applies only while the present is shown,
+    // which is when `viewTime` is null.
     setAttribute(this.text, "title", (store.viewTime === null && store.obstacle) || healthText(store));
   }
 }

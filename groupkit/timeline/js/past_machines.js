@@ -20,13 +20,16 @@ export class PastMachines {
    */
   addTo(cluster, time) {
     const { answer, store } = this;
+    // `records` lists the kinds of rows that the protocol records. Only the built-in Raft has "applied".
     if (!store.meta.records?.includes("applied")) return;
     const known = answer && time >= answer.from && time <= answer.to ? answer.steps : null;
     for (const peer of cluster.peers.values()) {
       const steps = known?.[peer.name];
+      // `machine` is a list of [name, text]. `machineAt` is the committed index that the peer had when it was set.
       if (steps && peer.role !== "down") cluster.apply([time, "machine", peer.name, steps[firstAfter(steps, time) - 1]?.[1] ?? []]);
       else if (peer.machineAt !== peer.committed) peer.machine = [];
     }
+    // `ended` is the reason why the run or the connection has ended, or "".
     if (known || this.loading || store.ended) return;
     this.loading = true;
     store.query({ do: "machines", time }, (/** @type {Answer} */ found) => {

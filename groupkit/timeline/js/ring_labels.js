@@ -1,6 +1,15 @@
 // The words beside the peers of the ring. What all running peers share stands once, in a corner. What stays different is
 // bold, and what is broken has the colour of harm. Each block of words takes the free place around its peer that is nearest
 // to its usual one.
+//
+// A peer (state.js) has only the fields that its protocol defines. `machine` is the state of its state machine, and
+// `values` are the attributes of a user's node, both as `Fact`s. `leader` is the name of the peer that it follows. A
+// candidate's `ballot` is [is it a pre-vote?, who granted, who refused].
+// `cluster.health` has `leaders` (the names of those with a majority), `title` (their role if it is a word such as
+// "primary", or ""), `signs` (name -> what is wrong, such as "cut off") and `removed` (the former voters).
+// From the store (store.js): `clock()` is the time that is shown, and `rate` its speed in virtual seconds per wall
+// second. `meta.election` is the shortest election timeout. `history.group` lists [time, committed index].
+// `history.absences` are the periods before a peer joins and after it leaves.
 
 import { TAU, clamp, firstAfter, hasValue, label, plural, shorten } from "./drawing.js";
 import { crownOf } from "./ring_drawing.js";
@@ -147,6 +156,7 @@ export function wordsOf(store, cluster, namesInside, changing) {
   const beside = new Map(peers.map((peer) => [peer.name, linesOf(peer)]));
   const values = shared.length ? [`${whoText(up, peers.length)}:`, ...shared.map((fact) => fact.join(" "))] : [];
   const corner = [...values, ...takeRepeated(beside)];
+  // A line that ends in a colon is a heading, such as "all 5 peers:". Drop one that repeats the heading before it.
   return { beside, shared: corner.filter((text, row) => !text.endsWith(":") || text !== corner.slice(0, row).findLast((one) => one.endsWith(":"))) };
 }
 
@@ -159,6 +169,7 @@ function takeRepeated(beside) {
   const peersOf = new Map();
   for (const [name, lines] of beside) {
     for (const { text, look } of lines) {
+      // ", needs " finds the counts of votes from `ballotText`, such as "2 votes, needs 3".
       if (look === "harm" || text.includes(", needs ")) peersOf.set(text, [...(peersOf.get(text) ?? []), { name }]);
     }
   }
@@ -263,7 +274,8 @@ export function drawWords(context, room, theme, name, lines, aside) {
   const colours = { quiet: theme.faint, plain: theme.ink, bold: theme.ink, harm: theme.harmInk };
   const set = lines.flatMap(({ text, look }) => {
     const font = (context.font = `${look === "bold" ? "600 " : ""}${ring.big ? 12 : 11}px ${theme.font}`);
-    const wraps = look === "plain" && context.measureText(text).width > ring.width * 0.3; // the votes, in a narrow panel
+    // In a narrow panel, "2 votes, needs 3" breaks after the comma.
+    const wraps = look === "plain" && context.measureText(text).width > ring.width * 0.3;
     return (wraps ? text.split(/(?<=,) /) : [text]).map((part) => {
       const shown = shorten(context, part, ring.width * 0.3);
       return { shown, font, colour: colours[look], width: context.measureText(shown.replace(/\d/g, "0")).width }; // or it would tremble

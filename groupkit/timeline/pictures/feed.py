@@ -30,7 +30,7 @@ FEED_KINDS: Final = frozenset(  # the kinds of rows that can appear in the feed
 )  # fmt: skip
 QUIET_ROLES: Final = frozenset({"follower", "candidate", "observer", "down", "peer"})  # "peer": without a role
 WRITE_KINDS: Final = frozenset({"command", "call", "request"})
-# These may be repeated all the time while writes go on, so they divide no writes.
+# Writes are merged across lines of these kinds. They can come between any two writes, and would prevent all merging.
 BESIDE_WRITES: Final = frozenset({"values", "print", "election", "vote", "defeated"})
 
 
@@ -46,9 +46,10 @@ class _Line:
 
 
 class FeedWriter:
-    """Makes the feed from the rows of a run, which it takes in order, ``with_derived``.
+    """Makes the feed from the rows of a run, which it takes in order.
 
-    It holds about ``most`` lines."""
+    Pass the rows through ``derived_rows.with_derived`` first, which adds those of the kinds "discard" and "loss".
+    When the writer has more than twice ``most`` lines, it shortens them to ``most`` or fewer."""
 
     def __init__(self, most: int) -> None:
         self._most = most
@@ -121,6 +122,8 @@ def _merged(lines: Iterable[_Line]) -> Iterator[_Line]:
         if kind in WRITE_KINDS:
             first = firsts.setdefault((line.row[PEER], feed_summary(line.row)), line)
             if first is not line:
+                # The merged line keeps its sentence, which names the command, only if every write has that same single
+                # command. Otherwise it shows the summary.
                 first.alike &= line.alike and len(line.commands) == 1 and _same(first.commands, line.commands)
                 first.count, first.until = first.count + line.count, line.until or line.row[TIME]
                 continue

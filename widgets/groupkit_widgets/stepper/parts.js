@@ -66,6 +66,7 @@ export function peerRow({ name, token, role, term, acted, log, values }, { peers
 /** @param {Value} what */
 function attribute({ name, value, before }) {
   const changed = value !== before;
+  // For a peer of Raft, the kernel sends None as "–".
   const old = changed && before !== "–" ? [h("span", {}, ` (was ${before})`)] : [];
   return h("div", { "data-changed": changed }, h("span", {}, name), ` ${value}`, ...old);
 }

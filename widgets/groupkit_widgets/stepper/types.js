@@ -1,4 +1,6 @@
 // What `view.py` sends. A `step` is the sentence that `take` accepts.
+//
+// The `waits` of a choice is the reason why it cannot happen now, or "".
 
 /**
  * @typedef {{label: string, step: string}} Fault

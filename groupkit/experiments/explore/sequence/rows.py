@@ -6,8 +6,9 @@ How it works
 message the step that sent it. A message is drawn in the step in which it arrives or is lost. One that has no such step
 is drawn in the step that sent it, as an arrow that ends before its receiver.
 
-A step is an ``Action``. It has a ``sender`` only if it takes a message. Its kind is then "deliver", "lose" or "repeat":
-the message arrives, and a copy stays on its way. In a "stop" the peer crashes and stays down.
+A step is an ``Action``. Three kinds of steps *take* a message, and only they have a ``sender``. In "deliver" the
+message arrives, and in "lose" it is lost. In "repeat" it arrives, and a copy stays on its way.
+In a step of the kind "stop", the peer crashes and stays down.
 """
 
 from __future__ import annotations
@@ -93,6 +94,7 @@ class _Run:
         for states in self._states.values():
             states.append(states[-1])
         if action.sender:
+            # ``_under_way`` has each message as a plain "deliver". ``event`` is the action without its random draws.
             delivery = action.event._replace(kind="deliver")
             sent = next(sent for sent, other in self._under_way if other == delivery)
             self._sent_in[step] = sent
@@ -106,6 +108,7 @@ class _Run:
 
     def _handle(self, step: int, before: int | None, action: Action) -> int | None:
         """Notes what a peer does in an event. Returns its next local state; after an exception, the earlier one."""
+        # The model numbers the local states. Before its start a peer has none, and the model ignores the -1.
         outcome = self._outcomes[step] = self._model.outcome(-1 if before is None else before, action)
         self._under_way += [(step, Action("deliver", to, number, action.peer)) for to, number in outcome.sent]
         return before if outcome.error else outcome.state
