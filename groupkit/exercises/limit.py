@@ -54,8 +54,9 @@ class Limit:
         self.why = f"the run was stopped {when}: does a message cause another one without end?"
         if awaited := self._awaited():
             self.why += f" It waited for {awaited}"
-        # ``AssertionError`` is recorded as a violation, which ends a storm (a test with random faults; it is not
-        # watched). A watched run could catch the violation and go on, so ``RuntimeError`` ends its simulation.
+        # ``_pump`` is None in a storm (a test with random faults), where nobody calls ``watch``. There the
+        # ``AssertionError`` is recorded as a violation, which ends the storm. Any other run could catch a violation and
+        # go on, so it gets a ``RuntimeError``, which ends its simulation.
         raise (RuntimeError if self._pump else AssertionError)(self.why)
 
     def watch(self, pump: Pump | None) -> None:
@@ -80,5 +81,7 @@ class Limit:
     def _awaited(self) -> str:
         """Returns what the run awaits, or "" if it awaits nothing or the passing of time will wake it."""
         waits = list(self._pump.waiters.awaited) if self._pump else []
+        # A wait is a future. ``timed``: it ends at a known virtual time at the latest, as with a timeout. ``what`` is
+        # its description, such as "advance(5)" for ``clock.advance(5)``.
         ends_by_itself = any(wait.timed or wait.what.startswith(("advance(", "step(")) for wait in waits)
         return waits[0].what if waits and not ends_by_itself else ""

@@ -154,6 +154,8 @@ class Trial:
             # ``result.harm`` describes a violation, and ``result.doubt`` says why a storm without one proves little.
             # ``CANNOT_FAIL`` is a doubt that comes from a heuristic, so it must not cost points.
             doubt = result.doubt.replace(CANNOT_FAIL, "").strip()
+            # A typical doubt is "no request was answered". If the exercise gave the storm ``requests`` to send, a doubt
+            # counts as a mistake of the solution. Without them, the run only counts as not reached.
             if doubt and "requests" not in options:
                 raise NotReached(f"an answer in storm {seed} ({doubt})")
             if failure := result.harm or doubt:

@@ -119,12 +119,16 @@ def _wrap_logging() -> None:
             _thread.capture = None  # or a handler that writes to stdout would add the record a second time
             for handler, added in filters:
                 handler.addFilter(added)
+            # Without a handler, ``logging`` writes to stderr through ``lastResort``, which lacks our filter. So skip
+            # the call if logs are silenced and there is no handler.
             if handlers or not _no_logs.get():
                 usual_call_handlers(logger, record)
         finally:
             _thread.capture = capture
             for handler, added in filters:
                 handler.removeFilter(added)
+        # Keep the line if one of the user's handlers has accepted the record, or if the user has none. A record that
+        # all of them have rejected, by level or by filter, is not captured.
         if passed or not users_handlers:
             with suppress(Exception):  # the handlers report a wrong format
                 line = _as_line(passed[-1][1] if passed else record, [handler.format(seen) for handler, seen in passed])

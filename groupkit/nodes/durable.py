@@ -106,6 +106,9 @@ class Durable:
         This is called before a restart. To look for such an object at each write would take too long."""
         with suppress(Exception):  # the handler that has crashed may have left anything
             values = {name: getattr(node, name) for name in self._names}
+            # Example: after ``self.a = self.b = []``, both names must still be one list after the restart. The pickle
+            # is made from the node, so its values must equal the disk's. Otherwise a write that the crash has lost
+            # would come back.
             if _has_shared_object(list(values.values())) and same_value(values, disk):
                 self._save_pickle(node, disk)
 

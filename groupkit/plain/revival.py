@@ -45,6 +45,8 @@ def revived(value: Any, machine: Any) -> Any:
         return {revived(key, machine): revived(part, machine) for key, part in value.items()}
     if not isinstance(value, Shown):
         return value
+    # Example: {"shown": "Pay(amount=5)", "type": "bank:Pay", "fields": {"amount": 5}}. Only dataclasses and named
+    # tuples have "fields". If the class is not found, ``kind`` is ``object``, and only the text is parsed.
     form = value.form or {}
     kind = _find(str(form.get("type", "")), machine)
     values = {name: revived(decode(part), machine) for name, part in form.get("fields", {}).items()}
@@ -94,6 +96,8 @@ def _find(name: str, machine: Any) -> Any:
         candidate: Any = sys.modules.get(home)
         for part in path.split("."):
             candidate = getattr(candidate, part, None)
+        # An equal name is not enough. The recorded module must be the one that is searched, or the one that defines the
+        # class: "bank:Pay" is found after ``from bank import Pay``, but not after ``from shop import Pay``.
         if isinstance(candidate, type) and module in (home, candidate.__module__):
             return candidate
     return object

@@ -98,6 +98,8 @@ class States:
     def _reduced(self, value: Any) -> Any:
         """Returns how pickle rebuilds a value that it would refuse, or ``NotImplemented`` for any other."""
         kind = type(value)
+        # Each result is as for ``__reduce__``: (function, arguments), and perhaps a state. A state that is a pair has
+        # the entries for ``__dict__``, and then the attributes that pickle sets with ``setattr``.
         if kind is LOCK or kind is RLOCK:
             return new_lock, (kind is RLOCK,)
         if kind is CellType:
@@ -107,6 +109,7 @@ class States:
         if isinstance(value, BaseException) and not _is_rebuilt_by_call(value):
             return copyreg.__newobj__, (kind, *value.args), vars(value)  # type: ignore[attr-defined]
         if kind is object or is_local(value):  # a bare ``object()`` is a sentinel
+            # A function is looked up by its code, since each evaluation of a ``lambda`` makes a new function object.
             name = self._names.get(id(value.__code__ if kind is FunctionType else value))
             if name is not None and kind is FunctionType:
                 dict_and_slots = vars(value), {"__kwdefaults__": value.__kwdefaults__}
@@ -144,6 +147,8 @@ class States:
 def _is_rebuilt_by_call(error: BaseException) -> bool:
     """Whether pickle can rebuild ``error``. It calls the class with ``args``, which its ``__init__`` may not expect."""
     kind = type(error)
+    # Trust a class with its own ``__reduce__``, or with a built-in ``__init__``. Try any other: for example,
+    # ``__init__(self, account, amount)`` may pass one text to its base class, and ``args`` then has only that text.
     if kind.__reduce__ is not BaseException.__reduce__ or type(kind.__init__) is not FunctionType:
         return True
     try:

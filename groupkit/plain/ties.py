@@ -34,7 +34,8 @@ def cuts_ties(attributes: dict[str, Any], copies: dict[str, Any], owner: object)
     memories = [id(_memory_of(part)) for part in originals.values() if _is_buffer(part)]
     if len(set(memories)) < len(memories):  # two arrays share their memory
         return True
-    # A tie is cut if the copies still lead to an original that was itself replaced by a copy.
+    # A tie is cut if the copies still lead to an original that was itself replaced by a copy. In the example at the
+    # top, the original ``items`` is in ``replaced``, and the copies still reach it through the method ``add``.
     replaced = originals.keys() - parts_of(copies, owner, copied=True).keys()
     return not replaced.isdisjoint(parts_of(copies, owner))
 

@@ -73,12 +73,16 @@ class Acked:
                 acked.last = index_of[acked.ident]
                 term = log.term_at(acked.last)
                 acked.place = (term, acked.last - count + 1, count)
+            # The submission is committed if its last index is committed and still has its term. ``known_term_at`` also
+            # covers entries that a snapshot has replaced.
             if acked.last <= index and log.known_term_at(acked.last) == term:
                 self._committed.append(acked)
                 if acked.lost:
                     acked.lost = False
                     self._record("command", acked.number, "committed", acked.place)
                 continue
+            # Either its index is not committed yet, or another entry is committed there and the submission is lost. A
+            # lost one stays in ``unchecked``, too, since its commands may still be committed at a later index.
             self.unchecked.append(acked)
             if acked.last <= index and not acked.lost:
                 self._lose(acked)

@@ -85,15 +85,19 @@ def doubts(search: Search, used_random: bool) -> Iterator[str]:
         yield f"{text}. {way_out}"
     if used_random:
         yield "the module random was used, and only one result of each draw was tried. Use self.random"
+    # ``chose_timers``: the caller has passed ``timers=``, if only as 0.
     if not search.chose_timers:
         yield from (f"{text}. Write timers=0 if you mean that" for text in _unused_timers(search))
     if search.goal is not None and search.goal.excused:
         yield "the goal asked for a peer that was down, and counted as reached. Write all(... for node in nodes)"
     for name in search.invariants.without_effect():
         yield f"{name} cannot fail. Let it return True or False, or use assert"
+    # ``goal.asserts``: the goal returns nothing, so it counts as reached unless an ``assert`` fails. ``model.shared``
+    # has the user's objects that the nodes can reach, among them their methods.
     handlers = filter(isfunction, search.model.shared.values())
     if search.goal is not None and search.goal.asserts and not can_fail(limits.settled, *handlers):
         yield f"{search.goal.name} cannot fail, so it counted as reached everywhere. Let it return True or False"
+    # ``model.seconds`` maps local state -> timer -> (shortest, longest duration).
     shortest = min((most for timers in search.model.seconds.values() for _, most in timers.values()), default=inf)
     if search.goal is not None and 0 < shortest < ROUND_TRIP:
         yield (
@@ -149,8 +153,11 @@ def overtaken(model: ProtocolModel, way: Sequence[Action]) -> Iterator[str]:
     for step, action in [*starts, *later]:
         peer, fired = action.peer, timers.pop(action.event, None)
         for other, timer in timers.items():
-            # A lower bound of the age of ``timer``. A message from its peer adds an instant, which breaks ties.
+            # ``passed`` is a lower bound of the age of ``timer``. A message from its peer adds ``INSTANT``. So if a
+            # peer sets a timer of 1 s and sends a message, a timer of 1 s that the receiver then sets is due strictly
+            # later.
             passed = max(timer.passed.values()) + (INSTANT if action.sender == other.peer else 0)
+            # ``fired`` runs out in this step (B in the example), and was set no earlier than ``timer`` (A).
             if fired is not None and fired.step >= timer.step:
                 passed = max(passed, timer.passed[fired.step] + fired.least)
                 if passed > timer.most + INSTANT / 2:

@@ -92,6 +92,7 @@ def _call(pickled: bytes) -> bytes:
 @signals_end_it()
 def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
     """Returns the hash seed for a storm that has failed. ``again`` is a partial of ``storm`` with its arguments."""
+    # ``repeats`` is False if a second run in this process went another way. No hash seed can repeat such a storm.
     if _is_new_process or pyodide.IN_BROWSER or not failed.repeats or not _has_sets(again.keywords):
         return HashSeed()
     own = own_hash_seed()
@@ -105,6 +106,7 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
                 call = partial(_outcome, again, None if failed.shown is None else failed.smallest)
                 runs = {seed: start(call, seed, stack) for seed in range(first, first + AT_ONCE)}
                 outcomes |= {seed: pickle.loads(run.result(PROCESS_TIMEOUT)) for seed, run in runs.items()}
+            # A hash seed repeats the failure only if the whole run and the shrunk run both fail: neither text is "".
             reproduced = any(all(failures) for failures in outcomes.values())
             if reproduced or own is not None:  # our own seed fails already, so one batch is enough to compare with
                 break

@@ -53,14 +53,16 @@ def unanswered(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]
     answered = _answered(cluster)
     if not plan.requests:
         return "" if answered else "no request was answered: give requests, a function that makes one"
-    # One request for each name, such as "put" for ("put", "x", 1). If anything was answered, only the standard calls of
-    # histories (``NAMES``) need an answer of their own.
+    # ``examples`` has one request for each name, such as ("put", "x", 1) for "put". If nothing was answered, all names
+    # are missing. Otherwise only standard calls (``NAMES``: "get", "put", "cas" and so on) can be: after an answered
+    # "put", an unanswered "get" is missing, but a user's own "gossip" is not.
     examples = {name_of_call(value): value for action in plan.requests for value in action.sent_values}
     missing = [name for name in examples if not answered or name in NAMES - answered]
     if not missing:
         return ""
     peers = [str(peer.id) for peer in cluster if hasattr(peer.node, "on_client_request")]
     start = max(plan.length, 10.0)  # time for an election
+    # After the plan's own requests, send each missing one to each peer, one peer per second: (time, verb, peer, value).
     more = [(start + place, "request", peer, examples[name]) for place, peer in enumerate(peers) for name in missing]
     without_faults = replace(
         plan, actions=plan.requests + as_actions(more), length=start + len(peers), invariants=(), settled=None

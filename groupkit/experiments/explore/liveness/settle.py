@@ -112,11 +112,14 @@ class Calm:
             try:
                 steps = self._follow(state, most, poll, breadth_first=False)
             except TooManyStates:  # one order of messages may go on for ever, though another one ends soon
+                # ``_follow`` returns steps only if it has missed the goal. The state then stays undecided.
                 if self._follow(state, most, poll, breadth_first=True):
                     raise
                 return False
             # Empty ``steps``: ``_follow`` has reached the goal and added ``state`` to ``_good``, which ends the loop.
             traps = [trap for trap in _traps(steps) if trap[0] not in self.stuck] if steps else []
+            # Example: two peers exchange messages for ever, and only a timeout leads to the goal. That looks like a
+            # trap only because ``_options`` holds timers back while a message is on its way.
             unfair = [member for trap in traps if self._starves_a_timer(trap) for member in trap]
             self._busy.update(unfair)  # the next round lets their timers run out
             if not unfair:
@@ -323,6 +326,8 @@ class Settling:
         for calm, state, index, min_events in self._doubtful(firsts):
             ending = Ending(index, calm.stops)
             try:
+                # ``model.seconds`` maps local state -> timer -> (shortest, longest duration). It is empty if the model
+                # does not know the durations. If only its values are empty, the protocol has set no timer.
                 if not self._judge.space.model.seconds:
                     poll()
                     if not live(ending, self._goal):

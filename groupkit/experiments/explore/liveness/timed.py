@@ -102,6 +102,8 @@ class TimedRun:
         for events in range(10 * max_states + EVENTS_IN_A_TRAP):
             nothing_left = not (self._timers or self._arrivals)
             if reached(self._state):
+                # The goal can be true at first and be lost later, so the run goes on for ``min_events`` events. It ends
+                # sooner if nothing has been new for ``3 * EVENTS_BEFORE_SKIP`` events.
                 if nothing_left or events >= min(min_events, last_new + 3 * EVENTS_BEFORE_SKIP):
                     return None
                 last_good = events
@@ -139,6 +141,8 @@ class TimedRun:
 
     def _skip_ahead(self, interval: float) -> None:
         """Brings long timers forward: the events of the last ``interval`` seconds would only repeat until then."""
+        # Example: heartbeats have repeated for an ``interval`` of 2 s, and a timer is due in 60 s. It becomes due in 2
+        # s. All other long timers move by the same 58 s, so they keep their order. The clock does not move.
         long = {action: timer for action, timer in self._timers.items() if timer.seconds > interval}
         skipped = min((timer.due for timer in long.values()), default=0) - self._now - interval
         if skipped > 0:
@@ -159,6 +163,7 @@ class TimedRun:
         self._state = self._space.step(before, action)
         self._steps.append((action, self._state))
         self._before.setdefault(self._state, (before, action))
+        # ``model.seconds[local]`` has the timers that run in a local state, each with the bounds of its duration.
         for cancelled in self._model.seconds[self._locals[peer]].keys() - self._model.seconds[outcome.state].keys():
             timers.pop(cancelled, None)
         self._locals[peer] = outcome.state

@@ -117,6 +117,7 @@ class Board:
     def open_starts(self, position: Position) -> list[Iterable[Action]]:
         """Returns the possible starts of each peer that draws at its start, if its draws are not chosen yet."""
         chosen = {action.peer for action in position.actions if action.kind == "start"}
+        # ``begun`` has the possible "start" actions of each peer. A start's ``draws`` is empty if no draw matters.
         begun = self.model.begin()
         return [starts for peer, starts in begun.items() if peer not in chosen and next(iter(starts)).draws]
 
@@ -134,6 +135,7 @@ class Board:
         if open_starts := self.open_starts(position):
             return position._replace(choices=self._named(action for starts in open_starts for action in starts))
         judge, space = position.judge, position.judge.space
+        # ``why`` is the first violation, or "". The returned state also encodes what the invariants now remember.
         why, state = judge.check(position.state)
         nodes, extra = judge.nodes(state), judge.extra_arguments(state, judge.invariants.wanted)
         # No single state shows that the last step has overwritten a committed entry, so the space detects that.
@@ -147,6 +149,7 @@ class Board:
                 text, remembered = invariant.broken(nodes, extra, memory)
                 verdicts.append((text or (step_violation if check is committed_entries_equal else ""), remembered))
         actions = [drawn.action for option in space.options(state) for drawn in space.draws(state, option)]
+        # A "stop" takes a peer down for good. ``space.stops`` counts the peers that earlier steps have stopped.
         if space.stops < self.limits.down:
             actions += [Action("stop", peer) for peer in space.locals(state)]
         # Rewrite "(called 2.0, returned 3.0)" in the texts as "(called in step 3, answered in step 5)".

@@ -99,6 +99,8 @@ class Outside:
         elif isinstance(value, partial):
             self._visit(value.func)
         elif isinstance(value, FunctionType):
+            # ``functools.wraps`` copies the user's ``__module__`` to a library's wrapper. Only ``__globals__`` shows in
+            # which module the wrapper was written. ``in self._user_code`` tests the name of a module.
             if hasattr(value, "__wrapped__") and value.__globals__.get("__name__") not in self._user_code:
                 self._visit(value.__wrapped__)  # what a library's decorator keeps is not the user's state
             elif value.__module__ in self._user_code:
@@ -115,6 +117,8 @@ class Outside:
             if owner.__module__ in self._user_code and owner not in self._classes:
                 self._classes.add(owner)
                 for name, value in list(vars(owner).items()):
+                    # Watch only data, such as ``votes = []``. Skip the entries of Python and ``abc``, and descriptors
+                    # such as methods.
                     if not name.startswith("__") and not name.startswith("_abc_") and not hasattr(value, "__get__"):
                         self._add(f"{owner.__name__}.{name}", name, value, partial(_item, owner, name))
                     # Skip this function of Python 3.14. It refers to the class's dict, which Python itself changes.

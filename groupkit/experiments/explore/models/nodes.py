@@ -244,6 +244,8 @@ class NodeModel(ProtocolModel):
         self._clock_readers |= event.clock_readers
         script = event.scripts.get(host.id)
         if script is not None:
+            # ``script`` has the draws of this peer. ``harmless`` lists numbers that a draw may change without changing
+            # the local state: timeouts, as in ``self.after(self.random.uniform(1, 2), ...)``, and ignored attributes.
             ignored = [attributes_of(host.node).get(name) for name in self._ignore]
             script.harmless = [*event.timeouts, *[value for value in ignored if type(value) in (int, float)]]
         if event.timers and not outcome.error:
@@ -577,6 +579,8 @@ class NodeModel(ProtocolModel):
         if number is not None:
             return number
         due = [(self._timer_action(host, key), 1) for key in sorted(host.timers, key=str)]
+        # Whether events in this state need the second run in the opposite order. ``_other_order.dicts`` is True once
+        # ``_check_other_order`` has found a dict whose order may come from a set. From then on, dicts count, too.
         unordered = seen.get(LARGEST_SET, -1) >= self._least or (self._other_order.dicts and HAS_ORDERED_DICT in seen)
         return self.states.number_of(key, _NodeState(host.node, host.timers, host.keys, unordered, due))
 
@@ -594,6 +598,8 @@ class NodeModel(ProtocolModel):
         due = []
         for key in sorted(timers, key=str):
             timer, arguments = timers[key], None
+            # A timer without arguments whose function is in ``shared``, such as a method of the user's class, is
+            # identified by its key alone. For any other timer, the function and the arguments are part of the state.
             if timer.arguments or timer.named or id(timer.function) not in self.shared:
                 arguments = content([timer.function, timer.arguments, timer.named], seen, self.shared, ordered)
             due.append((key, arguments))
