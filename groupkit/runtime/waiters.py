@@ -1,6 +1,7 @@
 """``Waiters``: which futures of one simulation are awaited, and by whom.
 
-The pump asks one thing of it: whether code outside the apps waits. At pace ``inf``, time passes only then.
+The *pump* runs the simulation's events. An *app* is a user's coroutine that runs on a simulated peer. At pace ``inf``
+(as fast as possible), the pump lets virtual time pass for futures that a cell or a script awaits, but not for apps.
 ``errors.py`` raises errors in these futures, and ``diagnostics/`` reports those that cannot end.
 """
 

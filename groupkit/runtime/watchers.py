@@ -1,7 +1,7 @@
 """Follows a value of a running simulation: its next change, every change, or only the latest one.
 
-A ``Source`` says how to read the value. For each follower, a ``_Subscription`` is among the watchers of the world, and
-compares the value after each event.
+A ``Source`` says how to read the value. The *world* is the simulator, and the *pump* runs it. Each subscriber has a
+``_Subscription`` in the ordered set ``world.watchers``, which compares the value after each event.
 """
 
 from __future__ import annotations
@@ -64,6 +64,7 @@ class _Subscription:
     def poll(self) -> None:
         """Compares the value with the last one. The world calls this after each event."""
         source = self._source
+        # None if the subscriber was garbage collected. Otherwise ``ended.__self__`` is the subscriber.
         ended: Any = self._ended()
         if ended is None or (isinstance(ended.__self__, Wait) and ended.__self__.done()):
             source.pump.world.watchers.pop(self, None)
@@ -101,6 +102,7 @@ class Latest(Handle, Generic[T]):
 
     def get(self) -> T:
         """Returns the present value; after the end, the last one."""
+        # The caller's next calls may depend on this value. Note that, so that a fork (a changed replay) can warn.
         self._source.pump.reactions.note_read()
         if not self.ended.done():
             self._last = self._source.read()

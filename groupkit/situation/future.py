@@ -117,7 +117,10 @@ class _LogsAfter:
         for cutter in electable:
             if len(gains[cutter]) >= missing:
                 return self.elect(cutter, gains[cutter][:missing])
-        # No leader gains enough votes directly. So ``other`` first overwrites more peers, and ``cutter`` cuts them.
+        # No leader gains enough votes directly. So ``other`` first overwrites more peers, and ``cutter`` cuts them. For
+        # the target (1, 2), the cutter (1, 1, 3) cannot cut a second peer with (1, 1, 3). But ``other`` can overwrite
+        # that peer with (1, 4), which is then cut to (1, 1). The peer ``keeper`` is spared: it holds the cutter, and
+        # leads the last term.
         cutter, other = next((one, two) for one, two in product(electable, electable) if self.holder(two) in gains[one])
         keeper, direct = self.holder(cutter), gains[cutter]
         overwritten = [name for name in refusing if name not in direct and name != keeper][: missing - len(direct)]

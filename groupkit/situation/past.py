@@ -131,6 +131,8 @@ class _Search:
         self._longest = {log[-1]: log for log in sorted(known, key=len) if log}
         tails: dict[Log, list[Log]] = defaultdict(list)  # a known log -> the same with one entry that vanished again
         for term in range(1, last + 1) if vanished else ():
+            # A term has one leader. So if some of its entries are known, its vanished ones can only follow these.
+            # Otherwise they can follow any known log that has no later term.
             for log in [self._longest[term]] if term in self._longest else known:
                 if end(log) < (term + 1, 0):
                     tails[log].append((*log, term))
@@ -206,6 +208,8 @@ class _Search:
         # ``present``: the peers that have reached this term. ``given``: its leader, if the question names one.
         present = [position for position, reached in enumerate(self._terms) if term <= reached]
         given = [p for p in present if self._names[p] == self._question.leader and self._terms[p] == term]
+        # The sets before this term, if no log changes in it. An empty set (0) means that the peer must get an entry of
+        # this term. Then the term needs a leader whose log has such an entry (``& ~older`` below).
         unchanged = tuple(logs & older for logs in sets)
         may_be_leaderless = all(unchanged) and not given
         if may_be_leaderless:
@@ -217,6 +221,8 @@ class _Search:
                 self._check_time()
                 before = list(unchanged)
                 for position in present:
+                    # If the peer may end with (1, 3) and the leader has (1, 3, 3), the peer can have copied (1, 3) in
+                    # this term. Before, it may have had any older log that does not begin with (1, 3), such as (1, 2).
                     if copied := sets[position] & self._prefixes[log]:  # its highest bit is the longest such prefix
                         before[position] |= older & ~self._extensions[self._logs[copied.bit_length() - 1]]
                 for elected in self._elected_with[log] if log[-1:] == (term,) else [log]:

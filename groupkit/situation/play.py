@@ -89,6 +89,7 @@ class Play:
 
     def _take(self, action: Action) -> None:
         if action.kind != "lose":
+            # The model has one outcome for each result of the random draws in the handler. Take the first.
             action, outcome = next(iter(self._model.outcomes(self._states[action.peer], action).items()))
             self._keep(action.peer, outcome)
         self.actions.append(action)
@@ -110,6 +111,7 @@ class Play:
         if self.node(name).role == "leader":
             self._take(Action("restart", name))
         timers = [timer for timer, _ in self._model.timers(self._states[name])]
+        # The election timer is the one that calls ``start_election``. Without such a timer, it is the only timer.
         named = [timer for timer in timers if self._model.describe(timer).startswith("the timer start_election ")]
         if len(named or timers) != 1:
             raise TypeError(f"{name} has no election timer: {self._model.name} has to set one for self.start_election")
@@ -117,6 +119,8 @@ class Play:
 
     def turn(self, turn: Turn) -> None:
         """Plays one term. Raises ``RuntimeError`` unless the handlers arrive at its logs."""
+        # ``logs`` are those at the end of the term. The leader has to commit up to the index ``commits``, unless it is
+        # 0. Neither counts the ``_skipped`` entries.
         term, leader, voters, logs, commits = turn
 
         def arrives(message: UnderWay) -> bool:

@@ -93,8 +93,12 @@ def _rows(pairs: list[tuple[Any, Any, str]]) -> list[Row]:
 
 
 def _plain_reading(table: Table, are_lines: bool) -> dict[str, Log | None]:
-    """Returns the logs in the plain reading. If there is another one, it warns or raises."""
+    """Returns the logs of ``table``, the plain reading. If there is another reading, it warns or raises.
+
+    ``are_lines`` is false for a dict, whose rows are certainly peers.
+    """
     reasons, tables = readings(table, are_lines)
+    # The readings with valid logs, by the text of their call. ``table`` is the first, unless it cannot be meant.
     calls: dict[str, Table] = {}
     for one in tables:
         with suppress(ValueError):
@@ -181,6 +185,7 @@ def _lines(text: str, first: int | None) -> tuple[str, list[tuple[Any, Any, str]
         line, columns = filled.pop(0)[0], rows.pop(0)[1]
         _check_heading(line.strip(), columns)
         heading = line if re.search(r"\w", columns) else ""  # else it is only a title
+    # The logs have no names, so an empty line between them could be one more peer.
     if rows and rows[0][0] is None and not all(line.strip() for line, _ in lines):
         raise ValueError("an empty line can be an empty log or a space: write - for an empty log, or remove the line")
     without = [line.strip() for line, _ in filled if not FORMS["colon"].fullmatch(line)]
@@ -222,6 +227,7 @@ def _check_heading(line: str, columns: str) -> None:
             f"the heading {short_repr(line)} has other columns than a name and a log: write a line for each peer, "
             f"like {LINE}"
         )
+    # Refuse "1 3 4" (``counts`` means consecutive), "0 1 2", and "2 3" after an empty table cell (``BLANK``).
     if numbers and (not counts(numbers) or not numbers[0] or (numbers[0] > 1 and columns.startswith(BLANK))):
         raise ValueError(
             f"the first line is {short_repr(line)}. If these are indexes, they count up from 1 or a later index: "

@@ -298,6 +298,7 @@ class Situation(GivenLogs):
             leads = f"only {self.leader} leads" if self.leader else "no peer leads"
             present = f"{leads}, no peer is beyond term {self.term}, and no earlier message is on its way"
             return Answer("no", why, [*notes, present, *self._rules])
+        # The last leader of ``path`` lacks the entry. Let it overwrite the logs of the peers that have it.
         turns = [*path[:-1], without_entry(path[-1], place, term, peers)]
         node = OneEntryAtATime if needs_single_entries(logs, turns) else Raft
         start = Situation(
@@ -381,9 +382,13 @@ class Situation(GivenLogs):
     def _contradiction(self, seconds: float) -> str:
         """Returns why the logs, the leader and the commit indexes do not fit together, or ""."""
         logs = {name: peer.log or () for name, peer in self._peers.items()}
+        # First the checks without a search. ``conflict`` finds for example a gap, and ``contradiction`` a term that
+        # falls within a log.
         if why := conflict(self._peers) or contradiction(logs):
             return why
         leader = self.leader
+        # A majority must still accept the log of a leader of the highest term. This does not hold for a stale leader:
+        # its voters may have got newer entries since.
         if leader and self._terms[leader] == self.term and 2 * len(voters := voters_of(leader, logs)) <= len(logs):
             refusing = listed(name for name in logs if name not in voters)
             return f"{leader} cannot have been elected in term {self.term}, since {refusing} refused. {VOTING_RULE}"

@@ -89,6 +89,9 @@ class Attempts:
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
+        # A write or request has rows (time, "command" or "call", peer, number, event, info). The event "indexed" only
+        # gives its place in the log, and must not reach the case for failures. "pending" replaces "submitted" if the
+        # call began before the first row. A read has a row "query", and then "answer" or "unanswered".
         match row:
             case (_, "command", _, _, "indexed", _):
                 pass
@@ -113,6 +116,7 @@ class Attempts:
             if not period.counts and time > period.deadline:
                 self._mark_as_outage(period, period.deadline)
             period.is_idle = not client.calls
+            # The last failure came quickly. The client hangs again once a call is older than the limit of rule 4.
             if not period.waits and client.calls:
                 oldest_call_start = next(iter(client.calls.values()))
                 period.waits = time - oldest_call_start > period.deadline - period.start

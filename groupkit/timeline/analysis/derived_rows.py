@@ -54,7 +54,7 @@ class _OnlyGrowth:
             if not entries or first <= self._last.get(peer, 0) or not self._is_raft:
                 self.holds = False
             self._last[peer] = last
-        elif kind == "voters":
+        elif kind == "voters":  # majorities of different sets of voters need not overlap
             self.holds = False
         elif kind in CALL_KINDS:
             _, _, _, _, event, _ = row
@@ -183,6 +183,8 @@ def hand_over(recorder: Recorder, part: Recorder, start: float, summary: Sequenc
 def _entries_since(recorder: Recorder, start: float) -> tuple[list[Entry], dict[tuple[float, int, int], Entry]]:
     """Returns ``_Inherited.entries`` and ``_Inherited.outcomes`` for an excerpt from ``start`` on, as copies."""
     reader = _losses_reader(recorder).entries
+    # ``open_at`` gives the entries that are pending, or have changed since ``start``; ``entries_of`` explains the
+    # filter. An entry is "reverted" if it was committed or acknowledged, and then lost or replaced.
     changed = [entry for entry in reader.open_at(start) if entry.is_new or not recorder.dropped_rows]
     earlier, outcomes = [], {}
     for entry, leader in zip(changed, leaders_of(recorder, changed)):
@@ -190,7 +192,7 @@ def _entries_since(recorder: Recorder, start: float) -> tuple[list[Entry], dict[
             earlier.append(replace(entry, previous=None, leader=leader))
         elif entry.outcome == "reverted":  # the excerpt may lack the older entry that has replaced this one
             outcomes[_entry_key(entry)] = replace(entry, previous=None, leader=leader)
-    if recorder in _INHERITED:  # an excerpt of an excerpt
+    if recorder in _INHERITED:  # ``recorder`` is itself an excerpt: pass on what it has inherited from the whole run
         inherited = _INHERITED[recorder]
         outcomes = inherited.outcomes
         earlier = [outcomes.get(_entry_key(entry), entry) for entry in earlier]

@@ -225,7 +225,13 @@ class Entries:
         peer.last, peer.disk_fault = last, RESTARTED
 
     def _replace(self, peer: _Peer, row: Row, from_disk: bool) -> None:
-        """Applies a row that may remove entries, or that has a snapshot."""
+        """Applies a row "log" that may remove entries, or that has a snapshot.
+
+        The row replaces the log from the index ``first`` on by ``recorded``, a list of (term, command, identity). Then
+        the log ends at ``last``. For example, first=8, no entries and last=7 cuts a log of 9 entries. For a log of 3
+        entries, the same row means a snapshot up to index 7, so the peer gains the entries 4 to 7.
+        ``from_disk``: the row shows the peer's disk after a start or crash. What it lacks is lost, not discarded.
+        """
         time, _, _, first, recorded, last_term, last = row
         if self._has_snapshots and from_disk and recorded and last == peer.last and last in peer.log:
             term, command, _ = recorded[-1]
@@ -238,7 +244,7 @@ class Entries:
             base = added[0].previous if added else self._last_of_snapshot(peer, last, last_term, from_disk)
             lacking, replaced = self._follow_snapshot(peer, first - 1, base)
             added, removed = lacking + added, replaced + removed
-        if not added and last not in peer.log:
+        if not added and last not in peer.log:  # the log ends with an entry that no row has shown
             self._unknown = max(self._unknown, last)
         kept = set(added).intersection(removed)
         removed = [entry for entry in removed if entry not in kept]
@@ -274,6 +280,7 @@ class Entries:
                 if original is not None and original.term == term and self._is_edited(command):
                     return original
             self._unread.append(command)
+        # Under bonded quorum, a term is a ``Stamp``: an int that also names its leader.
         leader = term.leader if type(term) is Stamp else peer.name if is_author else None
         is_new = is_author or (not from_disk and index > self._unknown)
         entry = Entry(index, term, command, leader, time, is_new, identity, peer.leadership if is_author else None)

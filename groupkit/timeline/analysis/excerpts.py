@@ -36,8 +36,10 @@ def until(recorder: Recorder, time: float) -> Recorder:
     meta = dict(recorder.meta)
     if later_peers:
         meta["peers"] = [peer for peer in meta["peers"] if peer not in later_peers]
-    # Times in ``meta`` must not lie after the cut. "reactions" has the last times at which the user's code may have
-    # reacted to the run (``runtime/reactions.py``). "calls_end" is when the recorded requests of a fork end.
+    # Two items of ``meta`` serve *forks*, which repeat the recorded calls of a run with a change. Their times must not
+    # lie after the cut. "reactions" has the last times at which the user's code may have reacted to the run
+    # (``runtime/reactions.py``). "calls_end" is when the recorded requests of a fork end. If ``end`` is the present
+    # time, nothing is cut off, and both stay as they are.
     if "reactions" in meta:
         latest = math.inf if end == recorder.now() else end
         meta["reactions"] = {calls: min(when, latest) for calls, when in meta["reactions"].items()}
@@ -57,6 +59,7 @@ def until(recorder: Recorder, time: float) -> Recorder:
             timer_count = bisect_right(times[::2], end)  # ``times`` is flat: started, due, started, due, ...
             excerpt.waits[peer] = Waits(factor, times[: 2 * timer_count])
     excerpt.inputs = [call for call in recorder.inputs if call[CALLED_AT] <= end]
+    # The calls that a fork has still to repeat. They follow the present time, so an earlier cut gets none.
     excerpt.upcoming = list(recorder.upcoming) if end == recorder.now() else ()
     excerpt.dropped_rows, excerpt.dropped_messages = recorder.dropped_rows, recorder.dropped_messages
     return excerpt

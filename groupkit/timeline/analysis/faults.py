@@ -59,6 +59,8 @@ class Fault:
     def ends(self, other: Fault) -> bool:
         """Whether this verb undoes ``other``, or replaces it by another value."""
         ended_by = DESCRIPTIONS[other.verb].ended_by
+        # ``ended_by`` has the verbs that repair ``other``. Such a fault also ends if its verb comes again for the same
+        # peer. Faults of the whole network add up instead: a second "drop" leaves the first in effect.
         replaces = bool(ended_by) and self.verb == other.verb and self.peer is not None
         return (replaces or self.verb in ended_by) and self.subject == other.subject
 

@@ -114,6 +114,7 @@ class Outages:
 
     def __init__(self, recorder: Recorder) -> None:
         run = Recording(recorder)
+        # Whether the protocol has leaders: groupkit's Raft (only it has a "quorum"), or a user's node with ``leader``.
         self._names_leaders = bool(run.meta.get("quorum")) or "leader" in run.meta.get("attributes", ())
         self._election_time = election_time(run.meta)
         self._group = Unavailability(run)
@@ -156,7 +157,7 @@ class Outages:
         """Finds the causes that belong to moments before ``time``. Call it before the state of the run changes."""
         self._attempts.reach(time)
         for stuck in self._attempts.outages[len(self._causes) :]:
-            if stuck.counts_from >= time:  # more rows of its moment may follow
+            if stuck.counts_from >= time:  # it has become an outage only at ``time``; more rows of that time may follow
                 break
             cause = self._causes[stuck] = self._cause_now(stuck)
             if isinstance(cause, UnavailablePeriod):
@@ -195,6 +196,9 @@ class Outages:
         A client that is still stuck an election timeout after the recovery may get another cause.
         """
         period, periods = self._causes[stuck], self._group.periods
+        # ``due`` is when the client should have recovered, too. ``stuck.deadline`` is when a normal call would have
+        # ended at the latest, and ``stuck.closed_at`` is inf while the client is stuck. If its period has closed by
+        # ``due``, the group's outage is the final cause. If it is open and ``due`` has not passed, decide later.
         due = max(periods[-1].until(time) + self._election_time, stuck.deadline) if periods else stuck.deadline
         if min(time, stuck.closed_at) <= due:
             return not stuck.open

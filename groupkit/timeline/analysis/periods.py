@@ -199,6 +199,8 @@ class Periods:
             handler(self, row)
         is_later_violation = kind == "violation" and self.past.violation is not None  # only the first gets a mark
         self.past = self.past.after(row)
+        # A row "changed" means that a new set of voters is committed. ``past.removed`` are the former voters, whose
+        # faults get no bar. Without ``by_fault``, only the bars of peers that are down can change.
         if kind in self._bar_kinds:
             self._state.take(row)
             self._change_leader_bars(row[TIME])
@@ -357,6 +359,8 @@ class Periods:
         """Closes an open candidacy if the new role or term of its candidate decides it."""
         if role not in ("leader", "candidate"):
             self._close(candidacy, time, "lost")
+        # A pre-vote for term 5 runs while the peer is still in term 4, so it is won when the peer enters term 5. The
+        # election itself is won only when the peer leads term 5.
         elif term >= candidacy.term and (candidacy.pre or role == "leader"):
             self._close(candidacy, time, "won" if term == candidacy.term else "lost")
 

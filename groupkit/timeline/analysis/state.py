@@ -78,6 +78,12 @@ class RunState:
             self._callers.pop(number, None)
 
     def _take_call(self, row: Row) -> None:
+        """Tracks the calls without an outcome, which ``rows`` returns as "pending" events.
+
+        A call is "submitted", may be "indexed" (it gets a place in the log), and ends with an outcome such as "lost".
+        The info of "pending" is (time submitted, commands, time indexed, place), where a place is (term, first index,
+        count). The last two items are None until the call is indexed.
+        """
         time, _, peer, number, event, info = row
         if event == "submitted":
             _, commands = info

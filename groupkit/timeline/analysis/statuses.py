@@ -40,11 +40,13 @@ class PeerStatuses:
             peer.end_log(last)
         else:
             peer.take(row)
+        # A row "reached" gives the index from the whole run. ``Timeline.last`` adds it for the rows that it cuts off.
         if row[KIND] == "reached":
             self._is_unknown = False
         elif self._is_unknown or (time == self._start != 0 and row[KIND] == "state"):
-            # The recording begins in the middle of a run. A peer with entries and no committed index may have just
-            # restarted, and no row says what it had committed before.
+            # If ``_start`` is not 0, older rows were dropped, and a row "state" of that time stands for them. A peer
+            # with entries and no committed index may have just restarted, and no row says what it had committed before.
+            # So ``reached`` is unknown until the peer commits, or its log is empty.
             self._is_unknown = peer.reached == 0 < peer.log.last
         if peer.role in ("", "down"):
             status: tuple[Any, ...] = (time, peer.role or None, *NOT_RUNNING)

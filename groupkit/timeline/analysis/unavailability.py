@@ -140,6 +140,7 @@ class Unavailability:
             case (time, "leave", peer):
                 self._left[peer] = time
                 return Fault("leave", peer, (), time, time, open=False)
+            # ``False``: it is no pre-vote. The fault "timeout_now" makes a peer's election timer run out at once.
             case (_, "election", peer, term, False, why) if self._election is None or term > self._election.term:
                 self._election = Election(peer, term, why, self._last_timeout_now.get(peer))
         return None
@@ -190,6 +191,9 @@ class Unavailability:
             if self._had_majority and not self._has_majority():
                 period.cause = period.cause._replace(later=tuple(self.fatal_faults))
             return
+        # The period begins at this moment. If no fatal fault explains that, check whether the leader has had no contact
+        # with its majority for an election timeout. For example, its messages are dropped from 2.0 s on, and it is
+        # deposed at 2.3 s. Then the period begins at 2.0 s, or at the leader's last commit if that is later.
         silent_since = None if period.leader is None or self.fatal_faults else self._silence.start(period.leader, time)
         start = time if silent_since is None else max(silent_since, self._served_at)
         if silent_since is not None:

@@ -100,6 +100,13 @@ class Writes:
                     self._lives.setdefault(row[PEER], []).append([])
 
     def _take_call(self, row: Row) -> None:
+        """Applies one event of a call. The layout of ``info`` depends on the event:
+
+        - "submitted": (count, commands).
+        - "pending", for a call that began before the first row: (time submitted, commands, ...).
+        - "indexed" and "committed": the place, as (term, first index, count).
+        - Any other outcome, such as "answered", "refused" or "unknown": a reason, or None.
+        """
         time, _, peer, number, event, info = row
         if not number:  # a call at a peer that was down has the number 0
             return
@@ -226,6 +233,7 @@ class Writes:
         elif write.is_acknowledged and not write.entries and (shared := self._shared_entry(write, text, time)):
             self._link(shared, write, 0)
         entries, waiting = write.entries.get(0, []), self._waiting.get(text, [])
+        # A request with an unknown outcome and no entry stays in ``_waiting``: the node may still append it.
         if write in waiting and (entries or write.outcome != "unknown"):
             waiting.remove(write)
         if write.is_acknowledged:

@@ -179,9 +179,11 @@ def _faults_of_bar(recording: Timeline, subject: str, start: float, end: float |
             break
         match one.verb, one.args:
             case "link", (destination, setting, value) if setting == subject:
+                # A healthy link has 0 for a setting such as "loss", and the latency with which it was built.
                 built = Latencies.of_run(recording.meta).between(str(one.peer), destination)
                 holds[one.peer, destination] = place if value and value != built else None
             case "set_latency", latency if subject == "latency":
+                # This replaces the latency of every link. Without arguments, it restores the original ones.
                 holds = {"all links": place if latency else None}
             case verb, args if DESCRIPTIONS[verb].normal:  # sets a value of a peer; ``normal`` is the healthy value
                 holds[one.peer] = None if args == DESCRIPTIONS[verb].normal else place
@@ -190,6 +192,8 @@ def _faults_of_bar(recording: Timeline, subject: str, start: float, end: float |
     places = sorted(place for place in holds.values() if place is not None)
     if not places:
         raise LookupError(f"no recorded fault has caused the bar {subject!r} at {start:.4g} s")
+    # Prefer the faults that begin with the bar, and of these take those that end nearest to ``end``. If a and b are
+    # killed at 1 s, and restart at 2 s and 5 s, then end=2 selects the kill of a, and end=None that of b.
     begun = [place for place in places if round(candidates[place].start, 6) == start]
     ends = {place: _end_of(candidates[place], candidates[place + 1 :]) for place in begun or places}
     nearest = max(ends.values()) if end is None else min(ends.values(), key=lambda time: abs(time - end))

@@ -162,10 +162,13 @@ def _sentence(recorder: Recorder, place: int, routine: bool) -> str:
     """Returns the sentence of the row at this position, or "" if it is no change. ``routine``: a client runs."""
     row = recorder.rows[place]
     match row:
+        # ``False``: it is no pre-vote. "unseated": a leader steps down. ``feed_sentence`` puts a row into words.
         case (_, "election", _, _, False, _) | (_, "fault" | "unseated", _, _, _) | (_, "violation", _, *_):
             return feed_sentence(row)
         case (time, "state", peer, role, term, leader) if shown_role(peer, role, leader) == "leader":
             return feed_sentence((time, "state", peer, "leader", term, leader))
+        # A user's own protocol records no rows "election" or "unseated". The next two cases find these changes from the
+        # roles, without naming them twice in groupkit's Raft.
         case (_, "state", _, "candidate", _, _) if "election" not in recorded(recorder).rows:
             return feed_sentence(row)
         case (_, "state", peer, role, term, leader) if role != "down" and _has_led(recorder, peer, place):
@@ -175,6 +178,7 @@ def _sentence(recorder: Recorder, place: int, routine: bool) -> str:
             is_news = index and (times[-1], indexes[-1]) == (time, index)  # it is the first peer that knows it
             if is_news and (not routine or _follows_outage(recorder, times)):
                 return _commit_sentence(recorder, peer, index)
+        # A write has succeeded: the row is a "command" in groupkit's Raft, and a "call" in a user's protocol.
         case (_, "command", peer, number, "committed", _) if routine:
             if commands := _own_commands(recorder, place, peer, number):
                 return feed_sentence(row, commands)
@@ -191,7 +195,10 @@ def _follows_outage(recorder: Recorder, commits: Sequence[float]) -> bool:
 
 
 def _own_commands(recorder: Recorder, place: int, peer: str, number: int) -> Sequence[Any]:
-    """Returns the commands of the call that has ended at ``place``. They are empty if a client has made the call."""
+    """Returns the commands of the call that has ended at ``place``.
+
+    They are empty for a call of a background client, which has a row "caller" just before its row "submitted".
+    """
     for before in reversed(range(1, place)):
         match recorder.rows[before]:
             case (_, "command" | "call", name, call, "submitted", (_, commands)) if (name, call) == (peer, number):
