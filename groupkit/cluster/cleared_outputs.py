@@ -37,12 +37,16 @@ class Cleared:
     by_interact: bool  # whether an ``interact`` has cleared it, to run its function again
 
     def replaces(self, widget: Any, made_in: list[Any]) -> bool:
-        """Whether this ends a display of ``widget`` that was made while the Outputs ``made_in`` were capturing."""
+        """Whether this ends a display of ``widget`` that was made while the Outputs ``made_in`` were capturing.
+
+        It does if the widget has left the page. It also does if the ``interact`` that made the display runs again, even
+        if the widget is shown elsewhere. Then all Outputs that capture now are among ``made_in``.
+        """
         return widget in self.widgets or (self.by_interact and self.outputs.issubset(made_in))
 
 
 def capturing() -> list[Any]:
-    """Returns the Outputs whose ``with`` block is running."""
+    """Returns the Outputs whose ``with`` block is running. Only then is their ``msg_id`` set."""
     if "ipywidgets" not in sys.modules or jupyter_shell() is None:  # no Output captures, so skip the slow import
         return []
     import ipywidgets

@@ -54,6 +54,9 @@ _origins: weakref.WeakKeyDictionary[Client, _Origin] = weakref.WeakKeyDictionary
 
 def replace_earlier(client: Client) -> Client:
     """Stop the clients that the new ``client`` replaces, and print their names. Returns ``client`` or its proxy."""
+    # ``outputs``: the Output widgets whose ``with`` block is running, as in an ``interact``. ``by_cell``: the caller is
+    # the running cell or one of its tasks. The move of a slider has only ``outputs``, and counts for the cell that made
+    # the Output.
     outputs = cleared_outputs.capturing() if current_app.get() is None else []
     by_cell = calling_cell() is not None
     if not (by_cell or outputs):  # the caller is a script, an app on a peer, a button, or a task of an earlier cell
@@ -68,6 +71,7 @@ def replace_earlier(client: Client) -> Client:
     replaced = []
     for other in list(client._run.clients.values()):
         from_earlier_execution = other in _origins and cell.repeats(_origins[other].cell)
+        # A cell also stops the clients that are in a variable. The callback of a widget leaves those running.
         if from_earlier_execution and (by_cell or not _is_kept(other)):
             other.stop()
             replaced.append(other)
@@ -106,6 +110,7 @@ def _interact_runs_again(cleared: cleared_outputs.Cleared) -> None:
         if started and any(client.running and _is_kept(client) for client in earlier):
             gc.collect()  # an object that refers to itself would keep its client until some later collection
         stopped.extend(_stop_unless_kept(earlier))
+        # Print one line at most: for the first new client in whose simulation (``_run``) a client was stopped.
         for new in started:
             if replaced := [client for client in stopped if client._run is new._run]:
                 with change.owner:  # print into the Output, whose own ``with`` block has ended

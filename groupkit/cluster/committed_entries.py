@@ -36,6 +36,7 @@ class CommittedEntries:
         """Yields the first entry of each node that has changed since the last call, and keeps the present ones."""
         for node in nodes:
             name, in_snapshot = node.id, 0
+            # A ``RaftNode`` is a view of groupkit's own Raft. Only that has snapshots, which end at ``log.base``.
             host = raft_host(node) if type(node) is RaftNode else self._host_of(name)
             if not isinstance(host, NodeHost):
                 in_snapshot = host.node.log.base
@@ -53,6 +54,8 @@ class CommittedEntries:
         if kept_period != period:
             kept = []
         elif current[: len(kept)] != kept:
+            # ``change`` may still be None: for example, the commit index went back, but the log has the same entries.
+            # In both cases all copies are made again, so a change is reported only once.
             change, kept = changed_entry(kept, node), []
         kept += map(kept_copy, current[len(kept) :])
         self._kept[node.id] = period, kept

@@ -52,6 +52,8 @@ def why_stale(run: Run, peer: str) -> str:
     """Returns a sentence if the group of ``peer`` belongs to a cluster that was replaced, and otherwise ""."""
     variable = _variables.get(run) if _variables else None
     current = variable and _run_of(getattr(jupyter_shell(), "user_ns", {}).get(variable.name))
+    # ``current`` is the run of the cluster that the variable holds now. ``run`` is not replaced if that is still
+    # ``run``, or if the variable holds no cluster, as after ``del cluster``.
     if variable is None or current in (run, None):
         return ""
     from groupkit.cluster.groups.group import Group, member_of  # here, since it imports this module
@@ -69,6 +71,8 @@ def why_stale(run: Run, peer: str) -> str:
 
 def report_if_stale(run: Run, peer: str, call: str) -> None:
     """Logs once that a cell makes ``call`` on a cluster that was replaced."""
+    # ``running_cell``: some cell is executing. ``calling_cell``: this call comes from that cell, and not, for example,
+    # from a button or from a task of an earlier cell.
     variable = None if running_cell() is None else _variables.get(run)
     if variable is not None and not variable.said and calling_cell() is not None and (why := why_stale(run, peer)):
         variable.said = True

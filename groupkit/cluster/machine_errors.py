@@ -81,7 +81,11 @@ class MachineErrors:
                 oversights.check_last(self._test_ends)
 
     def handing_out(self, error: BaseException, wait: Wait[Any] | None = None) -> None:
-        """Call this before ``wait`` fails with ``error``. Without ``wait``, all awaited futures get the error."""
+        """Call this before ``wait`` fails with ``error``. Notes whether the error will reach the main task.
+
+        ``wait`` is None for a write of ``cluster.client()``, which has no future. Then the error goes to all futures in
+        ``waiters.awaited``: those that code outside the apps awaits now.
+        """
         waiters = self._run.pump.waiters
         if not isinstance(error, ApplyFailed) or self._raised or wait in waiters.awaited_by_apps:
             return
@@ -89,15 +93,18 @@ class MachineErrors:
             self._moment, self._in_moment = self._run.world.now, 0
         self._in_moment += 1
         main = self._main()
+        # For example, 5,000 open calls fail at once. Beyond the limit, only a future that the main task awaits directly
+        # is tracked in full. The others get the hook ``on_read``, which runs when code takes their exception. Only a
+        # ``RevealingWait``, such as the future of a command, has that hook.
         if self._in_moment > MOST_FOLLOWED and not self._is_awaited_by_main(wait, main):
             if isinstance(wait, RevealingWait):
                 wait.on_read = self._note_read
             return
-        if wait is None and not waiters.awaited:  # the next future raises it, or the end of the run
+        if wait is None and not waiters.awaited:  # the next future or the end of the run will raise the error
             self._raised = in_script()  # in a notebook, neither may ever come
         elif wait is not None and wait is main:  # the cell runs the event loop for this very future
             self._raised = True
-        elif in_script() or mains_of(main):  # between two cells, nobody counts as the main task
+        elif in_script() or mains_of(main):  # false between two cells, when no main task is running
             del self._handed[MOST_FOLLOWED:-MOST_FOLLOWED]
             self._handed.append(HandedError(error, wait, main))
 

@@ -48,13 +48,17 @@ class CallEffects:
         is_definition = isinstance(statement, DEFINITION_NODES)
         for callee, arguments in calls:  # the loop appends the calls inside each called function
             owner = self.variables.get(root_name(callee))
+            # A statement such as ``asyncio.run(main())`` may run a simulation, which the printed script must not
+            # repeat. So it counts as changing nothing, whatever ``main`` changes.
             if not is_definition and package_of(owner) in ("groupkit", "asyncio"):
-                return set()  # the statement may run a simulation, which the printed script must not repeat
+                return set()
             called_name = getattr(callee, "attr", None) or root_name(callee)  # "f" for both ``x.f()`` and ``f()``
             for body, global_names in self._bodies.get(called_name, ()):
                 inside = _changed_inside(body)
                 changed |= inside & global_names
-                if inside - global_names:  # it changes a local name, which may be an argument or self
+                # The body changes a local name, which may be an argument or ``self``. Which one is not tracked, so
+                # ``registry.put(table)`` counts as a change of both ``registry`` and ``table``.
+                if inside - global_names:
                     changed.update(filter(self._can_change, map(root_name, [callee, *arguments])))
                 if body not in seen:
                     seen.add(body)
@@ -71,7 +75,7 @@ class CallEffects:
         """Whether a variable has an object with a state: no module, no plain function, and no number or text."""
         value = self.variables.get(name)
         if isinstance(value, FunctionType):
-            return bool(vars(value))
+            return bool(vars(value))  # a function with attributes, such as one of ``functools.singledispatch``
         return not isinstance(value, ModuleType | str | bytes | int | float | tuple | None)
 
 

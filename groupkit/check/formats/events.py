@@ -136,6 +136,9 @@ def _simultaneous_groups(events: list[JepsenEvent]) -> list[list[JepsenEvent]]:
 
     Different processes are concurrent. A process that returns and calls again keeps this order, if it is the only one:
     no times can keep the orders of two processes without making up an order between them.
+
+    For example, p returns and calls again, q calls, and r returns. The groups are [q calls], [p returns], [p calls],
+    [r returns]. So the operations of q and r overlap both operations of p.
     """
     seen, again = set(), set()  # processes: all so far, and those that call after an event of their own
     for event in events:
@@ -169,6 +172,7 @@ def _pending_operation(time: float, call: JepsenEvent, keyed: bool) -> Operation
     if keyed and _is_pair(value):
         key, value = value
         name, arguments = KEY_VALUE_CALLS.get(name, name), [key]
+    # The input is ("cas", old, new), ("read",) or ("write", 3). A key follows the name: ("put", key, 3).
     takes_no_value = name == "reset" or (name == "delete" and bool(arguments))
     if name == "cas" and isinstance(value, list):
         arguments += value
@@ -178,7 +182,11 @@ def _pending_operation(time: float, call: JepsenEvent, keyed: bool) -> Operation
 
 
 def _output(call: JepsenEvent, answer: JepsenEvent, keyed: bool) -> Any:
-    """Returns the output of an operation that succeeded, as the ready-made models expect it."""
+    """Returns the output of an operation that succeeded, as the ready-made models expect it.
+
+    A key is either in the event's own :key, or, with `keyed`, in its :value. With `keyed`, a read of [x nil] that
+    returns [x 3] has the output 3. A write of [x 3] that returns [x 3] has the output None.
+    """
     call_value, result = call.value, answer.value
     if call.key and answer.key and not same(call.key, answer.key):
         raise ValueError(f"{answer.where} has the :key {short_repr(answer.key[0])}, and its call has another one")

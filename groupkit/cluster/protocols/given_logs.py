@@ -71,7 +71,8 @@ class GivenLogs:
         """Gives a new node its state. This runs as its first handler, in place of ``on_start``."""
         log, term, committed, role = self._peers[node.id]
         node.term, node.log = term, [(entry, entry) for entry in log or ()]
-        # Every peer that can have voted in its term has done so. Then the term cannot get a second leader.
+        # Every peer that can have voted in its term has done so. Then the term cannot get a second leader. The vote
+        # went to the winner of the term, or to the peer itself if no winner is known. Term 0 has no election.
         refusals = self._refusals()
         node.vote = (self._winner(term) or node.id) if term and node.id not in refusals else None
         if role != "down":
@@ -98,7 +99,8 @@ class GivenLogs:
         """Returns the peers that cannot have voted for the winner of their term: their log was more up to date.
 
         That is the rule of section 5.4.1 of the paper. Only a peer without an entry of that term can be judged, since
-        its log is still as it was during the election."""
+        its log is still as it was during the election. For example, a leads term 3 with the log (1, 3), so it was
+        elected with (1,). If b is in term 3 with the log (1, 2), then b has refused."""
         if self._recorded_refusals is not None:
             return self._recorded_refusals
         logs, refusals = self._known_logs(), []
@@ -147,6 +149,7 @@ def peers_and_node(peers: Any, node: Any, default: Any = None) -> tuple[Any, Any
         if node is not None:
             raise TypeError("a situation has the class of its peers: write Situation(logs, node=...)")
         peers, node = default, peers
+    # ``peers`` is left out or is the right number, as in ``Cluster(3, node=given)``. ``_classes`` checks other values.
     if isinstance(node, GivenLogs) and peers in (default, len(node._peers)):
         return sorted(node._peers), node
     return peers, node

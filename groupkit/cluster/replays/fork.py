@@ -11,6 +11,7 @@ A fork is a replay with another list of calls:
 5. The *origin* is written: the sentences of ``timeline.origin``, which tell the user what was changed (``origin.py``).
 
 A *place* is a position in the list of recorded calls. Times that differ by less than ``SAME`` count as equal.
+A call is made at ``call.time`` and takes effect at ``call.due``, which is later for a fault planned with ``at``.
 ``timeline/schema.py`` explains the keys of ``meta``.
 """
 
@@ -168,12 +169,14 @@ def fork(
     cluster = rebuild_cluster(timeline, machine, node, invariants, pace, **settings)
     with closed_after_error(cluster):
         playback = Playback(cluster, timeline.recorder, calls[:past_count])
+        # With ``changed``, the playback does not rely on the recorded order of events, and skips impossible calls.
         playback.changed = not same_past
         other_code = _other_code(timeline, cluster)
+        # The earliest time at which the fork may differ, or ``math.inf``. It is used only for the warning at the end.
         differs_from = min(left_out.differs_from, start if seed is not None or other_code else math.inf)
         if other_settings(timeline.meta, cluster.recorder.meta):
             differs_from = 0.0
-            cluster.recorder.meta["changed"] = True  # already before the start
+            cluster.recorder.meta["changed"] = True  # other settings hold from time 0, and not only from ``start``
         if at is not None or settings:
             playback.play_before(start)
         elif left_out.text:  # some faults are left out: play to the exact place of the first
@@ -230,6 +233,8 @@ def _omissions(timeline: Timeline, calls: list[Call], without: Any, at: float | 
 
 def _is_after_omission(recorded: list[Call], left_out: Omissions) -> Callable[[Call], bool]:
     """Returns a function that says whether a call came after the first omitted call. The fork pauses there."""
+    # An omitted call that only planned its fault, before ``left_out.first``, does not count. If no omitted call is
+    # left, as for a random fault, the function is true for every call.
     made_then = [place for place in left_out.places if recorded[place].time >= left_out.first - SAME]
     later = {id(call) for call in recorded[min(made_then, default=0) :]}
     return lambda call: id(call) in later

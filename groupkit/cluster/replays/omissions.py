@@ -125,7 +125,9 @@ def _faults_in(timeline: Timeline, recorded: list[Fault], rows: Any) -> list[Fau
             raise ValueError(
                 f"this run has no {row.verb} like that at {row.time:.6g} s: take the row from the whole run's faults()"
             )
-        label = getattr(row, "name", getattr(row, "Index", None))  # distinguishes equal rows of one moment
+        # Two faults of one moment can be equal in all ``COLUMNS``. The pandas index of the row then gives its place:
+        # ``name`` of a Series, or ``Index`` from ``itertuples``. If that index does not fit, all of them are chosen.
+        label = getattr(row, "name", getattr(row, "Index", None))
         chosen.update([label] if label in equal else equal)
     return [recorded[place] for place in sorted(chosen)]
 
@@ -150,7 +152,11 @@ def _causes(fault: Fault, recorded: list[Fault], calls: Sequence[Call], candidat
 
 
 def _without_effect(given: list[Fault], recorded: list[Fault], calls: Sequence[Call], end: float) -> list[int]:
-    """Returns the places of the calls that changed nothing until ``end``, and are left out with ``given``."""
+    """Returns the places of the calls that changed nothing until ``end``, and are left out with ``given``.
+
+    A call changed nothing if no recorded fault fits it. It is left out if it came while a given fault lasted, and
+    either repeats that fault, or ``given`` has all lasting faults of the run. The module's docstring has examples.
+    """
     by_verb = defaultdict(list)
     for fault in recorded:
         by_verb[fault.verb].append(fault)
@@ -189,7 +195,14 @@ def _fits(call: Call, fault: Fault) -> bool:
 
 
 def _concerns(call: Call, fault: Fault) -> bool:
-    """Whether a call with the verb of ``fault`` acts on the same peers, message or drop rule."""
+    """Whether a call with the verb of ``fault`` acts on the same peers, message or drop rule.
+
+    A call and its fault have different layouts:
+
+    - A message: the call begins with its number, which is the third item of ``fault.args``.
+    - A partition: ``fault.args`` has all sides, also the side of the peers that the call does not name.
+    - Most others: ``cut("a", "b")`` gives the ``peer`` "a", and ``args`` that begin with "b". ``heal()`` has no peer.
+    """
     verb, arguments = call.action
     if DESCRIPTIONS[verb].acts_on == "message":
         _, _, number, *_ = fault.args

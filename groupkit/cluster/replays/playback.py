@@ -237,7 +237,12 @@ class Playback:
         return 0
 
     def _event_comes_first(self) -> bool:
-        """Whether an event of the moment of the next call runs before that call."""
+        """Whether an event of the moment of the next call runs before that call.
+
+        For example, a kill was recorded at 2 s after 40 events, and event 41 is also due at 2 s. An unchanged run makes
+        the kill first. A changed run does so only if the kill may have reacted to event 40: that event ran at 2 s too,
+        and 2 s is not after ``_reacted_until``. Otherwise event 41 comes first.
+        """
         world, call = self._world, self._calls[0]
         self.changed |= len(self._recorder.inputs) != self._input_count  # the user has made a call
         has_its_place = self._in_step and world.events == call.events
@@ -249,7 +254,9 @@ class Playback:
         """Whether an alarm of the moment of the next call, such as a timeout, runs before that call."""
         call = self._calls[0]
         due = [] if self._follows_directly() or self._event_is_due() else self._world.due_alarms(call.time)
-        # The timeout of each request has one alarm ``timeout_mark``. A "wake" leaves so many for after its call.
+        # ``due`` lists the functions of the alarms, the next one first. A ``timeout_mark`` comes just before the
+        # timeout of each request. With three marks due and the call ("wake", 1), two timeouts run first, and one
+        # afterwards.
         later_timeouts = call.arguments[0] if call.verb == "wake" else 0
         return bool(due) and (due[0] is not timeout_mark or due.count(timeout_mark) > later_timeouts)
 
@@ -271,8 +278,10 @@ class Playback:
         cluster, pump = self._cluster(), self._run.pump
         if cluster is None:
             return
-        # No code awaits the futures of these calls, so they must not receive an error that is meant for the user.
+        # ``undelivered`` is an error for the user, which the next future would get. No code awaits the futures of
+        # recorded calls, so the error is set aside during the call.
         undelivered, pump.errors.undelivered = pump.errors.undelivered, None
+        # With ``repeating``, ``Run.journal`` does not take this call for one of the user's.
         token, self._reactions.repeating = on_new_wait.set(None), True
         try:
             if old_calls.is_old_read(verb, arguments):

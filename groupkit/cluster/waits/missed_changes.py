@@ -10,6 +10,15 @@ The recorded rows, tuples ``(time, kind, peer, ...)``, are read only when such a
   an earlier wait of the same kind has returned.
 - A fault or a command that came later than the change may still end the wait. So the search stops at such a row, unless
   the group has *settled*: all running peers follow one leader, and no command is under way.
+
+After ``(time, kind, peer)``, the rows that are unpacked here have these fields (see ``timeline/schema.py``):
+
+- "state": role, term, the leader that the peer knows or None.
+- "log": first index, entries, last term, last index. The entries have replaced the log from the first index on.
+- "committed": the index. "online": whether the peer is online.
+
+A row "bond" is about the connection of two peers, "transfer" about a transfer of leadership, and "change" about a
+change of the voters.
 """
 
 from __future__ import annotations
@@ -235,4 +244,6 @@ class ChangeWait(RevealingWait[T]):
 
     def why(self) -> str:
         """Returns the reason why the wait has not ended: an obstacle, a change before the call, or both."""
+        # ``changes_later``: planned or random faults, or the calls of a fork, may still end the wait. ``stuck`` returns
+        # the obstacle, or "".
         return "" if self.search.run.changes_later() else self.search.explain(self.stuck())

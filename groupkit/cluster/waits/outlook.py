@@ -6,6 +6,10 @@ with it. So ``obstacle`` gives only reasons that are certain. A *host* runs Raft
 ``obstacles.py`` finds most reasons, such as a lost majority, or a group that has *settled*: it is healthy and idle.
 Background clients break the test for that. The pause between two writes looks idle, and a busy client may never pause.
 So while clients run, the reason depends on whether their writes can end the wait, see ``Writes``.
+
+A host is *awake* if it runs or only waits for its disk. Its *side* are the running peers that can affect it. A leader
+is *steady* if all running peers will follow it until the next fault. With ``by_moving``, ``may_write_to`` also counts a
+client that uses another peer now, but may switch to one of the given peers.
 """
 
 from __future__ import annotations
@@ -54,6 +58,7 @@ class Outlook:
         clients = run.clients.values()
         if run.changes_later():  # a planned or random fault may end any wait
             return ""
+        # This comes before the test for a majority: the log of an isolated leader can grow, although nothing commits.
         if host and self.writes is Writes.APPEND and _still_appends(host, hosts, clients):
             return ""
         why = obstacles.for_peer(host, hosts, self.outcome) if host else obstacles.for_group(hosts, self.outcome)
@@ -113,6 +118,7 @@ def _still_appends(host: RaftHost, hosts: Sequence[RaftHost], clients: Collectio
 def _in_step(host: RaftHost, leader: RaftHost) -> bool:
     """Whether the log of ``host`` is a beginning of the leader's log, with the same voters and no change under way."""
     node, leading = host.node, leader.node
+    # ``before``: the old voters during a joint change. ``requests.admin``: open requests, such as to change the voters.
     same_voters = (node.voters, node.before) == (leading.voters, leading.before) and not host.requests.admin
     return same_voters and leading.log.known_term_at(node.log.last) == node.log.last_term
 

@@ -32,11 +32,13 @@ STEADY: Final = frozenset({"heal", "thaw", "restart", "set_latency"})
 def standstill(run: Run) -> object:
     """Returns a value that changes when a group makes progress, or None if anything but Raft could end a wait."""
     world = run.world
+    # ``alarms`` are sleeps and timeouts. ``heap`` has the coming events; one far ahead may be a delayed message.
     if run.changes_later() or world.alarms or any(time > world.now + SLOWEST for time, *_ in world.heap):
         return None
     if run.clients or apps_of(run) or world.after_event is not None:  # that hook checks invariants and ``holds``
         return None
-    if world.rules or any(verb not in STEADY for verb, *_ in repairs(world)):  # the rules drop messages
+    # ``rules`` are those of ``cluster.drop``. ``repairs`` returns the calls that would undo the present faults.
+    if world.rules or any(verb not in STEADY for verb, *_ in repairs(world)):
         return None
 
     hosts = [host for process in world.processes.values() for host in process.hosts.values()]
@@ -45,6 +47,7 @@ def standstill(run: Run) -> object:
         return None
     # A peer that can win no election may still start one again and again. Its term is no progress.
     terms = [host.node.term for host in hosts if can_lead(host, hosts)]
+    # ``history`` grows with each fault, so a fault counts as progress, too.
     return len(world.history), terms, [(host.node.log.last, host.committed) for host in hosts]
 
 

@@ -14,6 +14,10 @@ The other attempts are returned too, so that ``grading_process.py`` can refuse a
 
 A class's *fingerprint* is a hash of its body, which shows whether the student has changed it. ``exercise.takes`` names
 the classes of a solution, such as a coordinator and a worker; those after the first are its *partners*.
+
+``exercise.begin`` is the source of the template, whose class is usually called "Mine". ``exercise.names`` are further
+names for that class, such as "MyVote" in a lesson. ``loaded.defined`` lists each definition of a ``Node`` class in the
+file, the oldest first. ``loaded.broken`` has the error for each class name whose last definition has failed.
 """
 
 from __future__ import annotations
@@ -63,6 +67,8 @@ class _Candidates:
     def __init__(self, exercise: Exercise, loaded: LoadedFile) -> None:
         self.exercise, self.loaded = exercise, loaded
         self.template = classes_in(exercise.begin)  # the name and the fingerprint of each class
+        # With a single class, ``takes`` is by default just ("solution",). The last class of the template gives the
+        # name.
         main = exercise.takes[:1] if len(exercise.takes) > 1 else [name for name, _ in self.template[-1:]]
         self.expected = [*exercise.names, *main]  # the usual names of the solution's first class
         self.latest = {  # the last definition of each name
@@ -186,6 +192,8 @@ class _Candidates:
         if inherited := exercise.inherited(cls):
             return f"{definition.name} inherits {', '.join(inherited)} from groupkit.textbook.Raft"
         if start is not None:
+            # If ``Start`` is a Raft, any subclass of ``textbook.Raft`` fits. ``unwritten`` names the missing base
+            # class.
             fits = issubclass(cls, start) or (issubclass(cls, Raft) and issubclass(start, Raft))
             return "" if fits else exercise.unwritten(cls).rstrip(".")
         lacking = [name for name in (*exercise.methods, *exercise.attributes) if not _may_have(cls, name)]

@@ -109,7 +109,12 @@ class Proposals(Turns):
         self.asked: set[str] = set()  # peers at which a client waits
 
     def random_turns(self) -> Iterator[Turn]:
-        """Yields random turns. Each is drawn after the one before it was played."""
+        """Yields random turns. Each is drawn after the one before it was played.
+
+        ``needed`` other peers make a majority with the proposer. Phase 2 of a complete turn reaches so many, and that
+        of an incomplete turn one fewer. A turn with a rival needs five peers: the proposer may have promised the rival,
+        and then cannot accept its own value. So the three remaining peers are its majority.
+        """
         last_value_in = dict.fromkeys(self.names, -1)  # the last turn in which each peer got a value
         before, between = self.random.choice((1, 1, 2, 3)), self.random.choice((0, 0, 1, 2))
         completions = [False] * before + [True] + [False] * between + [True]
@@ -181,6 +186,12 @@ class Proposals(Turns):
                 self.take_new(peer)  # they are lost
 
     async def _play_turn(self, turn: Turn) -> None:
+        """Delivers the peer's phase 1 again and again, until it sends phase 2. Then delivers that once.
+
+        Each attempt handles one batch of messages. For example: prepare (refused), prepare with a higher number
+        (promised), accept. ``sends`` runs the peer's clock until it has a new message, and returns False if none comes.
+        ``repeat_old`` does nothing if the sender is "".
+        """
         peer = turn.peer
         self.steps.append(str(turn))
         await self.repeat_old(turn.earlier, peer)

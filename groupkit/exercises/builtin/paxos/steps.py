@@ -122,6 +122,7 @@ class Peers(Directed):
             if self._phase_2_began is None and self.is_phase_2(message):
                 self._phase_2_began = world.now
             if self._phase_2_began is not None:
+                # Only the messages of the moment in which phase 2 began arrive. A retry or a later "chosen" is lost.
                 return world.now > self._phase_2_began or message.dst not in phase_2
             self.attempts += world.now not in self._phase_1_times
             self._phase_1_times.add(world.now)
@@ -137,7 +138,8 @@ class Peers(Directed):
         """Whether a proposer's message belongs to phase 2, which shows in that it contains a proposed value.
 
         A solution may send the value in phase 1, too. So the first message that is passed here counts as phase 1, and
-        so do all later messages of its kind.
+        so do all later messages of its kind. For example, after ``prepare(1, "x")`` every "prepare" is phase 1, and
+        ``accept(1, "x")`` is phase 2.
         """
         has_value = any(repr(value) in repr(message.payload) for value in self.proposed)
         if self._phase_1_kind is None:

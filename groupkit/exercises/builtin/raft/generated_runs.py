@@ -5,6 +5,8 @@ safety properties are checked after each event. A student reads the docstring of
 
 The base class ``Turns`` stops all clocks, and holds each message until it is delivered explicitly. A message that is
 passed over becomes *old*, and may arrive in a later turn. A *round* delivers one server's messages and their answers.
+``needed`` other servers make a majority with a candidate. ``sends(server, limit)`` runs the clock of that server until
+it has a message to deliver. ``run.history.committed`` lists the entries that any server has committed.
 """
 
 from __future__ import annotations
@@ -54,6 +56,7 @@ class Leaderships(Turns):
             listeners = followers if self.chance(0.7) else followers[:1]
             for _ in range(self.random.choice((1, 2, 4, 8, 8))):
                 await self._round(server, listeners)
+                # End the turn before more rounds repair that candidate's log. ``play`` tries to elect it next.
                 if self._dangerous_candidates():
                     return
                 if all(self._log(name) == self._log(server) for name in listeners):

@@ -59,6 +59,8 @@ class Servers(Directed):
                     await self.leader()
                     times.append(self.cluster.clock.now)
             self.cluster = None
+            # ``times`` says when each cluster had its first leader. The server with the shortest timeout usually wins,
+            # so the longest timeout is estimated as a multiple. 0.2 s stands in if no leader was elected.
             self.shared["timeout"] = 1.6 * median(times or [0.2])
             self.shared["first election"] = min(times or [0.2])
         self.timeout: float = max(0.3, self.shared["timeout"])
@@ -135,7 +137,11 @@ class Servers(Directed):
         return await self.leader()
 
     async def favour(self, server: str, condition: Any) -> bool:
-        """Lets only this server begin elections. Returns whether ``condition(node)`` became true of it."""
+        """Lets only this server begin elections. Returns whether ``condition(node)`` became true of it.
+
+        The first attempt lasts 3 election timeouts. It fails if the voters ignore candidates while they still trust a
+        leader, since their stopped timers never run out. So their clocks run once, and a longer attempt follows.
+        """
         for timeouts in (3, 6):
             self.only_clock(server)
             if await self.until(lambda nodes: condition(nodes[server]), timeouts * self.timeout):
