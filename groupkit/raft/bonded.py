@@ -180,7 +180,10 @@ class BondedRaft(Raft):
     def refuse_append(self, src: str, message: Append) -> bool:
         """Refuse entries as Raft does, and also if the leader's log differs within this peer's snapshot.
 
-        Then this peer needs another snapshot, and says so by ``hint_index`` -1."""
+        Then this peer needs another snapshot, and says so by ``hint_index`` -1. Returns whether it has refused.
+
+        The snapshot ends at index ``log.base``, and its entries cannot be removed one by one. ``known_term_at`` still
+        has their terms. With base 10 and a message of the entries 8 to 12, the terms at 7 and 10 are compared."""
         log, prev, entries = self.log, message.prev_index, message.entries
         if prev < log.base:  # compare the terms at both ends of the part of the message that the snapshot covers
             place = min(log.base - prev, len(entries))
@@ -195,6 +198,9 @@ class BondedRaft(Raft):
         log = self.log
         if log.known_term_at(message.index) != message.index_term:
             return True
+        # ``message.past`` has the terms of the leader's whole log as (last index, term) pairs, like ``log.runs``.
+        # Example: the leader's snapshot ends at 5, this peer's at 10, and the logs differ from index 8 on. The terms
+        # at 5 agree, but this peer's snapshot includes the wrong entries 8 to 10, so it must be replaced.
         leaders_last, _ = message.past[-1] if message.past else (0, 0)
         return common_prefix(log.runs(log.last), message.past) < min(log.base, leaders_last)
 

@@ -77,6 +77,7 @@ class _ImportsUnpickler(pickle.Unpickler):
         package = module.partition(".")[0]
         # ``find`` refuses a module that is not imported, but a package may import its submodules lazily. So import
         # the module here if its package is imported already, or is known to be harmless.
+        # Never import a ``package.__main__``: that could start the program of the package.
         if module not in sys.modules and "__main__" not in module:
             installed = package not in sys.stdlib_module_names and (package in sys.modules or package in DATA_CLASSES)
             if installed or _is_allowed_stdlib(module):
@@ -101,7 +102,10 @@ def _attribute(*arguments: Any) -> Any:
 
 
 def _is_usable(real: Any, module: str, name: str) -> bool:
-    """Whether a pickle may name ``real``, though it is not known to be data."""
+    """Whether a pickle may name ``real``, though it is not known to be data.
+
+    Classes of exceptions are allowed. Modules, groupkit's own code and the names in ``RUNS_CODE`` are not. Of the
+    standard library, only ``OF_VALUES`` is allowed: ``heapq.heappush``, but not ``os.remove``. All else is allowed."""
     if isinstance(real, type) and issubclass(real, Exception):
         return True
     if isinstance(real, type(sys)) or (package_of(real) != "json" and RUNS_CODE.fullmatch(name.rpartition(".")[2])):

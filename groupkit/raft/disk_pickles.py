@@ -176,7 +176,10 @@ class _DataStandIn(metaclass=_DataStandInType):
 
 
 def _is_factory(function: Any, *arguments: Any) -> bool:
-    """Whether ``partial`` may have this function: it makes data, or it is the user's own."""
+    """Whether ``partial`` may have this function: it makes data, or it is the user's own.
+
+    ``function`` is a stand-in. A lambda or a local function is pickled as a call of the placeholder ``local_function``,
+    so its stand-in is an object. The stand-in of a named function or class is a class."""
     if getattr(type(function), "real", None) is local_function:
         return True
     if not isinstance(function, _DataStandInType) or function.real in WITH_ARGUMENTS:
@@ -199,13 +202,18 @@ def _stand_in(label: str, real: Any, may_be_called: bool) -> _DataStandInType:
 
 
 def _attribute(owner: Any, name: str) -> _DataStandInType:
-    """Stands for ``getattr``, by which time zones, methods and, in some Pythons, members of enums are pickled."""
+    """Stands for ``getattr``, by which time zones, methods and, in some Pythons, members of enums are pickled.
+
+    ``owner`` is a stand-in for a class or an object, or a plain value such as a dict. Four cases are allowed:
+    ``ZoneInfo._unpickle``, one of the ``METHODS`` of data (``Random().choice``), a member of an enum, and a user's
+    method. The pickle may call only the first, which rebuilds a time zone."""
     real = getattr(owner if isinstance(owner, _DataStandInType) else type(owner), "real", None)
     is_zone = real == "zoneinfo.ZoneInfo" and name == "_unpickle"
     attribute = getattr(real, name, None) if isinstance(real, type) else None
     if real is the_owner:  # a bound method of the state machine, whose class the pickle does not name
         methods = (getattr(machine, name, None) for machine in _machines())
         attribute = next(filter(_is_users_code, methods), None)
+    # ``real`` is a string for what ``DATA_CLASSES`` or ``STORABLE_FUNCTIONS`` lists, such as "random.Random".
     of_data = name in METHODS and (isinstance(real, str) or type(owner) in (dict, list, set))
     function = getattr(attribute, "__func__", attribute)  # of a class method
     if not (is_zone or of_data or isinstance(attribute, enum.Enum) or _is_users_code(function)):
@@ -221,6 +229,7 @@ def _is_listed(module: str, name: str) -> bool:
     if name not in DATA_CLASSES.get(package, "").split():
         return False
     import_module(LOADED_BY.get(package, package))
+    # ``.core.``: a pickle of NumPy 1 names ``numpy.core.multiarray``, which NumPy 2 has moved to ``numpy._core``.
     return module in sys.modules or package == "groupkit" or module.replace(".core.", "._core.") in sys.modules
 
 

@@ -75,7 +75,11 @@ class Reactions:
         return steers
 
     def learn(self, way: str, counted: bool = False) -> None:
-        """Note that code learns something now. At the end of a wait, ``counted`` is the result of ``begin_wait``."""
+        """Note that code learns something now. At the end of a wait, ``counted`` is the result of ``begin_wait``.
+
+        Example: request, answer at 1 s, request, answer at 2 s. The first answer puts ``ANSWER`` into ``_used``. The
+        second request makes that way steering, and sets ``found["requests"]`` to 1. The second answer sets it to 2 at
+        once: with another answer, the code might have made a third request."""
         found = self.found
         if counted:
             found["waiting"] -= 1

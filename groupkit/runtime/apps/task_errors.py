@@ -86,6 +86,7 @@ class TaskError:
         for future in waiting:
             for callback, _ in asyncio_internals.callbacks_of(future):
                 if getattr(callback, "__globals__", None) is vars(asyncio.tasks):
+                    # ``gather`` adds a callback to each of its futures. The closure lists them all as ``children``.
                     gather = inspect.getclosurevars(callback).nonlocals
                     children = gather.get("children", ()) if gather.get("return_exceptions") else ()
                     if any(child.exception is self._stand_in() for child in children):
@@ -114,8 +115,12 @@ class TaskError:
         future.add_done_callback(keep_from_log)
 
     def _asked_by(self, caller: FrameType) -> None:
-        """Handles a call of ``exception()``. From the app it is a read; from asyncio it may pass the exception on."""
-        if caller.f_globals is vars(asyncio.futures):
+        """Handles a call of ``exception()``. From the app it is a read; from asyncio it may pass the exception on.
+
+        For example, the app awaits ``gather(a, b)``, and ``a`` raises. A callback inside ``gather`` then calls
+        ``a.exception()``. Its frame is ``caller``, and ``outer`` and ``return_exceptions`` are variables in asyncio's
+        source. The app has seen nothing yet, so ``outer``, the future that ``gather`` has returned, is watched next."""
+        if caller.f_globals is vars(asyncio.futures):  # asyncio copies the outcome, as for ``run_coroutine_threadsafe``
             self._watch_chained(caller.f_locals.values())
             return
         if caller.f_globals is not vars(asyncio.tasks):

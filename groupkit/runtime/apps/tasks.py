@@ -14,6 +14,7 @@ decides what happens:
   creates, what it prints and logs, and with virtual time its calls of ``time`` and ``random``.
 - If the app has ended, the task is cancelled again at each ``await``, so that its ``finally`` blocks come to an end.
 - If the app is *halted*, the task waits as during a freeze. It has ended, but its ``finally`` blocks run only later.
+  That happens when the peer of an app with ``cleanup=False`` is killed.
 
 The callbacks that an app plans reach ``step`` through ``callbacks.py`` and ``timers.py``.
 
@@ -281,11 +282,15 @@ class AppTasks:
         is_main = task is self._main_task
         if is_main:
             self._main_task = None
+        # Nothing has cancelled the app, so its function has awaited something cancelled, as in ``child.cancel();
+        # await child``. Without a failure, the function would stop in silence.
         if is_main and isinstance(error, asyncio.CancelledError) and not (self.ended or task.cancelling()):
             error.add_note("The app was not cancelled itself: catch this where it awaits what was cancelled.")
             self.fail(error)
         if isinstance(error, StopIteration | asyncio.CancelledError | KeyboardInterrupt):
             return
+        # Do not wait for a read where none can come (the main task, an app that was halted), or where the exception
+        # must end the whole app. ``Stopped`` comes from the stop button.
         if is_main or self._crashed or isinstance(error, SystemExit | EndlessLoop | Stopped):
             task.add_done_callback(keep_from_log)
             self.fail(error)
@@ -299,6 +304,8 @@ class AppTasks:
 
     def _expect_reading(self, task: asyncio.Future[Any], error: BaseException) -> None:
         """Keeps the exception of ``task`` as a ``TaskError``, since the app may still read it."""
+        # ``lost``: this Python lacks private names of asyncio that ``TaskError`` needs to notice a read. The app may
+        # handle the exception unnoticed, so only the like of a failed ``assert`` fails it.
         if asyncio_internals.CALLBACKS.lost or asyncio_internals.GATHER.lost:
             if not is_excusable(error):
                 self.fail(error)
@@ -366,7 +373,7 @@ class _Steps(Coroutine[Any, Any, Any]):
             if app.ended:
                 self._cancel_again()
             elif awaited is not None and app.timers is None and self._sleeps():
-                app.pump.waiters.wall_clock.app_sleeps()
+                app.pump.waiters.wall_clock.app_sleeps()  # warns that this ``asyncio.sleep`` takes wall time
         except BaseException as raised:
             app.task_finished(self, raised)
             if isinstance(raised, SystemExit):  # asyncio would end the real process

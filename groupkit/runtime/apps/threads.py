@@ -37,8 +37,10 @@ def context_of_thread(loop: object) -> Context | None:
     """Returns the context of the app on ``loop`` that has started this thread. None if there is none, or it ended."""
     thread = threading.current_thread()
     context: Context | None
+    # A new thread can get here before the step that has started it ends. It is not in ``_app_contexts`` yet, so it
+    # takes the context of the running step. If no step runs, the default ``[thread]`` leads to ``_app_contexts``.
     threads_before, context = _running_steps.get(loop, ([thread], None))
-    if thread in threads_before:  # otherwise the step that has started it is still running
+    if thread in threads_before:
         context = _app_contexts.get(thread)
     if context is None:
         return None

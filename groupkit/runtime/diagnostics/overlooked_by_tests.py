@@ -45,6 +45,8 @@ class UnreadErrors:
         """Returns the exceptions that were collected since the last call, and forgets them."""
         raised = [error for task in self._tasks if (error := asyncio_internals.exception_of(task)) is not None]
         futures: list[asyncio.Future[Any]] = [*self._tasks]
+        # Only private attributes of a task show whether its exception was read. ``check_names`` sets
+        # ``FAILED_TASKS.lost`` if this Python lacks them. The test must not pass unchecked then.
         if raised:
             asyncio_internals.check_names()
         if raised and asyncio_internals.FAILED_TASKS.lost:

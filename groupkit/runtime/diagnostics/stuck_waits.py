@@ -17,7 +17,9 @@ waits for and which faults are in force. The wait fails only after an hour of *s
 running, no other thread lived, and no group has made progress (``cluster/waits/standstill.py``).
 
 A wait has three methods that return a reason, or "": ``stuck`` gives only a certain one, ``_overdue`` also a likely
-one, and ``why`` the text for the user.
+one, and ``why`` the text for the user. A wait is ``timed`` if it ends at a known virtual time at the latest, as a sleep
+or a call with ``timeout=`` does. ``pump.waiters.awaited`` maps each wait that code outside the apps awaits to the
+virtual time of its first await, the oldest first.
 """
 
 from __future__ import annotations
@@ -166,6 +168,9 @@ class StuckWaits:
         if pump.loop.time() < self._next_check:
             return
         self._next_check = pump.loop.time() + CHECK_EVERY
+        # An app that loops wakes its task again and again, so ``check_stuck`` may never get to fail a wait. Example: a
+        # script awaits ``leader_elected()`` without a majority, while an app polls each second. That wait fails here,
+        # after an hour. In a notebook the user can still act, so the cell only gets a hint.
         may_have_apps = bool(pump.world.watchers)  # apps (users' coroutines on peers) register as a watcher
         overdue = pump.pace.infinite and may_have_apps and self._longest_wait(pump) > OVERDUE
         if overdue and in_script() and not any(wait.timed for wait in pump.waiters.awaited):
@@ -187,7 +192,7 @@ class StuckWaits:
         """Counts one check for the first wait of the running cell that has a reason not to end.
 
         After ``CHECKS_BEFORE_HINT`` checks in a row with one ``cause``, logs a hint with ``state`` and that reason."""
-        with HINTS:
+        with HINTS:  # turns an exception, as from a changed private name of asyncio, into one warning
             self._count(pump, cause, state, reason_of)
 
     def _count(self, pump: Pump, cause: object, state: str, reason_of: Callable[[Wait[Any]], str]) -> None:

@@ -29,7 +29,15 @@ CHECK_EVERY = 0.05  # seconds of wall time between two checks for an interrupt
 
 
 class Interrupts:
-    """Counts the interrupts during ``catch_interrupts``; those after the first ``ignored`` ones are raised at once."""
+    """Counts the interrupts during ``catch_interrupts``; those after the first ``ignored`` ones are raised at once.
+
+    ``before`` is the handler of SIGINT that this one replaces. It is called in two cases:
+
+    - It is a ``FirstPressForCell``: the blocking call runs in the background of a notebook. The first press of the stop
+      button then goes to the running cell, and is not counted here.
+    - The user's program has installed it (``is_own_handler``), and not Python, asyncio, the kernel or groupkit.
+
+    A ``KeyboardInterrupt`` from ``before`` is suppressed, and that interrupt is counted like any other."""
 
     def __init__(self, ignored: int, before: Any = None) -> None:
         self.count = 0
@@ -39,7 +47,7 @@ class Interrupts:
         """Handles SIGINT: counts it, and raises ``KeyboardInterrupt`` unless it is among the ignored ones."""
         with suppress(KeyboardInterrupt):
             if isinstance(self.before, FirstPressForCell):
-                self.before(number, frame)  # it raises at the second press
+                self.before(number, frame)  # from the second press on, it raises and so skips the ``return``
                 return
             if is_own_handler(self.before):
                 self.before(number, frame)
@@ -70,7 +78,7 @@ def catch_interrupts(ignored: int = 1) -> Iterator[Interrupts]:
     if not callable(before) or not on_main_thread():
         yield Interrupts(ignored)
         return
-    if isinstance(before, Interrupts):
+    if isinstance(before, Interrupts):  # a nested block: use the handler that the outer block has replaced
         before = before.before
     elif needs_first_press_for_cell(before):
         before = FirstPressForCell(before)
