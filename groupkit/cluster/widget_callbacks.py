@@ -56,7 +56,13 @@ def _watch_callback(comm: Any) -> Iterator[None]:
     callback_task = asyncio.current_task()
     waits: list[Wait[Any]] = []
 
-    def note(wait: Wait[Any]) -> None:  # new tasks inherit this function with their context, but await for themselves
+    def note(wait: Wait[Any]) -> None:
+        """Collect a new future of groupkit, if the callback itself has made it.
+
+        Tasks, timers and threads may inherit ``on_new_wait``, and then call this function, too. Their futures are left
+        out: they are made after the callback (not ``running``), in a thread without a loop, or in another task.
+        ``in_script()`` leaves out those of a ``groupkit.run(main)`` in the callback, which ``main`` can await.
+        """
         if running and not in_script() and asyncio_internals.running_loop() and asyncio.current_task() is callback_task:
             waits.append(wait)
 
@@ -76,11 +82,12 @@ def _watch_callback(comm: Any) -> Iterator[None]:
     for future in started.union(*map(asyncio_internals.gathers_of, started)):
         future.add_done_callback(partial(_show_later_if_failed, cell))
     for task in started:
-        with OUTPUT:
+        with OUTPUT:  # turns an exception into a warning, which is given once
             _print_below(cell, task)
 
     error = getattr(sys, "last_value", None)  # IPython sets it when it prints a traceback
-    # If the traceback begins elsewhere, an ``Output`` widget has caught the error and shows it.
+    # A traceback begins where the error was caught. If that is not in ipywidgets' code that calls the callbacks, an
+    # ``Output`` widget has caught the error and shows it already.
     if error not in (None, error_before) and _traceback_modules(error)[:1] == ["ipywidgets.widgets.widget"]:
         _show_traceback(cell, "the callback of a widget", error)
 
@@ -92,7 +99,8 @@ def _print_below(cell: cells.Cell, task: asyncio.Task[Any]) -> None:
     """
     frame, context = getattr(task.get_coro(), "cr_frame", None), asyncio_internals.next_context(task)
     if context is not None and frame is not None and frame.f_globals.get("__name__") == "__main__":
-        # ipykernel keeps there the request that output belongs to. Early versions of 6 do not.
+        # ipykernel sends output to the "parent" request, which it keeps in context variables. So the task gets the
+        # cell's values of these. Early versions of ipykernel 6 have no such variables, so warn only from version 7 on.
         parents = [variable for variable in cell.context if "parent" in variable.name]
         if not parents and sys.modules["ipykernel"].version_info >= (7,):
             OUTPUT.lose("its context variables have other names")

@@ -44,7 +44,7 @@ class MainModule:
         self.lazy = False  # whether ``from __future__ import annotations`` has run
         self._effects = CallEffects(self.variables)
         for cell in self._cells():
-            with suppress(SyntaxError, ValueError):  # a cell that did not run either
+            with suppress(SyntaxError, ValueError):  # IPython also keeps cells that do not compile
                 self._read(cell)
 
     def _cells(self) -> list[str]:
@@ -75,7 +75,14 @@ class MainModule:
         return sys.maxsize
 
     def _add(self, node: ast.stmt, lines: list[str], ended: bool) -> None:
-        """Add a statement, and note which names it defines and which it changes."""
+        """Add a statement, and note which names it defines and which it changes.
+
+        A definition replaces the ``positions`` of a name, and a change adds to them. After ``x = []`` and
+        ``x.append(1)`` they are [0, 1]; after a further ``x = []`` they are [2]. ``x += [1]`` counts as a change.
+
+        ``ended`` is False for the statement that is running now, such as the ``main()`` that has led here. What its
+        calls change is ignored, or the other script would copy that call as a part of a variable's definition.
+        """
         first = min(part.lineno for part in (node, *getattr(node, "decorator_list", ())))
         text, position = "\n".join(lines[first - 1 : node.end_lineno]), len(self.statements)
         code = compiled(text, self.lazy)

@@ -38,7 +38,7 @@ def _textbook_method(name: str) -> FunctionType | None:
 def _is_copy(solution: type[Node], name: str) -> bool:
     """Whether a method is that of the textbook, or has the same instructions.
 
-    The second does not count for a method of one line, which may be the same by chance.
+    Equal instructions do not count if the textbook's method has one line: a student may write the same by chance.
     """
     method, original = inspect.getattr_static(solution, name, None), _textbook_method(name)
     if isinstance(method, FunctionType) and method is not original:
@@ -65,7 +65,13 @@ def _student_functions(solution: type[Node]) -> Iterator[FunctionType]:
 
 
 def _textbook_calls(function: FunctionType, solution: type[Node]) -> Iterator[str]:
-    """Yields the methods of the textbook that a function calls: ``Raft.take(self, ...)`` or ``super().take(...)``."""
+    """Yields the methods of the textbook that a function calls: ``Raft.take(self, ...)`` or ``super().take(...)``.
+
+    This is a guess from the names in the bytecode. ``take`` counts if the function uses that name, and also a class
+    whose ``take`` is the textbook's. The class may be a global variable or in the closure; the module ``textbook``
+    stands for ``Raft``. If the function uses ``super``, the first base class is examined in place of each such class,
+    and so is the first base of the class that defines the function.
+    """
     names = function.__code__.co_names
     cells = [cell.cell_contents for cell in function.__closure__ or () if _has_value(cell)]
     values = [Raft if value is textbook else value for value in map(function.__globals__.get, names)] + cells

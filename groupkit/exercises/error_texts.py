@@ -57,6 +57,10 @@ def line_of(error: BaseException | None, with_file: bool = False) -> str:
 
 
 def _with_student_method(text: str, error: BaseException | None) -> str:
-    """Returns the text of an error with the student's method in place of the method of ``Start`` that called it."""
+    """Returns the text of a ``NodeFailed`` with the student's outermost function in place of the handler's name.
+
+    The handler may be inherited from groupkit. If it has called the student's ``grants_vote``, which raised ``error``,
+    then "MyVote.<handler> raised ..." becomes "MyVote.grants_vote raised ...".
+    """
     frames = _student_frames(error)
     return re.sub(r"\.\w+ raised ", f".{frames[0].name} raised ", text, count=1) if frames else text

@@ -51,8 +51,9 @@ def list_files(folder: Path) -> dict[tuple[str, ...], Path]:
 def unpack(archive: Path, folder: Path) -> dict[tuple[str, ...], Path]:
     """Unpacks a zip archive. Returns the path of each file by its name in the archive, a tuple of folders and file.
 
-    The name of an empty folder ends with "". In place of a file that is too large or damaged there is one that says so.
-    Ignored files are only listed.
+    "ann/raft.py" has the name ``("ann", "raft.py")``, and the empty folder "bob/" has ``("bob", "")``. Other folders
+    are not listed. Empty folders and ignored files are not unpacked: their path is ``folder``, as a placeholder.
+    A file that is too large gets the content ``TOO_LARGE``, and a damaged one ``NOT_UNPACKED``.
     """
     unique = UniquePaths(folder)
     paths: dict[tuple[str, ...], Path] = {}

@@ -18,7 +18,8 @@ from groupkit.exercises.grading.file_formats import decoded
 
 Graded = Sequence[tuple[Submission, str]]  # each submission with its points, or with "" if it has no grade
 MOODLE_HEADER: Final = ["Identifier", "Full name", "Grade", "Last modified (grade)"]
-# A name that matches is a reason to refuse. One that does not match proves nothing, since a group may have any name.
+# The word "group" or "team" in several languages. If it is in a submission's name, the id may not be a student's, and
+# a table could grade the wrong person. A name without the word proves nothing, since a group may have any name.
 GROUP_NAME: Final = re.compile(r"\b(groupe?|grupp?[eoa]?|groep|team|[eé]quip[eo])(?![^\W\d])", re.IGNORECASE)
 WITH_WORKSHEET: Final = "download the assignment's grading worksheet, and name it with --worksheet"
 OVERWRITE: Final = (

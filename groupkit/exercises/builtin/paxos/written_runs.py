@@ -2,6 +2,15 @@
 
 ``steps.py`` has the steps. In a ``turn``, only one proposer acts. ``phase_1`` and ``phase_2`` name the peers, one
 letter each, that its prepare and accept messages reach. ``outbid`` gives a proposer the highest number.
+
+- ``start`` makes a new cluster, and ``direct`` makes one for turns.
+- ``propose`` sends a client's request. ``begin`` also waits for the peer's first message, and ``ask`` for the answer.
+- ``offer`` plays a turn until the accept messages are sent, and ``choose`` until the proposer knows the chosen value.
+- ``hold("a", until=LATE)`` delays the messages that a has sent. ``skip_to(LATE)`` waits until just before they arrive.
+- ``hops(2)`` waits for two message delays.
+
+A scenario needs no assertion: the invariant ``Agreement`` fails it if two values are chosen. Students see the docstring
+of a scenario as its description.
 """
 
 from __future__ import annotations
