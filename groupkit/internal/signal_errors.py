@@ -45,7 +45,14 @@ class _Watch:
         self.process: int | None = os.getpid()  # None after the call. A forked worker inherits the handlers
 
     def call(self, handler: Any, stops_call: bool, number: int, frame: FrameType | None) -> None:
-        """Calls ``handler``. Without ``stops_call``, any exception but ``SystemExit`` belongs to the run."""
+        """Calls ``handler``. If it raises an exception, keeps that in ``error`` and raises ``interrupt`` instead.
+
+        The exception passes unchanged in three cases:
+
+        - It is a real ``KeyboardInterrupt``, which ends the call anyway.
+        - ``stops_call`` is false and it is no ``SystemExit``, such as the ``TimeoutError`` of a run's own alarm.
+        - The ``signals_end_it`` block has ended, or this is a forked worker. No code would raise ``error`` later.
+        """
         try:
             handler(number, frame)
         except BaseException as error:
@@ -56,6 +63,7 @@ class _Watch:
             if self.error is None:
                 self.error = error
             # Raised in asyncio's own code, an exception can lose the wake-up of a task. The loop would never close.
+            # So ``check_signals`` raises the interrupt again if the loop still runs after ``CLEAN_UP_SECONDS``.
             with suppress(RuntimeError):  # no loop runs
                 loop = asyncio.get_running_loop()
                 loop.call_soon_threadsafe(loop.call_later, CLEAN_UP_SECONDS, check_signals, context=Context())

@@ -68,7 +68,11 @@ class RequestOperation:
 
     @property
     def counts(self) -> bool:
-        """Whether the operation belongs to the history: it does not if it was only refused."""
+        """Whether the operation belongs to the history. It is left out only if it was refused and has had no effect.
+
+        Say ``a`` refuses the first try, and ``b`` receives the second but never answers. Then ``held`` is 1, and the
+        operation counts, since ``b`` may have applied it. If ``b`` refuses too, it no longer counts.
+        """
         return self.answered or bool(self.held) or not self.refused
 
 

@@ -142,7 +142,11 @@ def plot_steps(timeline: Timeline, steps: int, options: dict[str, Any]) -> Any:
 
 
 def continued(start: Exploration, subject: Subject, limits: Limits) -> Search:
-    """Returns the search for ``start=``: the one that gave up, or a new one that begins after the violation."""
+    """Returns the search for ``explore(start=...)``. Raises ``ValueError`` if ``start`` cannot be continued.
+
+    - After "broken", ``start._search`` is None. A new search begins at the violation, and may have other ``limits``.
+    - After "gave up", ``start._search`` is the unfinished search. It goes on, so its limits cannot change.
+    """
     if start.verdict == "holds":
         raise ValueError("start holds, so nothing is left to continue: leave out start, and give larger limits")
     if start._stopped:

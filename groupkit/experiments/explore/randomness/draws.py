@@ -52,14 +52,20 @@ class Script:
         self.method = ""  # of ``Dice``, while a node calls it
         self.line: Any = None  # of that call
         self.harmless: list[Any] = []  # the timeouts of the event, and the numbers in ignored attributes
-        self.seeded: PeerRandom | None = None  # after ``seed(...)``, nothing is left to chance
+        self.seeded: PeerRandom | None = None  # set by ``Dice.seed(x)``: later draws use it instead of ``choices``
 
     def below(self, count: int) -> int:
-        """Returns the result of the next draw, from 0 to ``count - 1``."""
-        # A large range is sampled near both of its ends.
+        """Returns the result of the next draw, from 0 to ``count - 1``.
+
+        The search tries all of 6 results, but of 100 only 0 and 99. Of a million, the first peer gets 1 and 999,998,
+        and the second peer 2 and 999,997, so that their random ids differ.
+
+        A draw that would exceed ``MAX_COMBINATIONS`` gets one pseudo-random result. Without that, a loop such as
+        ``while self.random.random() < 0.5`` would get the low sample for ever.
+        """
         margin = 0 if count < MIN_ID_RANGE else count // MIN_ID_RANGE * (self._peer_index + 1)
         results: Sequence[int] = range(count) if count <= MAX_ENUMERATED else (margin, count - 1 - margin)
-        if self._combinations * len(results) > MAX_COMBINATIONS:  # it also ends a loop that draws until the result fits
+        if self._combinations * len(results) > MAX_COMBINATIONS:
             results = [self._fallback.randrange(count)]
         self._combinations *= len(results)
         position = len(self.draws)
@@ -165,7 +171,12 @@ class Dice(PeerRandom):
 
 
 def _following_the_script(name: str) -> Callable[..., Any]:
-    """Returns the method ``name`` of ``Dice``."""
+    """Returns the method ``name`` of ``Dice``. Its results have one of three sources.
+
+    - Outside a ``ScriptedEvent`` there is no script, and the ``Dice`` is an ordinary generator.
+    - After the handler has called ``self.random.seed(x)``, the ordinary generator ``script.seeded`` draws.
+    - Otherwise the script decides. Only these draws are recorded, so only they make the search branch.
+    """
 
     def draw(self: Dice, *arguments: Any, **named: Any) -> Any:
         script = self._script()

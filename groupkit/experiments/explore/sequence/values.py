@@ -23,10 +23,14 @@ def values_along(
 ) -> dict[str, list[Values]]:
     """Returns the shown attributes of each peer: at the beginning, and after each of ``actions``.
 
-    An attribute in ``ignore`` is left out: the search keeps its value from any way to a state, not from this one.
+    An attribute in ``ignore`` is left out: the search merges states that differ only in it, so its stored value may
+    come from another path than ``actions``.
+
+    A node class may list the attributes to draw in ``shows``. Other attributes are then hidden, except the standard
+    ones (role, term, ...) and those that the last step or a restart has changed. These may explain the violation: with
+    ``shows = ("term",)``, a ``vote`` that a restart has erased is still drawn.
     """
     values = {peer: _all_values(model, own, ignore) for peer, own in states.items()}
-    # ``shows`` may leave out what explains the violation. The last step has changed that, or a crash has erased it.
     needed = set(STANDARD_ATTRIBUTES)
     for step, action in enumerate(actions, 1):
         if action.kind == "restart" or step == len(actions):
@@ -100,7 +104,7 @@ def shortened(text: str, other: str = "") -> str:
     if len(text) <= LONGEST:
         return text
     differences = (place for place, (letter, others) in enumerate(zip(text, other)) if letter != others)
-    same = next(differences, min(len(text), len(other))) - LONGEST // 4  # the rest of what is equal stays, as context
-    if same > LONGEST // 4:
+    same = next(differences, min(len(text), len(other))) - LONGEST // 4  # keep some context before the difference
+    if same > LONGEST // 4:  # drop a long common prefix, except its first character, such as "["
         text = f"{text[0]}…{text[same:]}"
     return text if len(text) <= LONGEST else f"{text[: LONGEST // 2]}…{text[-LONGEST // 2 :]}"
