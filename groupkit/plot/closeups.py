@@ -1,8 +1,10 @@
-"""Chooses what gets a close-up below the whole run, and numbers it above the run.
+"""Chooses the outages that get a close-up (a zoomed chart) below the chart of the whole run, and numbers them.
 
-All close-ups of a figure have one scale, so their widths can be compared. An outage that would be too narrow on that
-scale, or would make one that is preferred too narrow, gets none. Nor does one whose close-up would only show a flat
-committed index.
+Here an *outage* is a bar with one of four styles: ``OUTAGE`` (no leader has a majority), ``STUCK`` (a client does not
+succeed, although the group works), ``REVERTED`` (acknowledged writes are lost) and ``VIOLATION`` (of safety).
+
+All close-ups of a figure have one scale, so their widths can be compared. So an outage of 1 s cannot be read beside one
+of 100 s. Of two such outages, only the worse one (``rank_of``) gets a close-up.
 """
 
 from __future__ import annotations
@@ -18,7 +20,7 @@ from groupkit.timeline.figure.shapes import SMALL, Label, Ring, Scale, Shape
 
 # Pixels
 MIN_READABLE_WIDTH: Final = 60.0  # a narrower outage has no room for the labels of its faults
-MIN_LABELLED_WIDTH: Final = 30.0  # it has none for its duration
+MIN_LABELLED_WIDTH: Final = 30.0  # a narrower outage has no room for the label with its duration
 MIN_CLOSEUP_WIDTH: Final = 230.0  # of a close-up, with the names of its lanes
 NAMES_WIDTH: Final = 70.0  # what these names take
 NUMBERS_HEIGHT: Final = 19.0  # the height of the row of numbers
@@ -47,8 +49,11 @@ def choose(
 ) -> list[CloseUp]:
     """Returns at most ``limit`` close-ups, the worst first. A client gets one only if it is still stuck ``now``.
 
-    ``whole`` is the scale of the whole run. It needs none while an election, or each outage, has room for a duration.
-    With ``commits``, those that would be flat are left out.
+    ``whole`` maps the seconds of the run (``low`` to ``high``) to pixels (``first`` to ``last``); its ``unit`` is
+    seconds per pixel. There are no close-ups if every outage is already wide enough there for a label. An outage counts
+    as at least as long as ``election_time``, the shortest election timeout.
+
+    ``commits`` has the committed indexes over time. If it is given, outages for which ``_is_flat`` holds are left out.
     """
     outages = [bar for bar in bars if bar.style in (OUTAGE, VIOLATION) or (bar.style == STUCK and bar.end >= now)]
     outages += [bar._replace(start=bar.end) for bar in bars if bar.style == REVERTED]  # when the writes were lost
@@ -61,7 +66,8 @@ def choose(
     for outage in sorted(narrow, key=lambda one: rank_of(one.style, one.start, one.end, now)):
         is_shown = any(closeup.start <= outage.start and outage.end <= closeup.end for closeup in chosen)
         if len(chosen) < limit and not is_shown:
-            # It replaces the close-ups of what happens during it, such as a loss and the violation that follows.
+            # This outage takes the place of those chosen ones that lie within it, such as lost writes and a violation.
+            # If the new selection does not fit on one scale, the earlier selection stays.
             wanted = [outage if _is_during(closeup.outage, outage) else closeup.outage for closeup in chosen] + [outage]
             distinct = [one for index, one in enumerate(wanted) if one not in wanted[:index]]
             chosen = _on_one_scale(distinct, whole, election_time) or chosen
@@ -84,9 +90,8 @@ def _is_flat(outage: Bar, commits: Commits, whole: Scale, election_time: float) 
 
 def _on_one_scale(outages: Sequence[Bar], whole: Scale, election_time: float) -> list[CloseUp]:
     """Returns a close-up of each outage; or none, if one of them would be too narrow."""
-    lengths = [
-        max(election_time, one.end - one.start) for one in outages
-    ]  # a shorter one is read with its surroundings
+    # A short outage, or a single moment such as a violation, counts as one election timeout.
+    lengths = [max(election_time, one.end - one.start) for one in outages]
     span = min(whole.high - whole.low, max(LEAST_SPAN * election_time, SPAN_FACTOR * max(lengths)))
     width = (whole.last - whole.first + NAMES_WIDTH) / len(outages) - NAMES_WIDTH
     if len(outages) > 1 and min(lengths) / span * width < MIN_LABELLED_WIDTH:

@@ -26,7 +26,10 @@ MISSING: Final = object()
 
 
 class MachineFingerprint(NamedTuple):
-    """The fingerprints of a machine at one moment."""
+    """The fingerprints of a machine at one moment.
+
+    ``characters`` and ``attributes`` serve tests 1 and 2 above, so they are set only for a user's own ``snapshot``.
+    """
 
     snapshot: int
     size: int  # what the fingerprint of the snapshot has cost, in characters
@@ -36,7 +39,11 @@ class MachineFingerprint(NamedTuple):
 
 
 def fingerprint_of(replica: Replica, like: MachineFingerprint | None = None) -> MachineFingerprint:
-    """Returns the fingerprints of a machine, or ``like`` itself if the machine is equal to that one."""
+    """Returns the fingerprints of a machine, or ``like`` itself if the machine is equal to that one.
+
+    Callers test for equality with ``result is like``. A ``replica`` holds the machine of one peer. Its ``state()`` is
+    the result of the machine's ``snapshot()``, and its ``snapshot()`` is that result as bytes.
+    """
     machine, state = replica.machine, replica.state()
     custom_snapshot = type(machine).snapshot is not StateMachine.snapshot
     number, size = fingerprint(state if custom_snapshot else without_caches(machine, state), replica.owner_in(state))
@@ -49,6 +56,7 @@ def fingerprint_of(replica: Replica, like: MachineFingerprint | None = None) -> 
     replica.large |= {name for name, (_, cost) in parts.items() if cost > MAX_SIZE_RATIO * (size + 16)}
     attributes = frozenset((name, value) for name, (value, _) in parts.items())
     ours = MachineFingerprint(number, size, _characters(state), attributes)
+    # The snapshots differ, but perhaps only in order. If both ``characters`` are None, test 2 alone decides.
     if like is not None and ours.characters == like.characters:
         equal = {name for name, _ in ours.attributes & like.attributes}
         if _snapshot_from(replica, equal) == number:
@@ -117,7 +125,10 @@ def _shown(value: Any) -> str:
 
 
 def _characters(state: Any) -> int | None:
-    """Returns a hash of the state's characters in any order. None for bytes: in a pickle the order changes them."""
+    """Returns a hash of the state's characters in any order, or None if test 1 cannot be used.
+
+    It cannot be used for bytes: pickles of the same items in two orders may consist of different bytes.
+    """
     try:
         return None if isinstance(state, bytes) else hash("".join(sorted(without_address(stable_repr(state)))))
     except Exception:  # it contains itself
@@ -127,7 +138,9 @@ def _characters(state: Any) -> int | None:
 def _snapshot_from(replica: Replica, names: set[str]) -> int | None:
     """Returns the fingerprint of a snapshot that is made of only these attributes, or None if it needs others."""
     state = state_of(replica.machine)
-    usable = names - replica.states.obstacles(state, replica.machine).keys()  # their fingerprints show only the type
+    # ``obstacles`` are attributes that cannot be pickled, such as a file. The fingerprint of such an object covers only
+    # its type, so equal fingerprints do not prove equal content.
+    usable = names - replica.states.obstacles(state, replica.machine).keys()
     try:
         machine = blank_copy(replica.machine)
         set_state(machine, {name: part if name in usable else _Unusable() for name, part in state.items()})

@@ -32,7 +32,10 @@ class Shares:
         self._first_holders: dict[int, str] = {}  # the first peer that had each of them
 
     def add(self, peer: str, machine: object) -> None:
-        """Notes the parts of a peer's new machine."""
+        """Notes the parts of a peer's new machine. A part that another peer had first is shared, and joins ``outside``.
+
+        The search does not look into known parts (``ends``), so it finds ``audit``, but not the objects inside it.
+        """
         for key, part in parts_of(state_of(machine), machine, ends=self._parts).items():
             if isinstance(part, NEVER_CHANGE):
                 continue
@@ -47,15 +50,21 @@ class Shares:
             set_state(machine, self._with_shared(before, state_of(machine), {id(machine): machine}))
 
     def _with_shared(self, before: Any, restored: Any, seen: dict[int, Any]) -> Any:
-        """Returns ``restored`` with the shared objects that ``before`` has at the same places."""
+        """Returns ``restored`` with the shared objects that ``before`` has at the same places.
+
+        It changes mutable objects in place. ``seen`` has the restored objects that were visited, by id, to stop cycles.
+        """
         if before is restored or type(before) is not type(restored):
             return restored
         if isinstance(before, MethodType | BuiltinMethodType):
+            # For ``self.report = audit.append``: keep the old method if its object, ``audit``, is kept.
             return (
                 before if self._with_shared(before.__self__, restored.__self__, seen) is before.__self__ else restored
             )
         if id(before) in self.outside:
-            # One that has never changed may be only the first value of an attribute, which commands have replaced.
+            # A shared object may be just an initial value: all machines begin with ``self.names = EMPTY``, and a
+            # command sets ``self.names = ["x"]``. Putting ``EMPTY`` back would lose that command. So the restored value
+            # wins if it differs from a shared object that still has its first content.
             now = fingerprint(before)[0]
             has_changed = now != self._first_fingerprints[id(before)]
             return before if has_changed or now == fingerprint(restored)[0] else restored

@@ -24,8 +24,11 @@ import traitlets
 
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
-# While a page loads the widget, its output is a bare text. The picture appears late, so that it does not flash.
-# A page that was exported from a notebook has no cell to run.
+# The rules of the CSS, in their order:
+# - Hide the advice to run the cell (``gk-run``) outside a notebook, as in a page that was exported to HTML.
+# - While the page loads the widget, its output is text without child elements. Show ``gk-wait`` then, not ``gk-run``.
+# - Hide the error text of a widget that has no kernel.
+# - Show the picture only after 1.5 s, so that it does not flash before a live widget hides it.
 PICTURE = """<div data-gk-still="{uid}">
 <p class="gk-run">This is a saved picture. To start again, use <i>Run All Above</i>, and run this cell.
 If you have just installed groupkit, reload this page first.</p>
@@ -49,7 +52,9 @@ class SavedWidget(anywidget.AnyWidget):
     _uid = traitlets.Unicode().tag(sync=True)  # identifies the widget and its picture on a page
     _shown = traitlets.Float().tag(sync=True)  # when a cell showed it last, in seconds of wall time
 
-    _drawn: dict[str, str] | None = None  # the picture in the notebook, by MIME type; None if there is no output for it
+    # The picture in the notebook, by MIME type. None turns its updates off, as before the widget is shown and after it
+    # is closed. An empty dict means that ``_update_after_cells`` has turned them on, but nothing is drawn yet.
+    _drawn: dict[str, str] | None = None
 
     def __init__(self, **options: Any) -> None:
         uid = uuid4().hex

@@ -2,6 +2,10 @@
 
 A page sends ``{"do": name, ...}``; ``_receive`` has all names. After each move, by a click or by a cell, the kernel
 sends the whole position as ``{"k": "view", ...}``.
+
+The user tries to reach a violation. The base class ``Stepping`` keeps the state: ``_positions[n]`` is the position
+after n steps, and its ``actions`` are these steps. ``_place`` is the index of the present position, ``_now``. The page
+counts steps from the index ``_start``. ``_turn`` is a lock, and ``_in_time()`` holds it with a time limit.
 """
 
 from __future__ import annotations
@@ -38,7 +42,9 @@ class Stepper(Stepping, SavedWidget):
         """Sets up the widget. The constructor of ``Stepping`` calls this when the first position is there."""
         self._hints_asked = 0  # in this position. The first hint gives the distance, and the second the next step
         self._last_picture: tuple[Any, str] = None, ""  # the steps of the last still picture, and its SVG
-        if self._story:  # a given leader begins with heartbeats. That the story loses them is not part of it
+        # Only the answer of a ``Situation`` has a ``_story``, its summary. If the situation names a leader, that leader
+        # sends heartbeats at once, and the answer may begin by losing them. The widget opens after these losses.
+        if self._story:
             actions = self._positions[-1].actions
             self._place = self._start = next((n for n, action in enumerate(actions) if action.kind != "lose"), 0)
         SavedWidget.__init__(self, _channel=old_kernels.needs_channel())
@@ -57,9 +63,11 @@ class Stepper(Stepping, SavedWidget):
 
     def _outlook(self) -> dict[str, Any]:
         """Returns a sentence if no violation can be reached any more, and the position to go ``back`` to, if known."""
-        step = self._dead_end()
-        if not step:
+        step = self._dead_end()  # the index of the first position from which a violation is known to be unreachable
+        if not step:  # None: no such position is known. 0: no violation was ever reachable, so no step was a mistake
             return {"outlook": "", "back": None}
+        # ``_hints`` has the positions with a known path to a violation. If the previous position is among them, exactly
+        # this step was the mistake. Otherwise it may have been an earlier step.
         if step > self._start and self._positions[step - 1].actions in self._hints:
             step -= self._start
             return {"outlook": f"Since step {step}, no violation can be reached.{self._doubts()}", "back": step - 1}
