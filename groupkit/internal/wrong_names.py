@@ -1,4 +1,4 @@
-"""Helps users who try a name that does not exist: the error names the right one, and completion offers only those."""
+"""Suggests the right name in the error for a misspelled one, and lists a package's public names for tab completion."""
 
 from __future__ import annotations
 

@@ -25,7 +25,7 @@ class Story(Artist):
 def describe(ax: Axes, text: str) -> None:
     """Makes ``text`` the alternative of ``ax``. matplotlib has no hook for that, so its figure gets two methods."""
     ax.add_artist(Story(text))
-    figure: Any = ax.figure.figure  # that of a subfigure
+    figure: Any = ax.figure.figure  # ``ax.figure`` may be a subfigure; ``.figure`` gives the whole figure in any case
     figure._repr_mimebundle_ = partial(_image_with_alt, figure)
     figure.savefig = partial(_save_with_title, figure)
 

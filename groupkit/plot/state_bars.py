@@ -28,7 +28,7 @@ STATE: Final = "state"  # the style of these bars
 FEW_CHANGES: Final = 12  # of an attribute at one peer, within the picture
 MOST_CHANGES: Final = 40  # the same for the attribute that changes least often
 MOST_SENTENCES: Final = 30  # of the text alternative
-WHOLE: Final = 10_000  # characters of a value that make two states different
+WHOLE: Final = 10_000  # the most characters of a value in a ``Key``; so many that values are hardly ever shortened
 
 Values = dict[str, Any]
 Moments = dict[float, Values]  # of one peer, by time
@@ -176,18 +176,26 @@ def _colours(peers: Sequence[list[_Period]]) -> dict[Key, int]:
 
 
 def _labels(values: Values, new: Sequence[str]) -> list[str]:
-    """Returns the labels of a state, from the longest to the shortest. Short ones keep to what is ``new`` in it."""
+    """Returns the possible labels of a bar, the most complete first. ``new`` names the attributes that have changed.
+
+    For ``view=1, round=2, votes=3``, where ``view`` and ``round`` are new, they are:
+
+    1. All values in one line, and then in two lines.
+    2. The new ones: "view=1, round=2, …", "view=1, round=2" and "1, 2".
+    3. Each new one alone: "view=1" and "round=2".
+    4. The first label, cut to fewer and fewer characters.
+    """
     texts = {name: " ".join(value_text(value).split()) for name, value in values.items()}
     named = {name: f"{name}={text}" for name, text in texts.items()}
     whole, half = list(named.values()), (len(named) + 1) // 2
     labels = [", ".join(whole)]
     if len(whole) > 1:
         labels.append(f"{', '.join(whole[:half])}\n{', '.join(whole[half:])}")
-    new = [name for name in texts if name in new]
+    new = [name for name in texts if name in new]  # in the order of ``values``
     parts = [", ".join(named[name] for name in new), ", ".join(texts[name] for name in new)]
     parts += [named[name] for name in new]
     if new and len(new) < len(whole):
         labels.append(f"{parts[0]}, …")
     labels += parts
-    labels += [cut(labels[0], most) for most in (80, 40, 20, 12)]  # of a long value
+    labels += [cut(labels[0], most) for most in (80, 40, 20, 12)]  # in case even a single value is too long
     return [label for label in dict.fromkeys(labels) if label]

@@ -137,7 +137,9 @@ class Index(_Count):
     (Index(4), True, 2)
     """
 
-    results: Sequence[Any]  # of one command, or nothing if a snapshot has taken its place
+    # Set only on an index from ``execute``. Its one item is what ``apply`` returned. It is empty if the peer never
+    # applied the command, because it received a snapshot instead.
+    results: Sequence[Any]
 
     @classmethod
     def _with_results(cls, index: int, results: Sequence[Any]) -> Self:
@@ -312,7 +314,7 @@ class Consistency(enum.Enum):
 
 
 class Quorum(enum.Enum):
-    """Whose majority counts. MEMBERS: the voters in the configuration. BONDED: the peers that are bonded now.
+    """Whose majority counts. MEMBERS: the voters in the configuration. BONDED: the peers that are connected now.
 
     >>> Cluster(3, quorum="bonded").quorum
     <Quorum.BONDED: 'bonded'>

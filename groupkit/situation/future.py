@@ -8,8 +8,9 @@ voter accepts a candidate that it refuses today.
 How it works
 ------------
 A log is a tuple of the terms of its entries, and ``end(log)`` is what voters compare: the last term, then the length.
-A ``Turn`` is one whole term: an election, and the logs after it. To *cut* a log means that a leader overwrites it from
-the first entry that differs. A *path* is a list of turns. A peer *accepts* a log if it would vote for it.
+A ``Turn`` is one whole term: an election, and the logs after it. A *path* is a list of turns. A peer *accepts* a log if
+it would vote for it. A leader *cuts* a follower's log by sending only the first entry that the follower lacks. That
+removes all later entries: the leader (1, 1, 3) cuts (1, 4, 4) to (1, 1).
 
 Take a log ``target`` that cannot win now. Only more up-to-date (*better*) logs can lead until it does. The *stem* of a
 better log is its longest prefix that is not better than ``target``. For the target (1, 2), the stem of (1, 1, 3) is
@@ -21,9 +22,11 @@ better log is its longest prefix that is not better than ``target``. For the tar
   other by a prefix of its own log. In the example, (1, 1, 3) cuts (1, 4) to (1, 1), which accepts (1, 2). The cutter
   can do the same to any peer, once the other log has overwritten that peer.
 
-The best log can always win. So take the best log whose stem differs from that log's: ``target`` can win exactly if this
-second log can. That is the same question for a better log, so the recursion ends. Only the moves of the present leader
-are enumerated, if it cannot win again.
+The most up-to-date log, ``best``, can always win. Let ``other`` be the most up-to-date of the better logs whose stem
+differs from that of ``best``. Then ``target`` can win exactly if ``other`` exists and can win. In the example, ``best``
+is (1, 4) and ``other`` is (1, 1, 3). The recursion asks the same about ``other``, and ends since the logs get better.
+
+A present leader that cannot win again may still change logs in its own term. These moves are tried one by one.
 """
 
 from __future__ import annotations
@@ -40,7 +43,10 @@ def later_leaders(
 ) -> list[list[Turn]]:
     """Returns a path to each log with which a peer can lead, the short paths first. The last turn is its election.
 
-    Only the ``peers`` take part, and the first of them are preferred. They are a majority. Raises ``OutOfTime``."""
+    ``terms`` has the current term of each peer. Only the ``peers`` vote, lead or get entries, and they must be a
+    majority of all in ``logs``. If several of them would do, the path uses the earliest in the list. Raises
+    ``OutOfTime`` after ``seconds`` of CPU time.
+    """
     until, present = time.process_time() + seconds, max(terms.values())
     now, paths = _LogsAfter(logs, peers, present), dict[Log, list[Turn]]()
     # The moments from which new elections may follow: now, and after what the present leader may still do.
@@ -140,7 +146,7 @@ def _stem(log: Log, target: Log) -> Log:
 
 
 def _cut(log: Log, leaders: Log) -> Log:
-    """Returns a log after it has taken one entry of a leader: the first one that it lacks."""
+    """Returns ``log`` after it has taken the first entry that it lacks from ``leaders``, the log of a leader."""
     same = common(log, leaders)
     return leaders[: same + 1] if same < len(leaders) else log
 
@@ -148,6 +154,8 @@ def _cut(log: Log, leaders: Log) -> Log:
 def _remaining_moves_of_leader(now: _LogsAfter, leader: str, terms: Mapping[str, int]) -> Iterator[_LogsAfter]:
     """Yields what a leader that cannot win again may still do: append an entry, and make logs less up to date."""
     own, term = now.logs[leader], terms[leader]
+    # Try the leader's log as it is, and with a new entry if it has none of its own term yet. A second such entry would
+    # make no further log less up to date: only the first entry that differs counts for a cut.
     for log in [own] if term in own else [own, (*own, term)]:
         alike: dict[Log, list[str]] = {}  # the followers that it reaches, by their logs
         for name in now.peers:

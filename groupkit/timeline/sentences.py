@@ -1,7 +1,8 @@
 """The English sentences for recorded rows and reasons. No other module words them.
 
-Rows hold only codes and values, so a sentence can be changed without changing a digest or a file. ``REASONS`` has the
-text of each reason, and ``SENTENCES`` the function for each kind of row.
+A *row* is a recorded event: a tuple of its time, kind, peer and further values. A *reason* is a tuple of a code and its
+values, such as ``("went_down", "a")``. ``REASONS`` has the text of each reason, and ``SENTENCES`` the function for each
+kind of row. The sentences are not recorded, so changing one changes neither a saved run nor its hash (the *digest*).
 """
 
 from __future__ import annotations
@@ -174,7 +175,8 @@ def discard_text(row: Row, entries: Sequence[Any]) -> str:
     terms = f"term {low}" if low == high else f"terms {low}–{high}"
     indexes = _indexes(first.at, last.at - first.at + 1)
     then = f"and logged {len(added)}" if added else f"and its log ends at index {last_index} now"
-    if any(entry.was_committed for entry in entries):  # a count would compete with that of the lost writes
+    # This sentence gives no number of entries. Readers could confuse it with the number of writes in ``loss_text``.
+    if any(entry.was_committed for entry in entries):
         return f"{peer} discarded committed entries of {terms} from index {first.at} on, {then}"
     never = f"{'it was' if len(entries) == 1 else 'they were'} never committed"
     return f"{peer} discarded {counted(len(entries), 'entry')} of {terms} at {indexes}, {then}; {never}"
@@ -194,7 +196,7 @@ def loss_text(more: int, total: int, why: str) -> str:
 
 
 def loss_reason(why: str, count: int) -> str:
-    """Returns the ``why`` of a ``Loss`` for so many writes. It is written for several."""
+    """Returns ``why``, the reason for ``count`` lost writes. For one write, "without them" becomes "without it"."""
     return re.sub(r"\b(without|synced|dropped) them\b", r"\1 it", why) if count == 1 else why
 
 

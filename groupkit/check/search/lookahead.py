@@ -12,8 +12,9 @@ outputs. If an operation that changes the state has no hint, nothing is excluded
   (`merge`).
 - A *dead write* always leads to a dead state. It only has to fit somewhere: right before another write, or where the
   state is dead already.
-- The exception is an *ending write*: a dead write that may have to end a state which another operation (a
-  compare-and-set that failed) must avoid. It is searched like any other write.
+- The exception is an *ending write*. Example: the state is 1, and a compare-and-set that expects 1 has failed. A write
+  of 7 must come before it to end the state 1, even if nobody reads 7. Its place matters, so it is searched like any
+  other write.
 
 Hints name a state by its `Token`, a hashable pair such as `("number", 3)`. A value of a user's class has no token.
 The *call rank* of an operation that returned is its position in the order of calls.
@@ -124,6 +125,8 @@ class Lookahead:
         if not needed.span(current):
             return None
         sources = self._sources_of(current, needed)
+        # `waiting[0]` returns first, and `called` operations were called before that. So an operation with a call rank
+        # of `called` or more is not waiting yet.
         called = table.called_by[waiting[0]]
         # An operation that is called later, or an unused pending one, can write the state again.
         if sources.last >= called or sources.pending & ~used:

@@ -3,9 +3,10 @@
 Each future gets functions that explain why it cannot end, for the error of a script that would wait for ever. Two
 arguments describe the wait to them:
 
-- ``outcome``: the words for what is impossible without a majority, such as "no command can be committed". It is "" if
-  the wait needs no majority.
-- ``writes``: whether the writes of background clients can end the wait.
+- ``outcome``: the words that the error uses if the majority is lost. For ``execute``, they are "no command can be
+  committed". It is "" if the wait can end without a majority.
+- ``writes``: whether a running ``cluster.client()`` can end the wait. Its writes can end ``committed().reaches(5)``
+  (``Writes.COMMIT``), but not ``leader_changed()`` (``Writes.NOTHING``).
 """
 
 from __future__ import annotations
@@ -64,7 +65,8 @@ class Member:
 
     def wait(self, what: str, outcome: str = NO_COMMIT) -> Wait[Any]:
         """Returns a new future for a request, such as ``execute`` or ``query``. ``what`` names it in errors."""
-        # This class notes when users' code reads the answer: a fork cannot repeat calls that depended on it.
+        # ``RevealingWait`` notes when the user's code reads the answer, since later calls may depend on it. A ``fork``
+        # repeats those calls even if the answer differs, and uses the note to warn of that.
         wait: Wait[Any] = RevealingWait(self.run.pump, what, ANSWER)
         wait.obstacle = partial(self.obstacle, outcome)
         return wait

@@ -56,8 +56,9 @@ def administer(
     def report(outcome: str, why: Reason) -> None:
         if outcome != "done":
             member.fail(wait, admin_error(outcome, reason_text(why), request, host))
-        elif target is not None and run.changes is not None:
-            run.changes.when_followed(PeerId(target), wait)  # so that ``cluster.leader()`` is not None afterwards
+        elif target is not None and run.changes is not None:  # a transfer in a ``Cluster``, not in a plain ``Network``
+            # Wait until a majority follows a leader, so that ``cluster.leader()`` is not None after the await.
+            run.changes.when_followed(PeerId(target), wait)
         else:
             wait.resolve(None if target is None else PeerId(target))
 
@@ -92,6 +93,8 @@ def bonded_quorum_error(call: str) -> ValueError:
 def _settled_voters(member: Member) -> Names | None:
     """Returns the voters if all peers have the same ones and no change is under way; otherwise None."""
     hosts = member.group_hosts()
+    # The stages of a change: a peer has an open request (``admin``), the leader has not logged it yet (``asked``), or
+    # the group is in joint consensus (``before`` has the old voters).
     if any(host.requests.admin or host.node.asked or host.node.before for host in hosts):
         return None
     voter_sets = {host.node.voters for host in hosts}

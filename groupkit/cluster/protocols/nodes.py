@@ -67,7 +67,7 @@ class NodeProtocol:
         """Make the node of each peer, and start them all."""
         run, world = self._run, self._run.world
         recorder = run.recorder_for(GROUP, self._recorder_meta)
-        self._shared = Shared(self._groups, world.built.extremes())
+        self._shared = Shared(self._groups, world.built.extremes())  # the lowest and highest latency of links as built
         self._shared.failed = self._node_failed
         # ``GivenLogs`` starts a cluster in a prepared state. It fills each node in place of the first ``on_start``, and
         # names the peers that are down at the start.
@@ -228,7 +228,10 @@ class NodeProtocol:
         return 1.0
 
     def client_command(self, peer: str, command: Any, number: int) -> Any:
-        """Returns the request of a client's write ``number``. Only a Raft that applies nothing has an example."""
+        """Returns the request of a client's write ``number``: ``command``, or an example if that is None.
+
+        There is an example only if the node inherits ``textbook.Raft.apply``, which accepts any command.
+        """
         if command is not None:
             return command
         host = self.hosts[peer]
@@ -252,7 +255,9 @@ class NodeProtocol:
     def write(self, peer: str, command: Any, client: int, done: Callable[[bool], None]) -> Callable[[float], None]:
         """Make a request of ``client`` from inside an event. ``done`` gets whether it was answered.
 
-        Returns a function that gives the request up, after the seconds that it gets. ``done`` is not called then."""
+        Returns ``give_up(after)``, which the client calls at its timeout. It abandons the request at once, without
+        calling ``done``. ``after`` is how many seconds the client has waited, and is only recorded.
+        """
         host = self.hosts[peer]
 
         def give_up(after: float) -> None:

@@ -93,6 +93,7 @@ class RaftProtocol:
         self._shares.add(name, machine)
         spec = Spec(id, key, config, rules, Replica(machine, make, self._shares), disk, authorize)
         disk.claim(disk_owner(name, id))
+        # The disk of a ``Register`` from groupkit 0.5.0 may hold a compare-and-swap that failed then, but succeeds now.
         old_versions.warn_of_unclear_swap(disk, spec.replica)
         recorder = run.recorder_for(spec.group, lambda: _recorder_meta(run, spec), unpack=opened)
         process = run.world.processes[name]
@@ -106,7 +107,8 @@ class RaftProtocol:
     def watchdog_of(self, spec: Spec) -> Watchdog | None:
         """Returns the checker of the group's safety properties, or None for a group with bonded quorum."""
         watchdog = self._watchdogs.get(spec.group)
-        if watchdog is None and not spec.config.bonded:  # bonded groups may lose entries, see reverted()
+        # With bonded quorum, a majority of the connected peers suffices. Losing committed entries is then no violation.
+        if watchdog is None and not spec.config.bonded:
             watchdog = self._watchdogs[spec.group] = Watchdog(partial(self.run.report_violation, spec.group))
         return watchdog
 
@@ -148,7 +150,8 @@ class RaftProtocol:
         """Returns the name, the attributes and the class for the copy that ``cluster[peer].node`` shows."""
         host = self.host(peer)
         attributes = {name: copy_to_read(read(host)) for name, read in RAFT_ATTRIBUTES.items()}
-        attributes["_entries_in_snapshot"] = host.node.log.base  # as of a ``RaftNode``
+        # The log lacks the entries that a snapshot has replaced. Invariants need their number to find an index in it.
+        attributes["_entries_in_snapshot"] = host.node.log.base
         return f"the node of {peer}", attributes, object
 
     def request(self, peer: str, value: Any, timeout: float | None, key: Any) -> NoReturn:

@@ -13,6 +13,27 @@ A fork is a replay with another list of calls:
 A *place* is a position in the list of recorded calls. Times that differ by less than ``SAME`` count as equal.
 A call is made at ``call.time`` and takes effect at ``call.due``, which is later for a fault planned with ``at``.
 ``timeline/schema.py`` explains the keys of ``meta``.
+
+Five values say that a fork differs from its recording. Each has its own purpose:
+
+- ``same_past``: the run before ``start`` must equal the recording, so ``_check_past`` can compare the fork itself.
+- ``playback.changed``: the playback does not rely on the recorded order of events, and skips impossible calls. It is
+  ``not same_past`` while the past is played. The table has its value when ``fork`` returns.
+- ``differs_from``: the earliest time of a difference. There is a warning if later calls had reacted to the old run.
+- ``continues_change``: ``timeline`` is itself a changed fork with calls left, which were recorded in another run.
+- ``meta["changed"]``: is stored with the fork, for its notes and for the ``continues_change`` of a later fork.
+
+For each kind of change alone::
+
+    change                           same_past  playback.changed  differs_from       meta["changed"]
+    none                             True       False             inf                not set
+    seed                             True       True              start              True
+    without a fault                  True       True              time of the fault  True
+    the same, planned before start   False      True              time of the fault  True
+    other rules or config            False      True              0                  True
+    rules or config given, but equal False      True              inf                not set
+    other machine or node            True       False             start              True
+    none, but continues_change       True       True              inf                True
 """
 
 from __future__ import annotations
@@ -146,7 +167,7 @@ def fork(
     PeerId('a')
     """
     check_timeline(timeline, "fork")
-    timeline = before_torn_event(timeline)
+    timeline = before_torn_event(timeline)  # if an interrupt has left the last event half done, cut that moment off
     if seed is not None:
         seed = Seeds(seed).seed
     if at is not None:
@@ -169,10 +190,9 @@ def fork(
     cluster = rebuild_cluster(timeline, machine, node, invariants, pace, **settings)
     with closed_after_error(cluster):
         playback = Playback(cluster, timeline.recorder, calls[:past_count])
-        # With ``changed``, the playback does not rely on the recorded order of events, and skips impossible calls.
         playback.changed = not same_past
         other_code = _other_code(timeline, cluster)
-        # The earliest time at which the fork may differ, or ``math.inf``. It is used only for the warning at the end.
+        # The earliest time at which the fork may differ, or ``math.inf``. See the table at the top of this file.
         differs_from = min(left_out.differs_from, start if seed is not None or other_code else math.inf)
         if other_settings(timeline.meta, cluster.recorder.meta):
             differs_from = 0.0
@@ -211,7 +231,8 @@ def fork(
         cluster.recorder.meta["changed"] = True
     if timeline.caveat:  # inherit the warning that the recorded requests may not fit a changed run
         playback.notes.say_old_times()
-    playback.notes.differs_from(differs_from)  # warns if calls after that time had reacted to the recorded run
+    # Unless the time is infinite, this sets ``meta["changed"]``, and warns if later calls had reacted to the old run.
+    playback.notes.differs_from(differs_from)
     return cluster
 
 
@@ -246,6 +267,7 @@ def _check_past(timeline: Timeline, cluster: Cluster, start: float, same_past: b
     With ``same_past``, the fork itself is compared. Otherwise its past differs on purpose, so an unchanged replay is
     made for the comparison.
     """
+    # Events at ``start`` may differ already. ``start - SAME`` still counts as that moment, so stop twice as far before.
     recording, until = timeline.recorder, start - 2 * SAME
     compared = _compared.get(recording, _Compared(None, -math.inf))
     if compared.code == cluster.machine and compared.until >= until:
@@ -254,6 +276,8 @@ def _check_past(timeline: Timeline, cluster: Cluster, start: float, same_past: b
     if same_past:
         _compare_quickly(recording, cluster, until)
     else:
+        # A "drop" call cannot be repeated, since its predicate is not recorded. ``check_repeatable`` has ensured that
+        # the fork leaves it out, but the call that planned it with ``at`` may lie before ``until``.
         past = [call for call in calls_of(recording) if call.time <= until and call.action.verb != "drop"]
         unchanged = rebuild_cluster(timeline, machine, node, (), math.inf)
         try:
@@ -282,6 +306,8 @@ def _write_origin(
         changes.append(f"with seed {seed}")
     if code:
         changes.append(f"with the code of {code}")
+    # In a fork of a fork, the new heading names all settings that differ from the very first run, whose settings are
+    # inherited as "first_settings". So the headings of the earlier forks are taken over without their settings.
     if settings := other_settings(meta.get("first_settings", timeline.meta), meta):
         meta.setdefault("first_settings", {key: timeline.meta[key] for key in ("config", "rules")})
         changes.append(f"with {' and '.join(settings)} from the start")
@@ -292,7 +318,7 @@ def _write_origin(
         add_origin(recorder, text, log=True)
     if seed is not None:
         add_origin(recorder, "Timers that were set by then stay as they are.")
-    if left_out.effects:
+    if left_out.effects:  # rows of ``without`` that have no call to leave out, such as a crash after an exception
         add_origin(recorder, f"No call has caused {left_out.effects}, so that may come again.")
 
 

@@ -1,6 +1,7 @@
 """Repeats the steps of a search in a live cluster: to confirm a violation, and to record, draw or continue it.
 
-The cluster's own events do not run meanwhile. Step n happens at the time ``n * STEP``, and the model does it by hand.
+Meanwhile, no timer fires and no message arrives by itself. For step n, ``run_live`` sets the time to ``n * STEP``, and
+``model.repeat`` causes just that event, such as the delivery of one message.
 """
 
 from __future__ import annotations
@@ -40,13 +41,17 @@ def run_live(model: ProtocolModel, actions: Sequence[Action], invariants: Sequen
             run_of(cluster).touched()
     unread_violations.read(run_of(cluster).violations)
     links.not_before(world, world.now + STEP)
-    cluster.recorder.meta["cluster"] = False  # ``replay`` would not do these steps
+    # Mark the run as one that ``replay`` must refuse: the steps are not recorded as calls, so it could not repeat them.
+    cluster.recorder.meta["cluster"] = False
     run_of(cluster).pump.set_pace(default_pace())
     return cluster
 
 
 def stays_stuck(cluster: Any, goal: Goal) -> bool:
-    """Whether the goal stays false while the cluster goes on, now with a clock that runs and with real draws."""
+    """Whether the goal stays false while the cluster runs normally, for at most ``STUCK_EVENTS`` or ``STUCK_SECONDS``.
+
+    Unlike in the search, timers fire when they are due, and ``self.random`` gives random numbers, not chosen samples.
+    """
     world = run_of(cluster).world
     protocol: Any = protocol_of(cluster)
     with silence(), pending_errors(), suppress(TooLate), Deadline(STUCK_SECONDS):
@@ -76,7 +81,7 @@ def _live_number(model: ProtocolModel, world: World, action: Action) -> int:
 
 
 def pass_message(world: World, action: Action, message: int) -> None:
-    """Delivers the message with this number now, or loses it, as ``action`` says."""
+    """Delivers the message with this number now. The action "lose" drops it instead; "repeat" duplicates it first."""
     if action.kind == "repeat":
         links.duplicate_message(world, message, 0)
     (links.drop_message if action.kind == "lose" else links.deliver_now)(world, message)

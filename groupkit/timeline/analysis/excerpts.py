@@ -98,6 +98,7 @@ class Checkpoints:
             summarised, summary, _ = self.summaries[-1]
             # Large summaries are further apart, so that they take little memory beside the run.
             if self._taken - summarised >= max(CHECKPOINT_ROWS, 8 * len(summary)):
+                # ``reached_rows`` adds the indexes that were committed before restarts, which ``rows`` lacks.
                 summary = [*self._state.rows(row[TIME]), *self._state.reached_rows(row[TIME])]
                 self.summaries.append((self._taken, summary, self._past))
             self._taken += 1
@@ -124,6 +125,8 @@ def since(recorder: Recorder, start: float) -> Recorder:
     complete = first_sent > 0 or not recorder.dropped_messages
     excerpt = Recorder(
         lambda: end,
+        # A true ``EXCERPT`` means "cut on purpose", and turns off the note about dropped data. "past" has the leaders,
+        # voters and violations before ``start``.
         {**recorder.meta, EXCERPT: complete, "past": past.as_json()},
         events=_unknown_events,
         unpack=recorder.unpack,

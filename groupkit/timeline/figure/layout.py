@@ -74,8 +74,9 @@ OUTAGE_OPACITY: Final = 0.17  # the opacity of an outage in the middle lane
 class Layout:
     """The lanes of ``content`` along the scale ``time``, from y = 0 to the time axis at y = ``height``.
 
-    The middle lane goes from ``top`` to ``bottom``. The bars need ``wanted`` pixels; they get lower where that would
-    leave too little for it.
+    The leaders are at the top, and the faults at the bottom. The middle lane, for the commits, goes from y = ``top`` to
+    ``bottom``. ``wanted`` is the full height of all other lanes, in pixels. If that is more than the share
+    ``MOST_FOR_BARS`` of ``height``, they shrink to this share.
     """
 
     def __init__(self, content: Content, time: Scale, height: float) -> None:
@@ -85,6 +86,7 @@ class Layout:
             self.leader_rows = _rows(_subjects(content.leaders, time), partial(_inside, time=time)) or [[]]
         above = max(ONLY_LEADER_ROW, ROW_HEIGHT * len(self.leader_rows)) + SPACE / 2 if self.leader_rows else 0.0
         self.fault_rows = _fault_rows(content.faults, time, height)
+        # Strips are thin rows above the faults (such as outages), and below them (the original run of a fork, notes).
         self._upper, self._lower = strips_of(content, time)
         strips = STRIP_HEIGHT * (len(self._upper) + len(self._lower))
         below = ROW_HEIGHT * len(self.fault_rows) + strips + SPACE if self.fault_rows or strips else 0.0
@@ -189,7 +191,7 @@ def _rows(groups: Iterable[list[Bar]], needed: Callable[[Bar], range]) -> list[l
 
 
 def _fault_rows(faults: Sequence[Bar], time: Scale, height: float) -> list[list[Bar]]:
-    """Returns the rows of the faults. A high figure spends a few rows if each label has room then.
+    """Returns the rows of the faults. The first choice is rows in which each label has room, see ``_roomy_rows``.
 
     Otherwise each burst (many short faults in a row) gets one bar. If that still needs more than ``MOST_ROWS``, the
     last row takes the rest, and its bars that overlap become one, such as "3 more faults".
@@ -298,7 +300,10 @@ def _stops(bar: Bar, time: Scale, top: float, bottom: float) -> Iterator[Area]:
 
 
 def _sizes(bar: Bar, lines: int, height: float) -> tuple[float, ...]:
-    """Returns the font sizes to try. A fault gets smaller letters before it loses its duration."""
+    """Returns the font sizes to try for one label, before the caller tries the next, shorter label.
+
+    A fault also tries ``SMALL``, since its shorter label may lack the duration.
+    """
     if lines > 1:
         return SMALL, TINY
     if height < FONT + 5:

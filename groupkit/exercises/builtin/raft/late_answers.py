@@ -1,8 +1,9 @@
 """Lets a follower that answers from a timer do so while its clock is stopped.
 
-The runs stop clocks to hold elections back. That also holds back an answer which waits for a timer, as in a solution
-that simulates a disk, collects its answers, or polls. Then the runs would miss their situations, and with them the
-mistakes. So a message lets the short timers of such a follower run out at once. Raft is safe whenever timers run out.
+The test runs of the exercise stop some clocks to prevent elections. But a student's follower may send its answer
+from a timer, for example 10 ms later to simulate a disk. With a stopped clock it would never answer, and the run would
+not reach the state that it tests. So after each message, the short timers of such a follower fire at once. This cannot
+break a correct solution: the safety of Raft does not depend on timing.
 
 A mistake that needs the wait itself can only show in runs whose clocks go on.
 """
@@ -14,8 +15,9 @@ from typing import Any, Final
 from groupkit.exercises.trial import STOPPED_RATE
 from groupkit.nodes.node import Node
 
-MAX_ANSWER_DELAY: Final = 0.1  # seconds: no longer timer counts as the delay of an answer
-# After so many events and messages of a run, no timer fires early any more: a follower may repeat a pre-vote.
+MAX_ANSWER_DELAY: Final = 0.1  # seconds; a timer that is longer than this never fires early
+# After so many events and messages of a run, no timer fires early any more. This ends a loop: a follower may repeat its
+# pre-vote request from a short timer, which each answer would fire again.
 MAX_EVENTS_WITH_EARLY_TIMERS: Final = 5000
 
 
@@ -36,6 +38,7 @@ def answering_at_once(solution: type[Node], first_election: float) -> type[Node]
             for key, timer in list(host.timers.items()):
                 if timer.longest <= short and host.timers.get(key) is timer:  # an earlier one may cancel it
                     del host.timers[key]
-                    timer.function(self, *timer.arguments, **timer.named)  # in this event: a run may act right after it
+                    # Call it now, not as a new event: the test run may inject its next fault right after this event.
+                    timer.function(self, *timer.arguments, **timer.named)
 
     return type(solution.__name__, (solution,), {"receive": receive})

@@ -4,6 +4,17 @@ A draw such as ``self.random.uniform(1, 2)`` has too many results, so the search
 nothing if the number is only a timeout, since a timer may run out at any moment of a search. A draw that *decides* more
 (a message, or an attribute that other code reads) may hide a violation. The result of the search names all sampled
 draws, and warns only of those that seem to decide more. The *kind* of a draw is its method, such as "uniform()".
+
+The search runs an event once for each sample, and compares the runs. With ``x`` as the drawn number::
+
+    the handler                       the runs differ in          warning
+    self.after(x, ...)                a timeout                   no
+    sends x                           more than numbers           yes
+    if x == 1.5: ...                  nothing                     yes: another result may have an effect
+    self.t = x; self.after(x, ...)    an attribute and a timeout  if code uses ``t`` outside ``after(...)``
+    self.t = x                        an attribute                the same, and also if no code reads ``t``
+
+``is_timeout`` settles the first three cases. It notes the last two in ``_kept``, and ``warnings`` settles them.
 """
 
 from __future__ import annotations
@@ -22,14 +33,17 @@ EventRun = tuple[StepOutcome, Script | None]  # one run of an event, and its dra
 class Samples:
     """The sampled draws of the node class ``name``.
 
-    ``numbers`` returns the attributes in which two local states differ, or None if they differ in more than numbers.
+    ``numbers`` takes the ids of two states of one node. It returns the attributes that hold different numbers: {"t"}
+    for ``t=1.0`` and ``t=2.0``, and an empty set for equal states. It returns None if the states differ in anything but
+    floats or a single int.
     """
 
     def __init__(self, name: str, numbers: Callable[[int, int], Set[str] | None]) -> None:
         self._name = name
         self._numbers = numbers
         self._decides: dict[str, bool] = {}  # for each kind of draw, whether it decides more than a timeout
-        # The attributes that keep a drawn number: (kind of draw, attribute, whether it was a timeout at once).
+        # The attributes that keep a drawn number: (kind of draw, attribute, ``in_timeout``). ``in_timeout`` is true if
+        # the draw has also changed a timeout, or an ignored attribute, in the same event.
         self._kept: set[tuple[str, str, bool]] = set()
         self._probed: set[Any] = set()  # each ``Draw.line`` that ``probe`` has tried
 
@@ -38,9 +52,13 @@ class Samples:
         self._decides[kind] = decides or self._decides.get(kind, False)
 
     def is_timeout(self, draw: Draw, run: EventRun, other_run: EventRun) -> bool:
-        """Whether two runs of an event with different results of ``draw`` differ only in a timeout. Notes that."""
+        """Compares two runs of an event with different results of ``draw``, and notes what the draw decides.
+
+        Returns True if the durations of timers differ, and otherwise at most numbers in attributes. The caller then
+        merges the two runs into one step. The warning does not depend on this result, only on what is noted.
+        """
         (first, script), (second, other_script) = run, other_run
-        names = self._differences(first, second)
+        names = self._differences(first, second)  # None if a message differs, for example; empty if no attribute does
         # ``harmless`` has the timeouts that a run has set, and the numbers in attributes that the search ignores.
         in_timeout = script is not None and other_script is not None and script.harmless != other_script.harmless
         no_visible_effect = not (in_timeout or names)  # such as ``if random() == 0.5``: other results may have one
@@ -55,6 +73,7 @@ class Samples:
                 probed, _ = run(action._replace(draws=(*action.draws, -number)))  # negative: see ``Script``
                 names = self._differences(first, probed)
                 self.add(draw.sampled, names is None)
+                # With True, an attribute that only a probe changes leads to a warning only if used outside ``after``.
                 self._kept.update((draw.sampled, name, True) for name in names or ())
             self._probed.add(draw.line)
 
@@ -74,13 +93,15 @@ class Samples:
         """
         codes = list(readers) if self._kept else []
         read = {name for code in codes for name in attributes_read(code)}
-        # Each name that is read outside the arguments of ``after``, with the function if that only returns it.
+        # The names that are read outside the arguments of ``after``. ``if self.t > 1`` gives ("t", False), and
+        # ``def delay(self): return self.t`` gives ("t", "delay").
         uses = [(name, returned and code.co_name) for code in codes for name, returned in names_used(code, "after")]
         used_names = {name for name, _ in uses}
-        # A value that is only returned decides something if the function's result is read outside ``after``, too.
+        # In the second example, ``if self.delay() > 1`` makes "t" deciding, and ``self.after(self.delay())`` does not.
         deciding = {name for name, returned_by in uses if not returned_by or returned_by in used_names}
         kept = set()  # the kinds of draws whose number is kept for more than a timeout
         for kind, name, in_timeout in self._kept:
+            # The second case: the number changed no timeout, and no code reads it. Nothing shows that it is a timeout.
             if name in deciding or not (in_timeout or name in read):
                 kept.add(kind)
         return (self._sentence(kind) for kind in sorted(self._decides) if self._decides[kind] or kind in kept)
