@@ -5,7 +5,7 @@ The idea is from the library Mosaik, where a connection is called a bond. ``Bond
 (may not vote), and ``others_needed`` is how many followers a leader needs for a majority.
 
 Both sides of a partition can elect a leader, even of the same term. So entries carry a term that also names the leader
-(``Stamp``). When two leaders meet, a new election decides between them, and the longer log wins.
+(``Stamp``). When two leaders meet, a new election decides between them, and the more up-to-date log wins.
 """
 
 from __future__ import annotations
@@ -154,7 +154,7 @@ class BondedRaft(Raft):
         return super().accept_leader(src, message)
 
     def _contest_shorter_log(self, src: str, message: Append) -> bool:
-        """Contest a leader whose log ends before what is committed here. The longer log then wins the next election.
+        """Contest a leader whose log ends before what is committed here. The more up-to-date log then wins.
 
         Returns whether it was contested."""
         if self.observer:

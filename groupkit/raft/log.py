@@ -11,7 +11,7 @@ from groupkit.plain import Stamp as Stamp
 
 Ident = tuple[str, int]  # (client, its serial number): the identity of a forwarded command (diss. 6.3)
 Entry = tuple[int, Any, Ident | None]  # (term, command, identity); hot code reads the term as ``entry[0]``
-Changes = Sequence[tuple[int, Sequence[Entry]]]  # of the log: entries, and the index of the first
+Changes = Sequence[tuple[int, Sequence[Entry]]]  # of the log, each as (index of the first entry, entries)
 Known = tuple[int, int, int]  # (serial number, index, term) of a client's last command
 Runs = tuple[tuple[int, int], ...]  # the terms of a log: (index of the last entry with that term, term), ascending
 NO_VOTERS: Final = Voters(Names(), Names())  # under bonded quorum

@@ -35,7 +35,7 @@ class Latencies:
         return cls((low, high), named, places)
 
     def as_meta(self) -> dict[str, Any]:
-        """Returns these latencies as JSON data for a recorder's ``meta``. A run without places has only ``latency``."""
+        """Returns these latencies as JSON data for a recorder's ``meta``."""
         meta: dict[str, Any] = {"latency": list(self.default)}
         if self.named:
             meta["latencies"] = [[*pair, *latency] for pair, latency in sorted(self.named.items())]

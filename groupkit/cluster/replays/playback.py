@@ -17,7 +17,13 @@ its *place* is the number of events before it. Within a moment, the order follow
 The input ``("wake", n)`` is a marker before a call, and changes nothing itself. It records what the place cannot show:
 
 - The caller has waited since its last call, although no event ran meanwhile. In a changed run, one may run there.
-- The caller's sleep has ended before the last ``n`` timeouts of requests in the same moment.
+- The caller's sleep has ended before the last ``n`` timeouts of requests in the same moment. For example, a script
+  sleeps until 2 s and then kills a peer, and a request times out at 2 s, too. Without the marker, a changed run would
+  always let the timeout come first.
+
+Three attributes choose among these rules. ``changed`` is set by ``fork``, or by ``_event_comes_first`` as soon as the
+user has made a call of their own. ``_in_step`` is true until a call misses its recorded place. ``_reacted_until`` is
+the last time at which the recorded code saw something of the run and then made a call (``runtime/reactions.py``).
 """
 
 from __future__ import annotations
@@ -217,7 +223,7 @@ class Playback:
         """Run up to ``most`` events that come before the next call, or else make it. Returns how many events ran."""
         world, call = self._world, self._calls[0]
         if world.next_time() < call.time - SAME:
-            return world.run_events(call.time - 2 * SAME, most)
+            return world.run_events(call.time - 2 * SAME, most)  # ``call.time - SAME`` belongs to the call's moment
         if self._event_comes_first():
             return world.run_events(call.time, 1)
         # A changed run skips the recorded timeouts: each request sets its own, and may now be answered in time.
@@ -281,7 +287,8 @@ class Playback:
         # ``undelivered`` is an error for the user, which the next future would get. No code awaits the futures of
         # recorded calls, so the error is set aside during the call.
         undelivered, pump.errors.undelivered = pump.errors.undelivered, None
-        # With ``repeating``, ``Run.journal`` does not take this call for one of the user's.
+        # With ``repeating``, ``Run.journal`` does not take this call for one of the user's. Without
+        # ``on_new_wait``, a widget's callback that runs this playback does not collect the call's future.
         token, self._reactions.repeating = on_new_wait.set(None), True
         try:
             if old_calls.is_old_read(verb, arguments):

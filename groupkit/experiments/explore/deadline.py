@@ -15,10 +15,10 @@ class TooLate(BaseException):
 
 
 class Deadline:
-    """``with Deadline(seconds):`` raises ``TooLate`` inside the block, once, after so many seconds.
+    """``with Deadline(seconds):`` raises ``TooLate`` inside the block, once, after ``seconds + GRACE_SECONDS``.
 
     It works in every thread and on every system with threads, so not in the browser. Functions of C that compute for
-    long, such as ``sum(range(10**12))``, end first."""
+    long, such as ``sum(range(10**12))``, cannot be interrupted."""
 
     def __init__(self, seconds: float) -> None:
         self._thread = threading.get_ident()
