@@ -6,6 +6,7 @@ import dataclasses
 import math
 import numbers
 from collections.abc import Callable, Sequence
+from itertools import zip_longest
 from typing import Any
 
 import matplotlib as mpl
@@ -199,7 +200,7 @@ def _labels(values: Sequence[Any]) -> list[str]:
     short = [cut(text, LONGEST_LABEL) for text in full]
     if len(set(short)) == len(set(full)):
         return short
-    first_difference = next(position for position, letters in enumerate(zip(*full)) if len(set(letters)) > 1)
+    first_difference = next(position for position, letters in enumerate(zip_longest(*full)) if len(set(letters)) > 1)
     start = max(0, first_difference - 8)
     return [text if len(text) <= LONGEST_LABEL else f"…{text[start : start + LONGEST_LABEL]}" for text in full]
 

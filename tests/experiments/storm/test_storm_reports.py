@@ -344,3 +344,10 @@ def test_no_part_of_a_report_has_a_password():
 def test_invariants_stay_turned_off_in_another_process():
     assert not storm(1, node=textbook.Raft, seconds=5, invariants=[], hash_seed=5).plan.invariants
     assert storm(1, node=textbook.Raft, seconds=5, hash_seed=5).plan.invariants
+
+
+@pytest.mark.parametrize("given", [{}, {"invariants": []}])
+def test_the_replay_line_checks_the_same_invariants(given):
+    first = storm(1, node=textbook.Raft, seconds=1, **given)
+    again = eval(first.replay_line.removeprefix("groupkit."), {"storm": storm, "Raft": textbook.Raft})
+    assert len(again.plan.invariants) == len(first.plan.invariants)

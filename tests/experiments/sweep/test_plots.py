@@ -120,3 +120,10 @@ def test_dollar_signs_in_a_sweep_are_no_formula():
         axes.figure.canvas.draw()
     legend = plot.cdf(frame, "$t_$", by="$by_$").get_legend()
     assert [text.get_text().replace(r"\$", "$").strip() for text in legend.get_texts()] == names
+
+
+@pytest.mark.parametrize("length", [39, 40, 41, 80])
+def test_a_long_label_differs_from_one_that_only_continues_it(length):
+    frame = pd.DataFrame({"setting": ["x" * length, "x" * length + ", pre-vote"], "seconds": [1.0, 2.0]})
+    lines, labels = plot.cdf(frame, "seconds", by="setting").get_legend_handles_labels()
+    assert len(lines) == len(set(labels)) == 2
