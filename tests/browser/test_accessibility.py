@@ -51,6 +51,12 @@ def test_the_replay_page(page, axe, tmp_path, scheme):
     assert " and ".join(sorted(leaders["leader"])) in said, said
 
 
+def press_on_timeline(nb, key):
+    timeline = nb.locator(".gk-timeline").first
+    timeline.wait_for()  # it is hidden for a frame after the drawer or a new theme, and `press` does not wait
+    timeline.press(key)
+
+
 def test_the_dashboard_and_a_figure(notebook, axe):
     cells = "cluster.kill(cluster.leader())\nawait cluster.clock.advance(5)", "cluster.timeline.plot();"
     nb = led_dashboard(notebook, *cells, build=PLOTS)
@@ -61,13 +67,13 @@ def test_the_dashboard_and_a_figure(notebook, axe):
     nb.locator(".gk-client[aria-label^='client at ']").wait_for(state="attached")
     for theme in ("light", "dark"):
         nb.theme(theme)
-        nb.locator(".gk-timeline").first.press("End")
+        press_on_timeline(nb, "End")
         open_drawer(nb)
         assert axe(nb.lab.page, ".jp-OutputArea") == []
         nb.click_on(".gk-drawer [data-do=close]")
-        nb.locator(".gk-timeline").first.press("End")
+        press_on_timeline(nb, "End")
         wait_attribute(nb, ".gk", "data-state", "live")
         assert axe(nb.lab.page, ".jp-OutputArea") == []
-        nb.locator(".gk-timeline").first.press("ArrowLeft")
+        press_on_timeline(nb, "ArrowLeft")
         wait_attribute(nb, ".gk", "data-state", "past")
         assert axe(nb.lab.page, ".jp-OutputArea") == []

@@ -12,7 +12,7 @@ def test_nothing_is_sent_while_time_stands_still_or_the_page_is_hidden(notebook)
     nb = led_dashboard(
         notebook,
         "import asyncio, gc\nfrom groupkit_widgets.dashboard.live_widget import LiveWidget\n"
-        "picture = next(o for o in gc.get_objects() if isinstance(o, LiveWidget) and o.comm)",
+        "picture = next(o for o in gc.get_objects() if issubclass(type(o), LiveWidget) and o.comm)",
         "\n".join(f"# {n}" for n in range(120)),
         "before = picture._sequence\nawait asyncio.sleep(1)\nprint(picture._sequence - before)",
         # The page reports to the kernel when the picture comes into view or leaves it.
