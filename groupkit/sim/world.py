@@ -139,6 +139,8 @@ class World:
         self.seeds = Seeds(seed)
         self.built = Latencies(latency)  # As the cluster was built. ``recover`` returns to these.
         self.latency = self.built  # Of links that are created later. ``set_latency`` changes it.
+        # False in the replay or fork of a run of 0.10.0 or earlier. It has to repeat the mistakes of that version.
+        self.corrected = True
 
         self.now = 0.0  # In virtual seconds. It never falls, and it stands still during an event.
         self.serial = 0  # The last serial number that was given to an event, a message or a drop rule.

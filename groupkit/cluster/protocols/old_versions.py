@@ -4,6 +4,8 @@
   comparison. A disk of that time does not say which version wrote it, so it gets a warning if that matters.
 - Up to 0.7.0 a strong read also waited for later writes. ``replays/old_calls.py`` repeats such calls.
 - Up to 0.5.0 a configuration from ``dataclasses.replace`` made a cluster bonded. Its disks still belong to that group.
+- The ``meta`` of 0.10.0 and earlier lacks the key ``CORRECTED``. Each place that reads ``World.corrected`` keeps a
+  mistake of those versions for their replays and forks. docs/contributing/file-format.md lists them.
 """
 
 from __future__ import annotations
@@ -11,6 +13,7 @@ from __future__ import annotations
 import warnings
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
+from contextvars import ContextVar
 from functools import cache
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -27,6 +30,8 @@ if TYPE_CHECKING:
 
 STRICT: Final = "strict_swaps"  # the key in a run's ``meta`` that says whether its registers compare as in 0.5.0
 READS_IN_ORDER: Final = "reads_in_order"  # a key in ``meta`` that the runs of 0.7.0 and earlier lack
+# The value of ``World.corrected`` for a new cluster. A replay sets it, since peers start while the cluster is built.
+builds_corrected: ContextVar[bool] = ContextVar("groupkit_builds_corrected", default=True)
 
 
 def _same_strictly(value: Any, old: Any) -> bool:
