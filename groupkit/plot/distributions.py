@@ -65,7 +65,8 @@ def cdf(
     check_axes(ax)
     check_scale(scale)
     names = _as_list(by)
-    runs = _valid_runs(frame, [value, *names], value)
+    _check_columns(frame, [value, *names])
+    runs = _valid_runs(frame, value)
     groups = _grouped(runs, names) if names else [("", runs)]
     if len(groups) > MOST_LINES:
         raise ValueError(
@@ -110,7 +111,8 @@ def heatmap(
 ) -> Axes:
     """Draws a result of a sweep over two parameters, as a table of coloured cells with their numbers.
 
-    A cell without runs stays empty.
+    Runs that ended in an error or have no value are left out, and the title says how many. A cell without runs stays
+    empty. For the share of errors, draw the mean of a column ``frame.error.notna()``: there all runs count.
 
     Parameters
     ----------
@@ -135,7 +137,10 @@ def heatmap(
     check_scale(scale)
     if not callable(how) and not (isinstance(how, str) and callable(getattr(pd.Series, how, None))):
         raise TypeError(f'how is "median", "mean", "max", or a function of a series, not {how!r}')
-    runs = _valid_runs(frame, [value, x, y], value)
+    _check_columns(frame, [value, x, y])
+    if _count_errors(frame) and frame[value].dropna().tolist() == _has_error(frame).tolist():
+        frame = frame.assign(error=None)  # the errors themselves are the result
+    runs = _valid_runs(frame, value)
     columns, rows = _distinct_values(frame[x]), _distinct_values(frame[y])
     table = np.full((len(rows), len(columns)), np.nan)
     for key, part in runs.groupby([_positions(runs[y], rows), _positions(runs[x], columns)])[value]:
@@ -197,6 +202,8 @@ def _missing(value: Any) -> bool:
 def _labels(values: Sequence[Any]) -> list[str]:
     """Returns a short label for each value. If labels are equal when cut, they show the part where they differ."""
     full = [_full_label(value, values) for value in values]
+    if len(set(full)) < len(full):  # floats that are equal when rounded
+        full = [str(value) if isinstance(value, float) else text for value, text in zip(values, full)]
     short = [cut(text, LONGEST_LABEL) for text in full]
     if len(set(short)) == len(set(full)):
         return short
@@ -227,14 +234,18 @@ def _log_ticks(ax: Axes) -> None:
     ax.xaxis.set_minor_formatter(NullFormatter())
 
 
-def _valid_runs(frame: pd.DataFrame, columns: Sequence[str], value: str) -> pd.DataFrame:
-    """Checks that the frame has these ``columns``, and returns its runs that have a number in the column ``value``."""
+def _check_columns(frame: pd.DataFrame, columns: Sequence[str]) -> None:
     if not isinstance(frame, pd.DataFrame):
         raise TypeError(f"frame is the DataFrame that groupkit.sweep returned, not a {type(frame).__name__}")
     for column in columns:
         if column not in frame.columns:
             raise ValueError(f"there is no column {column!r}; this frame has {', '.join(map(str, frame.columns))}")
-    runs = frame[frame[value].notna()]
+
+
+def _valid_runs(frame: pd.DataFrame, value: str) -> pd.DataFrame:
+    """Returns the runs that ended without an error, and have a number in the column ``value``."""
+    # A run with an error has no results, but it has a value in a derived column such as ``frame.downtime > 1``.
+    runs = frame[frame[value].notna() & ~_has_error(frame)]
     if runs[value].dtype.kind == "O" and all(isinstance(result, numbers.Real | np.bool_) for result in runs[value]):
         runs = runs.assign(**{value: runs[value].astype(float)})  # bools, with missing values where a run failed
     if runs[value].dtype.kind not in "biuf" and not runs.empty:
@@ -245,8 +256,14 @@ def _valid_runs(frame: pd.DataFrame, columns: Sequence[str], value: str) -> pd.D
     return runs
 
 
+def _has_error(frame: pd.DataFrame) -> pd.Series[bool]:
+    """Returns whether each run has the text of an error. After ``frame.fillna(0)``, the others have 0 in its place."""
+    errors = frame["error"].tolist() if "error" in frame.columns else [None] * len(frame)
+    return pd.Series([isinstance(error, str) and error != "" for error in errors], index=frame.index, dtype=bool)
+
+
 def _count_errors(frame: pd.DataFrame) -> int:
-    return int(frame["error"].notna().sum()) if "error" in frame.columns else 0
+    return int(_has_error(frame).sum())
 
 
 def _heatmap_size(columns: int, rows: int, letters: int, horizontal: bool) -> tuple[float, float]:

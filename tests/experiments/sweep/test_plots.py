@@ -127,3 +127,23 @@ def test_a_long_label_differs_from_one_that_only_continues_it(length):
     frame = pd.DataFrame({"setting": ["x" * length, "x" * length + ", pre-vote"], "seconds": [1.0, 2.0]})
     lines, labels = plot.cdf(frame, "seconds", by="setting").get_legend_handles_labels()
     assert len(lines) == len(set(labels)) == 2
+
+
+@pytest.mark.parametrize("no_error", [None, "", 0], ids=repr)
+def test_runs_with_an_error_are_left_out_of_derived_columns(no_error):
+    errors = [no_error, "TimeoutError", no_error, "TimeoutError", no_error]
+    runs = pd.DataFrame({"x": 1, "y": 2, "time": [1, None, 3, None, 5], "error": errors}, index=[0, 1, 2, 0, 1])
+    runs = runs.assign(slow=runs["time"] > 2, filled=runs["time"].fillna(np.inf))
+    ax = plot.heatmap(runs, "slow", "x", "y", how="mean")
+    assert (ax.get_title("left"), ax.texts[0].get_text()) == ("mean of slow: 3 runs, 2 ended in an error", "0.667")
+    ax = plot.cdf(runs, "filled")
+    assert (ax.get_title("left"), list(ax.lines[0].get_xdata())) == (
+        "filled: 3 runs, 2 ended in an error",
+        [1, 1, 3, 5],
+    )
+
+
+def test_a_heatmap_shows_the_share_of_errors_and_tells_close_parameters_apart():
+    runs = pd.DataFrame({"x": [1.0, 1.0, 1.0000001], "y": 2, "error": [None, "TimeoutError", None]})
+    ax = plot.heatmap(runs.assign(failed=runs["error"].notna()), "failed", "x", "y", how="mean")
+    assert [text.get_text() for text in [*ax.texts, *ax.get_xticklabels()]] == ["0.5", "0", "1.0", "1.0000001"]
