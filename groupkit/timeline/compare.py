@@ -23,7 +23,7 @@ from operator import attrgetter
 from typing import Any
 
 from groupkit.internal import progress
-from groupkit.plain import PLAIN, stable_repr
+from groupkit.plain import PLAIN, cut, stable_repr
 from groupkit.sim.entries import SharedEntries
 from groupkit.sim.recorder import Recorder, Row, Sent, delays
 from groupkit.timeline.schema import KIND, SENT_AT, TIME, UNCOUNTED
@@ -33,6 +33,7 @@ WALL_TIME_KINDS = frozenset({"stall", "pace"})  # the run itself does not depend
 # A user may add a print() to a protocol, and replay the run to read it.
 UNCOMPARED = WALL_TIME_KINDS | UNCOUNTED | {"print"}
 LINES_PER_BATCH = 4096  # lines
+MAX_DETAIL_CHARS = 80  # of what is added to two equal sentences
 _SEQUENCES = frozenset({tuple, list, SharedEntries})
 
 
@@ -241,6 +242,27 @@ def _sent_between(run: Recorder, after: float, until: float) -> list[Sent]:
     return [record for record in run.sent if after < record[SENT_AT] <= until]
 
 
+def _told_apart(first: Difference, our_details: list[str], their_details: list[str]) -> Difference:
+    """Returns ``first``. If its two sentences are equal, they get the first of the details that differs."""
+    for our, their in zip(our_details, their_details):
+        if first.ours == first.theirs and our != their:
+            ours, theirs = _differing_part(our, their), _differing_part(their, our)
+            return Difference(first.time, f"{first.ours} ({ours})", f"{first.theirs} ({theirs})")
+    return first
+
+
+def _differing_part(text: str, other: str) -> str:
+    """Returns the part of ``text`` around its first difference from ``other``."""
+    place = next(place for place, (our, their) in enumerate(zip_longest(text, other)) if our != their)
+    start = place - MAX_DETAIL_CHARS // 2
+    return cut(f"…{text[start:]}" if start > 0 else text, MAX_DETAIL_CHARS)
+
+
+def _time_texts(words: str, time: float) -> list[str]:
+    """Returns a time rounded, and with all digits."""
+    return [f"{words} {time:.6g} s", f"{words} {time!r} s"]
+
+
 # Rows
 
 
@@ -257,7 +279,8 @@ def _first_different_row(ours: list[Row], theirs: list[Row], ids: bool) -> Diffe
         if their is None:
             return Difference(our[TIME], sentence(our), "")
         if not texts.certainly_same(our, their) and text(our) != text(their):
-            return Difference(min(our[TIME], their[TIME]), sentence(our), sentence(their))
+            first = Difference(min(our[TIME], their[TIME]), sentence(our), sentence(their))
+            return _told_apart(first, *([*_time_texts("at", row[TIME]), text(row)] for row in (our, their)))
     return NO_DIFFERENCE
 
 
@@ -301,7 +324,9 @@ def _first_different_message(ours: Recorder, theirs: Recorder, after: float, unt
             return Difference(our[SENT_AT], _message_sentence(ours, our), "")
         if our[:-1] != their[:-1] or not same_content(our[-1], their[-1]):
             time = min(our[SENT_AT], their[SENT_AT])
-            return Difference(time, _message_sentence(ours, our), _message_sentence(theirs, their))
+            first = Difference(time, _message_sentence(ours, our), _message_sentence(theirs, their))
+            our_details = _message_details(ours, our, our_texts)
+            return _told_apart(first, our_details, _message_details(theirs, their, their_texts))
     return NO_DIFFERENCE
 
 
@@ -328,6 +353,13 @@ def _values_of(message: Any) -> tuple[Any, ...]:
 def _message_sentence(run: Recorder, record: Sent) -> str:
     _, sent, _, src, dst, message = record
     return f"{src} to {dst} at {sent:.6f} s: {_unpacked(run, message).brief()}"
+
+
+def _message_details(run: Recorder, record: Sent, texts: CanonicalTexts) -> list[str]:
+    """Returns all that the sentence of a message may leave out."""
+    number, sent, arrival, _, _, message = record
+    arrives = ["never arrives"] * 2 if arrival is None else _time_texts("arrives at", arrival)
+    return [f"sent at {sent!r} s", *arrives, texts.message(_unpacked(run, message)), f"message {number}"]
 
 
 def planned_arrivals(rows: Iterable[Row]) -> dict[int, float]:

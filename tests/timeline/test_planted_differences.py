@@ -105,7 +105,8 @@ def test_a_planted_change_is_found_at_its_time(protocol, form, tmp_path):
     for _ in range(12):
         planted = copied(original)
         time = plant(planted.recorder, draw)
-        assert planted.diff(other).time == other.diff(planted).time == time
+        assert planted.diff(other).time == (found := other.diff(planted)).time == time
+        assert found.ours != found.theirs
 
 
 @pytest.mark.parametrize("keep", [None, 100], ids=["all messages", "dropped messages"])
@@ -140,3 +141,26 @@ async def test_values_that_look_alike_differ_exactly_if_their_digests_do(where):
     ours, theirs = ([holding(value) for value in LOOKALIKES] for _ in range(2))
     for our in ours:
         assert [bool(our.diff(their)) for their in theirs] == [our.digest() != their.digest() for their in theirs]
+
+
+@virtual
+async def test_equal_sentences_get_the_time_or_the_values_that_differ():
+    async def sending(value="", latency=0.01, at=1):
+        class Sender(Node):
+            def on_start(self):
+                self.broadcast("note", value=value)
+
+            def on_note(self, sender, value):
+                pass
+
+        cluster = Cluster(2, node=Sender, latency=latency)
+        await cluster.clock.advance(at)
+        cluster.kill("a")
+        return cluster.timeline
+
+    plain = await sending()
+    assert plain.diff(await sending(latency=0.02)).theirs.endswith("(arrives at 0.02 s)")
+    assert plain.diff(await sending(at=2)).theirs == "a was killed (at 2 s)"
+    assert plain.diff(await sending(at=1.0000001)).theirs == "a was killed (at 1.0000001 s)"
+    long = (await sending("x" * 900 + "one")).diff(await sending("x" * 900 + "two"))
+    assert "xone" in long.ours and "xtwo" in long.theirs and len(long.ours) < 400
