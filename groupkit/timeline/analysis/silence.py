@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 
 class Silence:
-    """Tracks the last contacts, from the rows "state", "online" and "unseated" (a leader has stepped down).
+    """Tracks the last contacts, from the rows "state", "online", "fault" and "unseated" (a leader has stepped down).
 
     The caller passes each row to ``state`` before it calls ``take``, and keeps ``faults`` up to date.
     """
@@ -38,6 +38,8 @@ class Silence:
         config = run.meta.get("config", {})
         self._timeout = min(election_timeouts(run.meta), default=math.inf)
         self._heartbeat = config.get("heartbeat_interval", 0.0) + config.get("heartbeat_jitter", 0.0)
+        self._shortest_heartbeat = config.get("heartbeat_interval", 0.0)
+        self._rates: dict[str, list[tuple[float, float]]] = {}  # by peer: (since when, the rate of its clock)
         # When each peer last heard from a leader. inf: it still does. -inf: not since the first row that is kept.
         self._heard: dict[str, float] = {}
         self._answered: dict[tuple[str, float], float] = {}  # when a majority last answered, by leader and term
@@ -53,14 +55,24 @@ class Silence:
             case (_, "state", peer, _, _, _) | (_, "online", peer, True):
                 self._heard[peer] = math.inf
             case (time, "online", peer, False) if self._heard.get(peer) == math.inf and peer in self._state.peers:
-                self._heard[peer] = time - self._timeout_of(peer)
+                self._heard[peer] = self._timer_start(peer, time)
             case (time, "unseated", peer, term, why) if reason_code(why) == "no_quorum" and peer in self._state.peers:
                 # The leader has stepped down for lack of answers. Only the newest such case is kept.
-                self._answered = {(peer, term): time - self._timeout_of(peer)}
+                self._answered = {(peer, term): self._timer_start(peer, time)}
+            case (time, "fault", peer, "drift", (rate,)):
+                since = -math.inf if time == self._first_time else time
+                self._rates.setdefault(peer, [(-math.inf, 1.0)]).append((since, rate))
 
-    def _timeout_of(self, peer: str) -> float:
-        """Returns the shortest election timeout of a peer in virtual seconds, corrected for the drift of its clock."""
-        return self._timeout / self._state.peers[peer].rate
+    def _rate_at(self, peer: str, time: float) -> float:
+        """Returns the rate of a peer's clock at ``time``. A timer keeps the rate with which it was set."""
+        return next((rate for since, rate in reversed(self._rates.get(peer, ())) if since <= time), 1.0)
+
+    def _timer_start(self, peer: str, due: float) -> float:
+        """Returns when the shortest election timeout of a peer began, if it runs out at ``due``."""
+        for since, rate in reversed(self._rates.get(peer, ())):
+            if (start := due - self._timeout / rate) >= since - SAME:
+                return start
+        return due - self._timeout
 
     def start(self, leader: Leader, now: float) -> float | None:
         """Returns when ``leader`` lost contact with its majority. None if no election timeout has passed since."""
@@ -68,11 +80,14 @@ class Silence:
             return None
         heard = min(self._heard_by_majority(leader.name, voters) for voters in leader.voter_sets)
         last_message = min(heard, self._answered.get((leader.name, leader.term), math.inf))
-        shortest_timeout = min(map(self._timeout_of, self._state.peers))
+        shortest_timeout = self._timeout / max(self._rate_at(peer, last_message) for peer in self._state.peers)
         if last_message > now - shortest_timeout + SAME:  # ``SAME`` allows for rounding
             return None
         # The silence began before the next heartbeat was due. A fault of that time is its likely beginning.
-        faults = self._faults.begun_between(last_message, last_message + self._heartbeat)
+        rate = self._rate_at(leader.name, last_message)
+        if last_message + self._shortest_heartbeat / rate > now:  # its slow clock alone has cost it the majority
+            rate = 1.0
+        faults = self._faults.begun_between(last_message, last_message + self._heartbeat / rate)
         return faults[-1].start if faults else last_message
 
     def _heard_by_majority(self, leader: str, voters: Sequence[str]) -> float:

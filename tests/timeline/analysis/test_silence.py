@@ -1,5 +1,7 @@
 """An outage without a crash begins with the silence of the leader, whatever the rates of the peers' clocks are."""
 
+from random import Random
+
 import pytest
 
 from groupkit import Cluster
@@ -21,3 +23,30 @@ async def test_it_begins_between_the_last_message_of_the_leader_and_the_fault(dr
     await cluster.clock.advance(20)
     last_sent = cluster.timeline.messages().query("src == 'a' and sent < 10")["sent"].max()
     assert last_sent <= cluster.timeline.outages()["start"][0] <= 10.02  # the last message arrives within 20 ms
+
+
+@pytest.mark.parametrize("seed", range(16))
+@virtual
+async def test_it_begins_with_the_fault_also_if_clocks_change_then(seed):
+    random, cluster = Random(seed), Cluster(3, seed=seed)
+    cluster.timeout_now("a")
+    cluster.drift("a", random.choice((0.35, 0.5, 1)))
+    await cluster.clock.advance(random.uniform(8, 10))
+    fault = cluster.clock.now
+    cluster.drop(lambda message: message.src == "a")
+    for name in random.choice(("", "a", "bc", "abc")):
+        cluster.drift(name, random.choice((0.3, 1)))
+    await cluster.clock.advance(20)
+    assert cluster.timeline.outages()["start"][0] == pytest.approx(fault, abs=0.02)
+
+
+@virtual
+async def test_a_later_fault_is_not_the_beginning_if_the_leader_is_too_slow_anyway():
+    cluster = Cluster(3, seed=1)
+    cluster.timeout_now("a")
+    await cluster.clock.advance(5)
+    cluster.drift("a", 0.05)
+    await cluster.clock.advance(1.8)
+    cluster.link("b", "c").latency = 0.02
+    await cluster.clock.advance(10)
+    assert 5 <= cluster.timeline.outages()["start"][0] < 5.7
