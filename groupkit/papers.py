@@ -93,6 +93,7 @@ SHAPES = ("leader alone", "leader in the smaller part", "leader in the larger pa
 CALM = 0.5  # seconds for which the clients of ``divided`` write before the partition
 PAUSE = 0.2  # seconds that a client sleeps after an acknowledged write
 TRIES = 0.4  # the timeout of one write, in seconds
+USUAL_WRITE = 0.12  # the most seconds of a write without a fault: eight messages of 15 ms
 
 
 def ranges(widest: float = 1.0) -> list[dict[str, float]]:
@@ -391,7 +392,7 @@ async def drifting(
     Returns
     -------
     dict
-        ``elections``, how many terms began, and ``deposed``, whether another peer leads at the end.
+        ``elections``, how many terms began, and ``deposed``, whether the first leader no longer leads at the end.
     """
     rules = Rules(pre_vote=pre_vote, check_quorum=pre_vote)
     async with raft(low, high, seed=seed, latency=BROADCAST, rules=rules) as cluster:
@@ -437,12 +438,15 @@ async def divided(seed: int, shape: str, quorum: str, seconds: float = 3.0) -> d
         healed = clock.now
         for client in clients:
             client.stopped = True
-        await asyncio.gather(*writing)
         try:
             await cluster.when().converged(timeout=20.0)
             rejoined: float | None = clock.now - healed
         except TimeoutError:
             rejoined = None
+        await asyncio.gather(*writing)
+        if rejoined is not None:  # the last writes may have come after that
+            with suppress(TimeoutError):
+                await cluster.when().converged(timeout=20.0)
         kept: set[str] = set()
         for client in clients:
             kept |= set((await client.group.query(KeyValue.Items(), "weak")).result)
@@ -483,10 +487,12 @@ class _Client:
         self.group = group
         self.stopped = False
         self.acknowledged: dict[str, float] = {}  # key -> when
+        self._waits: list[tuple[float, float]] = []  # from a first try to the next success
 
     async def write(self) -> None:
         """Writes until ``stopped`` is set, and notes when each key was acknowledged."""
         clock, name, number = self.group.network.clock, self.group.peer_id(), 0
+        first_try = clock.now
         while not self.stopped:
             number += 1
             key = f"{name}{number}"
@@ -495,14 +501,15 @@ class _Client:
                 self.acknowledged[key] = clock.now
             except CommandError:
                 continue  # it may be there in the end, but it was not acknowledged
+            self._waits.append((first_try, clock.now))
             await clock.sleep(PAUSE)
+            first_try = clock.now
+        self._waits.append((first_try, clock.now))  # the last tries may all have failed
 
     def unavailable(self, start: float, end: float) -> float:
         """Returns the share of the time from ``start`` to ``end`` in which this client could not write.
 
-        Without a failed write, two acknowledgements are at most ``PAUSE + TRIES`` apart. So only the part of each gap
-        beyond that counts.
+        As in ``outages(clients=True)``, that is from a write until the next success, if this takes longer than usual.
         """
-        times = [start, *(t for t in self.acknowledged.values() if start < t < end), end]
-        gaps = (later - earlier - PAUSE - TRIES for earlier, later in pairwise(times))
-        return sum(max(0.0, gap) for gap in gaps) / (end - start)
+        stuck = [(first, last) for first, last in self._waits if last - first > USUAL_WRITE]
+        return sum(max(0.0, min(last, end) - max(first, start)) for first, last in stuck) / (end - start)

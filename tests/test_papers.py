@@ -113,3 +113,18 @@ def test_members_lose_nothing_and_wait_bonded_lose_and_do_not_wait():
 def test_an_unknown_shape_lists_those_there_are():
     with pytest.warns(UserWarning, match="there is no shape 'round'; there are: leader alone, "):
         quiet(papers.divided, {"shape": ["round"], "quorum": ["members"]}, 1)
+
+
+@pytest.mark.parametrize("quorum", ["members", pytest.param("bonded", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("shape", papers.SHAPES)
+def test_the_numbers_of_a_partition_are_those_of_its_recording(shape, quorum):
+    row = quiet(papers.divided, {"shape": [shape], "quorum": [quorum], "seconds": [2.0]}, 1).iloc[0]
+    timeline = rerun(row)
+    start, end = timeline.faults().loc[0, ["start", "end"]]
+    stuck = timeline.outages(clients=True)[["start", "end"]].clip(start, end)
+    seconds = (stuck["end"] - stuck["start"]).sum()
+    assert row["unavailable"] == pytest.approx(seconds / 5 / (end - start))
+    changes = [end, *timeline.events().query("kind in ['state', 'committed', 'log', 'online', 'bond']")["time"]]
+    assert pytest.approx(end + row["rejoined"]) in changes
+    after = timeline.until(end + row["rejoined"] + 1e-9).status(every=None).iloc[-1]
+    assert after["leader"].nunique() == after["committed"].nunique() == 1
