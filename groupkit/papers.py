@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 import math
 from contextlib import suppress
-from itertools import combinations, pairwise
+from itertools import combinations
 from random import Random
 from typing import TYPE_CHECKING, Any
 

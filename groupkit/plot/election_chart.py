@@ -20,7 +20,7 @@ from groupkit.plot.scene import (
     height_of,
     make_scene,
 )
-from groupkit.timeline.analysis.periods import DOWN, Band, Election, periods_of
+from groupkit.timeline.analysis.periods import Election, periods_of
 from groupkit.timeline.pictures.colours import term_colour
 
 if TYPE_CHECKING:
@@ -65,7 +65,7 @@ def elections(
     check_run(timeline, ax, "election", start=start, end=end, around=around)
     start, end = window(timeline, start, end, around)
     scene = make_scene(timeline, ax, start, end, height=height_of(len(timeline.peers)) + 0.5)
-    columns, down = _columns(scene), scene.bands(DOWN)
+    columns = _columns(scene)
     shown = columns[-MOST_COLUMNS:]
 
     scene = scene._replace(start=-0.6, end=max(4, len(shown)) - 0.4)  # from here on x is the number of a column
@@ -75,7 +75,7 @@ def elections(
     for x, column in enumerate(shown):
         _draw_column(scene, x, column, lane_of)
     _label_columns(scene, shown)
-    _draw_crosses(scene, shown, down, lane_of)
+    _draw_crosses(scene, shown, lane_of)
     outcomes = [column.election.outcome for column in columns if not column.election.pre]
     omitted = f"; the newest {len(shown)} columns of {len(columns)}" if len(shown) < len(columns) else ""
     add_title(scene, f"Elections: {len(outcomes)} held, {outcomes.count('won')} won{omitted}")
@@ -133,13 +133,14 @@ def _draw_column(scene: Scene, x: int, column: ElectionColumn, lane_of: dict[str
         scene.ax.scatter([x], [lane_of[election.peer]], marker="*", c=[colour], **{**style, "linewidths": 1.3})
 
 
-def _draw_crosses(scene: Scene, shown: Sequence[ElectionColumn], down: Sequence[Band], lane_of: dict[str, int]) -> None:
-    """Draws a red cross for each peer that was down when an election began."""
+def _draw_crosses(scene: Scene, shown: Sequence[ElectionColumn], lane_of: dict[str, int]) -> None:
+    """Draws a red cross for each peer that was down when an election began, and has not voted in it."""
+    down = [span for span in scene.roles if span.role == "down" and span.peer in lane_of]
     cells = [
-        (x, lane_of[band.label])
+        (x, lane_of[span.peer])
         for x, column in enumerate(shown)
-        for band in down
-        if band.label in lane_of and band.start <= column.election.start < band.end
+        for span in down
+        if span.includes(column.election.start) and span.peer not in column.answers
     ]
     if cells:
         style: StyleOptions = {"marker": "x", "c": scene.theme.red, "s": 24, "linewidths": 1.4, "zorder": 3}

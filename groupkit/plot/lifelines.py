@@ -87,8 +87,19 @@ def _draw_crashes(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
     for band in down:
         style: StyleOptions = {"facecolor": scene.theme.red, "linewidth": 0.0, "alpha": 0.35}
         draw_bars(scene, [(band.start, band.end)], (lane_of[band.label] - 0.015, 0.03), zorder=0.9, **style)
-    crashes = [(band.start, lane_of[band.label]) for band in down]
-    restarts = [(band.end, lane_of[band.label]) for band in down if band.end < scene.timeline.end]
+    crashes: list[tuple[float, float]] = []
+    restarts: list[tuple[float, float]] = []
+    last_role: dict[str, RoleSpan] = {}
+    for span in scene.roles:
+        # A peer that is down at the beginning of ``last()`` has crashed earlier. One that leaves does not restart.
+        before, last_role[span.peer] = last_role.get(span.peer), span
+        if span.peer not in lane_of:
+            continue
+        began_earlier = before is None and span.start == scene.timeline.start != 0
+        if span.role == "down" and not began_earlier:
+            crashes.append((span.start, lane_of[span.peer]))
+        elif before is not None and before.role == "down":
+            restarts.append((span.start, lane_of[span.peer]))
     legend = draw_marks(scene, crashes, "crash", color=scene.theme.red, marker="X", markersize=8)
     return legend + draw_marks(scene, restarts, "restart", color=scene.theme.paper, marker="o")
 

@@ -211,7 +211,7 @@ def _command(command: Any, pixels: float, font_size: float) -> str:
 
 def _label_roles(scene: Scene, moment: float) -> None:
     """Writes "leads", "stands" or "down" after the name of each peer with such a role."""
-    roles = {span.peer: span.role for span in scene.roles if span.start <= moment}
+    roles = {span.peer: span.role for span in scene.roles if span.includes(moment)}
     words = {"leader": " leads", "candidate": " stands", "down": " down"}
     shown = [scene.peers[int(lane)] for lane in scene.ax.get_yticks()]
     size = scene.ax.get_yticklabels()[0].get_fontsize() if shown else 10

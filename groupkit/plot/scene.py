@@ -21,7 +21,7 @@ from groupkit.timeline.analysis.state import shown_role
 from groupkit.timeline.pictures.colours import Theme
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import note_on_rows, rules_note
-from groupkit.timeline.schema import rows_of_kind
+from groupkit.timeline.schema import KIND
 from groupkit.timeline.timeline import Timeline
 
 if TYPE_CHECKING:
@@ -91,10 +91,13 @@ class Scene(NamedTuple):
 
 def roles_of(timeline: Timeline) -> list[RoleSpan]:
     """Returns every period of one role in one term, with the roles that pictures show."""
-    shown = [
-        (time, kind, peer, shown_role(peer, role, leader), term, leader)
-        for time, kind, peer, role, term, leader in rows_of_kind(timeline.recorder.rows, "state")
-    ]
+    shown: list[Row] = []
+    for row in timeline.recorder.rows:
+        if row[KIND] == "state":
+            time, kind, peer, role, term, leader = row
+            shown.append((time, kind, peer, shown_role(peer, role, leader), term, leader))
+        elif row[KIND] == "leave":
+            shown.append(row)
     return role_spans(shown, timeline.end)
 
 

@@ -256,7 +256,7 @@ def _arrows(scene: Scene, lane_of: dict[str, int]) -> list[MessageArrow]:
         if kind in heartbeats:
             family = "beat" if fate in ARRIVED else "lost beat"
         text = "" if kind in heartbeats else _arrow_text(message, kind, family, explained)
-        still_on_its_way = fate == "delivered" and end > now
+        still_on_its_way = fate in ARRIVED and end > now
         if still_on_its_way:  # choose ``reach`` and ``end`` so that the part up to ``tip()`` has the size ``STUB``
             width, height = STUB
             reach = height / max(1, abs(lane_of[dst] - lane_of[src]))

@@ -120,6 +120,9 @@ class Timeline(Recording):
         Its frames and plots cost the same however long the run is, so use it in a live plot. Only the first call reads
         the whole run.
 
+        Reads and elections that began earlier are left out. Once it is saved, it also lacks the earlier log entries, so
+        its sentence about discarded entries may differ from that of the whole run.
+
         Parameters
         ----------
         duration : float
@@ -384,7 +387,7 @@ class Timeline(Recording):
         pandas.DataFrame
             ``peer``, ``term``, ``pre`` (true for a pre-vote), ``start``, ``end``, ``duration`` (s), ``votes_for``,
             ``votes_against``, ``outcome`` (won, lost, timed out, open), ``why`` it began, and the ``reason`` for that
-            as a code. The votes include the candidate's own, and those whose message was lost.
+            as a code. The votes include the candidate's own, those whose message was lost, and those after ``end``.
         """
         return self._frame("elections")
 
@@ -520,7 +523,8 @@ class Timeline(Recording):
         commit different entries, those of the one that was elected last count. Under bonded quorum an entry is also
         reverted when the peer that acknowledged it takes another log, or the last running peer with a copy does.
 
-        A protocol of your own has rows if its nodes have a ``log`` of (term, command), as ``textbook.Raft`` does.
+        A protocol of your own has rows if its nodes have a ``log`` of (term, command), as ``textbook.Raft`` does. That
+        list must begin at index 1: if a node compacts it, the indexes and outcomes here are wrong.
 
         In ``last()`` the frame also has the earlier entries that are pending, or that were committed or lost a copy in
         that time. A saved or pickled ``last()`` lacks these, so save the whole run.

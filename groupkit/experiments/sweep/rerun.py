@@ -38,6 +38,7 @@ def rerun(
     scenario : callable, optional
         The scenario of the sweep. It is needed for a frame that was read from a file, or made by another process.
         A CSV file keeps only parameters that are numbers or strings; ``frame.to_pickle`` keeps all of them.
+        In such a frame None looks like a missing parameter, so the scenario gets its default, if it has one.
     network : int, optional
         Which network to return if the run makes several; 0 is the first.
 

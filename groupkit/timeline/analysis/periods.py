@@ -37,6 +37,7 @@ from groupkit.timeline.figure.fault_bars import FaultBars
 from groupkit.timeline.figure.reverts import Reverts
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import KIND, TIME
+from groupkit.timeline.sentences import reason_code
 from groupkit.timeline.verbs import PeerFaults, faults_after, labels_of
 
 if TYPE_CHECKING:
@@ -56,6 +57,7 @@ BAR: Final = "bar"  # a bar of the figure, with its subject in place of a peer. 
 WITHDRAWN: Final = "withdrawn"  # it was a bar, and has become a part of another
 
 ABSTAINS: Final = ("catching_up",)  # the reason of a vote that counts neither way (bonded quorum)
+WITHOUT_PRE_VOTE: Final = ("timeout_now", "handed_over")  # the reasons of an election that needs no won pre-vote
 ELECTION_OUTCOMES: Final = ("won", "lost", "timed out", "open")
 
 
@@ -169,7 +171,7 @@ class Periods:
         self._leader_count = 0  # how many peers lead now
         self._following: dict[str, tuple[str, int]] = {}  # peer -> leader and term
         self._followers: dict[tuple[str, int], int] = {}  # leader and term -> how many follow it now
-        self._most_followers: dict[tuple[str, int], int] = {}  # the largest value in ``_followers`` so far
+        self._most_followers: dict[int, int] = {}  # by the number of a leadership: without terms, a peer has many
         self._newest: dict[str, Candidacy] = {}  # by candidate
         # All candidacies, by (candidate, term, is pre-vote). Ended ones stay, since later votes are counted too.
         self._asked: dict[tuple[str, int, bool], Candidacy] = {}
@@ -310,6 +312,7 @@ class Periods:
                 self.terms.add(term)
             self._end(NO_LEADER, None, time)
             self._begin(LEADER, peer, time, term)
+            self._count_followers(peer)
         elif not self._leader_count:
             self._begin(NO_LEADER, None, time)
         if role == "down":
@@ -324,8 +327,17 @@ class Periods:
             self._followers[before] -= 1
         if after is not None:
             self._following[peer] = after
-            count = self._followers[after] = self._followers.get(after, 0) + 1
-            self._most_followers[after] = max(self._most_followers.get(after, 0), count)
+            self._followers[after] = self._followers.get(after, 0) + 1
+            leader, _ = after
+            self._count_followers(leader)
+
+    def _count_followers(self, leader: str) -> None:
+        """Updates the largest number of followers of a peer's leadership, if that still lasts."""
+        number = self._lasting.get((LEADER, leader))
+        if number is not None:
+            (term,) = self.by_number[number].details
+            count = self._followers.get((leader, term or 0), 0)
+            self._most_followers[number] = max(self._most_followers.get(number, 0), count)
 
     # -- elections
 
@@ -333,13 +345,16 @@ class Periods:
         time, _, peer, term, pre, why = row
         before, stood = self._newest.get(peer), time
         if before is not None:
-            if before.pre and not pre and before.term == term:  # the election itself follows a pre-vote
+            if before.pre and not pre and before.term == term and reason_code(why) not in WITHOUT_PRE_VOTE:
                 self._close(before, time, "won")
                 stood = before.start
             else:
                 self._close(before, time, "timed out")
         candidacy = self._newest[peer] = self._asked[peer, term, pre] = Candidacy(peer, time, term, pre, why, stood)
         self.candidacies.append(candidacy)
+        leadership = self._lasting.get((LEADER, peer))
+        if leadership is not None and self.by_number[leadership].details == (term,):
+            self._close(candidacy, time, "won")  # by its own vote: the row "state" of an event comes first
 
     def _take_vote(self, row: Row) -> None:
         _, _, voter, candidate, term, pre, granted, reason = row
@@ -359,10 +374,9 @@ class Periods:
         """Closes an open candidacy if the new role or term of its candidate decides it."""
         if role not in ("leader", "candidate"):
             self._close(candidacy, time, "lost")
-        # A pre-vote for term 5 runs while the peer is still in term 4, so it is won when the peer enters term 5. The
-        # election itself is won only when the peer leads term 5.
-        elif term >= candidacy.term and (candidacy.pre or role == "leader"):
-            self._close(candidacy, time, "won" if term == candidacy.term else "lost")
+        # If it has begun another election, the row "election" follows this one, and ``_take_election`` decides.
+        elif role == "leader" and term == candidacy.term and not candidacy.pre:
+            self._close(candidacy, time, "won")
 
     def _close(self, candidacy: Candidacy, time: float, outcome: str) -> None:
         """Gives a candidacy its outcome, unless it has one. Adds or withdraws the periods of a failed election."""
@@ -482,11 +496,11 @@ class Periods:
     def leaderships(self, end: float, start: float = 0.0) -> list[LeaderSpan]:
         """Returns every leadership that had not ended before ``start``, in order of its start."""
         spans = []
-        for period in self.since(start).values():
+        for number, period in self.since(start).items():
             if period.kind == LEADER:
                 leader, term = str(period.peer), period.details[0] or 0
                 last = end if period.end is None else period.end
-                followers = self._most_followers.get((leader, term), 0)
+                followers = self._most_followers[number]
                 spans.append(LeaderSpan(leader, term, period.start, last, period.end is None, followers))
         return sorted(spans, key=lambda span: (span.start, span.term))
 

@@ -34,6 +34,10 @@ class RoleSpan(NamedTuple):
     end: float
     open: bool
 
+    def includes(self, time: float) -> bool:
+        """Whether the peer has this role after all events of the moment ``time``."""
+        return self.start <= time and (self.open or time < self.end)
+
 
 class BondSpan(NamedTuple):
     """A period in which both ``a`` and ``b`` held their bond (a < b). ``reason``: why the first side lost it."""
