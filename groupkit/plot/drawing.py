@@ -13,6 +13,7 @@ import matplotlib.pyplot as plt
 from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.backend_bases import RendererBase
+from matplotlib.colors import to_rgb
 from matplotlib.font_manager import FontProperties
 from matplotlib.layout_engine import ConstrainedLayoutEngine
 from matplotlib.lines import Line2D
@@ -49,7 +50,8 @@ def figure_of_shapes(shapes: Sequence[Shape], width: float, height: float, alter
     for shape in shapes:
         match shape:
             case Area(points, colour, opacity):
-                ax.add_artist(Polygon(points, facecolor=colours[colour], alpha=opacity, linewidth=0)).set(**common)
+                face = _on_paper(colours[colour], opacity, colours["paper"])
+                ax.add_artist(Polygon(points, facecolor=face, linewidth=0)).set(**common)
             case Line(points, colour, thickness, dashed):
                 line = Line2D([x for x, _ in points], [y for _, y in points], color=colours[colour], marker="")
                 line.set(linewidth=thickness * POINTS, linestyle=(0, (5, 3)) if dashed else "-", solid_capstyle="butt")
@@ -63,6 +65,12 @@ def figure_of_shapes(shapes: Sequence[Shape], width: float, height: float, alter
     ax.legend(handles=[]).set_visible(False)  # the drawing needs none, but programs move or remove that of a plot
     describe(ax, alternative)
     return ax
+
+
+def _on_paper(colour: str, opacity: float, paper: str) -> tuple[float, float, float]:
+    """Returns the opaque colour that a transparent one has on this paper. PostScript has no transparency."""
+    red, green, blue = (opacity * own + (1 - opacity) * below for own, below in zip(to_rgb(colour), to_rgb(paper)))
+    return red, green, blue
 
 
 class _Letters(Artist):

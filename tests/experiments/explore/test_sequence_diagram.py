@@ -2,7 +2,9 @@
 
 import re
 from base64 import b64decode
-from collections import Counter
+from collections import Counter, deque
+from copy import deepcopy
+from dataclasses import dataclass, field
 from html import unescape
 from io import StringIO
 from itertools import combinations
@@ -15,7 +17,7 @@ import pytest
 from groupkit import Node, Rules, Stepping, explore
 from groupkit.experiments.explore.sequence.layout import WIDTH, Layout
 from groupkit.experiments.explore.sequence.rows import Arrow, Words
-from groupkit.timeline.figure.shapes import BOLD, Label
+from groupkit.timeline.figure.shapes import BOLD, Label, Line
 from groupkit.timeline.figure.svg import text_width
 
 HOSTILE = "$x^$ <b>&amp;</b> \x00\n"
@@ -136,6 +138,11 @@ def test_each_message_of_the_live_run_has_an_arrow_that_tells_its_fate_and_age(s
             expected[number, *taken.groups(), "lost" if "lost" in step else "arrives"] += 1
     taken = {key[1:4] for key in expected}
     expected.update((step, *message, "on its way") for message, step in sent_in.items() if message not in taken)
+    first_taken = {key[1:4]: key[0] for key in reversed(expected) if key[4] != "on its way"}
+    for message, step in first_taken.items():
+        earlier = [other for other, at in first_taken.items() if at < step and other[:2] == message[:2]]
+        if step - sent_in[message] >= 4 or any(sent_in[other] > sent_in[message] for other in earlier):
+            expected[sent_in[message], *message, "on its way"] += 1
 
     drawn, copied = Counter(), {}
     for row in play._diagram()[0].rows:
@@ -149,6 +156,9 @@ def test_each_message_of_the_live_run_has_an_arrow_that_tells_its_fate_and_age(s
                 age = [f"a copy of step {copied[message]}"] if message in copied else [age] * is_late
                 assert re.findall(r"sent [^,]*|a copy[^,]*", arrow.text) == age
                 copied[message] = row.number
+            elif message in first_taken:
+                fate = "be lost" if "lost" in play.steps[first_taken[message] - 1] else "arrive"
+                assert arrow.text.endswith(f"will {fate} in step {first_taken[message]}")
     assert drawn == expected
 
 
@@ -162,6 +172,10 @@ def test_labels_stay_inside_and_never_collide(peers):
         left = x - width if align == "right" else x - width / 2
         assert 0 <= left <= left + width <= WIDTH and size / 2 <= y <= layout.height - size / 2
         boxes.append((left, left + width, y, text))
+    for (x, top), (other_x, bottom) in [
+        line.points for line in layout.shapes if type(line) is Line and line.colour == "faint"
+    ]:
+        assert x != other_x or not any(left < x < right and top < y < bottom for left, right, y, _ in boxes)
     for (left, right, y, text), (other_left, other_right, other_y, other) in combinations(boxes, 2):
         assert abs(y - other_y) >= 14 or right <= other_left or other_right <= left, (text, other)
 
@@ -226,9 +240,9 @@ def test_replies_printed_lines_and_exceptions_stand_at_their_peer():
     play.take("a client asks a for 'now'", "a client", "the timer", "a -> b")
     words = [(part.peer, *part.texts) for row in play._diagram()[0].rows for part in row.parts if type(part) is Words]
     assert [said for said in words if "=" not in said[1]] == [
-        ("a", "a client asks for 'now'"),
+        ("a", "request 'now'"),
         ("a", "refuses the client: 'busy'"),
-        ("a", "a client asks for 'later'"),
+        ("a", "request 'later'"),
         ("a", 'the timer "serve" runs out'),
         ("a", "prints: serving"),
         ("a", "answers the client of step 2: 7"),
@@ -298,7 +312,7 @@ def test_users_text_stays_text_in_a_dark_figure():
         ax.figure.canvas.draw()
     texts = {text.get_text(): text.get_color() for text in ax.texts}
     assert result.why in image_of(result)[1] and "<b>" not in result._repr_html_()
-    assert f"a client asks for {HOSTILE!r}" in " ".join(texts) and result.why in texts and texts["a"] == "#eeeeee"
+    assert f"request {HOSTILE!r}" in " ".join(texts) and result.why in texts and texts["a"] == "#eeeeee"
 
 
 @pytest.mark.slow
@@ -310,3 +324,109 @@ def test_with_options_plot_draws_the_space_time_diagram(options):
 def test_a_result_that_holds_has_no_plot():
     with pytest.raises(LookupError, match="there is no counter-example: the verdict is 'holds'"):
         explore(Election, invariants=[one_leader], requests={"a": 1}, progress=False).plot()
+
+
+class Plain:
+    def __init__(self, inner):
+        self.inner = inner
+
+
+class Silent(Plain):
+    def __repr__(self):
+        return "<Silent>"
+
+
+@dataclass
+class Hiding:
+    inner: object = field(repr=False)
+
+
+def nested(random, leaves, depth=3):
+    """Returns a value of random containers and objects. Its ``leaves`` are lists of one item."""
+    if not depth:
+        leaves.append([0])
+        return leaves[-1]
+    kind = random.choice((dict, list, tuple, deque, Plain, Silent, Hiding))
+    if kind in (Plain, Silent, Hiding):
+        return kind(nested(random, leaves, depth - 1))
+    parts = [nested(random, leaves, depth - 1) for _ in range(random.choice((1, 3, 7)))]
+    return {f"key{number}": part for number, part in enumerate(parts)} if kind is dict else kind(parts)
+
+
+@pytest.mark.parametrize("seed", [*range(25), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(25, 150))])
+def test_each_change_of_any_value_stands_in_its_step_and_at_the_foot(seed):
+    random, leaves = Random(seed), []
+    before = deepcopy(after := nested(random, leaves))
+    planted = [7001, "page at 0x20", 7002][: min(len(leaves), random.randint(1, 3))]
+    for leaf, value in zip(random.sample(leaves, len(planted)), planted):
+        leaf[0] = value
+
+    class Holder(Node):
+        def __init__(self):
+            self.store = deepcopy(before)
+
+        def on_client_request(self, request, value):
+            self.store = deepcopy(after)
+
+    play = Stepping(Holder, 2, requests={"a": 1})
+    play.take("a client")
+    _, head, foot = "".join(image_of(play)[1]).replace(" ", "").split("ab")
+    head, step = head.split("request1")
+    assert head.startswith("eachpeerhasstore=") and "eachpeer" not in foot
+    for value in planted:
+        assert step.count(repr(value).replace(" ", "")) == foot.count(repr(value).replace(" ", "")) == 1
+
+
+def test_defaults_of_the_class_cycles_and_many_changed_keys():
+    class Bank(Node):
+        decided = None
+
+        def __init__(self):
+            self.accounts, self.ring = dict.fromkeys(range(40), 100), Plain(None)
+            self.ring.inner = self.ring
+
+        def on_client_request(self, request, value):
+            self.decided = 1
+            self.accounts |= dict.fromkeys(range(9), 5) | {20: value}
+
+    play = Stepping(Bank, 7, requests={"a": 1, "b": 2})
+    play.take("a client asks a", "a client asks b")
+    text = " ".join(image_of(play)[1])
+    assert "accounts[7]=5, … more in accounts" in text and "ring=Plain(inner=…)" in text
+    assert re.search(r" a: .* b: .* c, d, e, f, g: .*decided=None", text)  # a and b differ in a key that is not listed
+
+
+def test_the_last_step_shows_a_change_that_the_class_does_not_show():
+    play = Stepping(Election, requests={"a": 1})
+    play.take("a client")
+    assert "asked=True" in " ".join(image_of(play)[1])
+
+
+@pytest.mark.parametrize("counts", [(1, 1), (2, 0)])
+def test_an_equal_message_is_no_copy(counts):
+    class Twice(Node):
+        def on_client_request(self, request, value):
+            for _ in range(counts[value]):
+                self.send("b", "add")
+
+        def on_add(self, sender):
+            self.sum = getattr(self, "sum", 0) + 1
+
+    play, add = Stepping(Twice, 2, requests=[("a", 0), ("a", 1)], duplicates=1), "a -> b: add()"
+    play.take("a client asks a for 0", "a client", f"{add}, which will arrive again")
+    assert "add() – still on its way to b" in image_of(play)[1]
+    play.take(add, add)
+    labels = [text for text in image_of(play)[1] if "add" in text]
+    assert labels[-2:] == ["add() – a copy of step 3", f"add() – sent in step {1 + counts[1]}"]
+
+
+def test_a_property_that_raises_is_drawn_and_areas_need_no_transparency():
+    class Last(Election):
+        shows = ("lowest",)
+        lowest = property(lambda self: min(self.votes))
+
+    play = Stepping(Last, requests={"a": 1})
+    play.take("a client")
+    ax = play.plot()
+    assert "lowest=(raises ValueError)" in [text.get_text().rpartition(" has ")[2].split(",")[0] for text in ax.texts]
+    assert all(min(patch.get_facecolor()) > 0.7 for patch in ax.patches if patch.get_path().get_extents().width > 20)

@@ -12,7 +12,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
 from groupkit.experiments.explore.sequence.rows import Arrow, Diagram, Row, Words
-from groupkit.experiments.explore.sequence.values import Values, shared_and_own
+from groupkit.experiments.explore.sequence.values import Values, changed, shared_and_own
 from groupkit.plain import cut
 from groupkit.plain.text import valid_xml
 from groupkit.timeline.figure.shapes import BOLD, FONT, SMALL, Area, Label, Line, Measure, Shape, rectangle
@@ -26,6 +26,7 @@ WRAP: Final = 480  # the width of a label, unless its arrow is longer
 LEAST_WRAP: Final = 290
 COLUMN: Final = 130  # in a narrower column, the place of a text does not show whose it is, so it gets the name
 NAMES_AFTER: Final = 440  # the names return after this height, so that they are in view on a small screen
+TINT: Final = 0.22  # the opacity of the colour behind values
 LONGEST_NAME: Final = 24  # characters
 LONGEST_VIOLATION: Final = 1000
 
@@ -50,9 +51,8 @@ class Layout:
         self._x = {peer: LEFT + self._column * (place + 0.5) for place, peer in enumerate(diagram.peers)}
         self._y: float = PAD  # all above it is laid out
         self._names_end = 0.0  # where the names have stood last
-        # Four layers. A label has a patch of paper, which hides the line of a peer. The stripes lie over these patches.
         self._lifelines: list[Shape] = []
-        self._patches: list[Shape] = []
+        self._patches: list[tuple[float, float, float]] = []  # left, right and top of each label of the newest row
         self._stripes: list[Shape] = []
         self._front: list[Shape] = []
 
@@ -66,7 +66,7 @@ class Layout:
             down = row.down
         self._foot(diagram, down)
         self.height = math.ceil(self._y + PAD)
-        self.shapes = [*self._lifelines, *self._patches, *self._stripes, *self._front]
+        self.shapes = [*self._stripes, *self._lifelines, *self._front]
 
     # The parts of a diagram, each below the one before.
 
@@ -94,12 +94,21 @@ class Layout:
                 bottom = max(bottom, self._y)
             self._y = bottom
         else:
-            alike: dict[tuple[str, ...], list[str]] = {}
-            for peer, texts in own.items():
-                alike.setdefault(tuple(texts), []).append(peer)
-            for same, peers in alike.items():
-                self._write_values_of(", ".join(peers), same)
-        self._write_values_of(", ".join(values) if down else "all peers", shared)
+            alike: list[list[str]] = []  # texts that were shortened may be equal for different values
+            for peer in own:
+                for peers in alike:
+                    if own[peer] == own[peers[0]] and not changed(values.get(peer, {}), values.get(peers[0], {})):
+                        peers.append(peer)
+                        break
+                else:
+                    alike.append([peer])
+            for peers in alike:
+                self._write_values_of(", ".join(peers), own[peers[0]])
+        if shared:  # across all columns, or it would look like the values of the peer in the middle
+            who = "each running peer" if down else "each peer"
+            top = self._y
+            self._write([f"{who} has {shared[0]}", *shared[1:]], (LEFT + RIGHT) / 2, "event", RIGHT - LEFT)
+            self._stripes.append(Area(rectangle(LEFT, top + 1, RIGHT, self._y - 1), "accent", TINT))
         self._y += PAD
 
     def _write_values_of(self, who: str, texts: Sequence[str]) -> None:
@@ -110,7 +119,7 @@ class Layout:
         """Adds a step with its number. ``down``: the peers that were down before it, which have no line."""
         if not row.parts:
             return
-        top = self._y
+        top, self._patches = self._y, []
         self._y += PAD
         if row.number:
             self._front.append(Label(str(row.number), LEFT - 12, self._y + LINE / 2, "ink", "right", bold=True))
@@ -124,7 +133,14 @@ class Layout:
             self._stripes.append(Area(rectangle(0, top, WIDTH, self._y), "ink", 0.05))
         for peer, x in self._x.items():
             if peer not in down:
-                self._lifelines.append(Line([(x, top), (x, top + PAD if peer in row.down else self._y)], "faint", 1.0))
+                self._lifeline(x, top, top + PAD if peer in row.down else self._y)
+
+    def _lifeline(self, x: float, top: float, bottom: float) -> None:
+        """Adds the line of a peer in one row, with a gap at each label."""
+        gaps = [y for left, right, y in self._patches if left <= x <= right and y < bottom]
+        for start, end in zip([top, *[y + LINE for y in gaps]], [*gaps, bottom]):
+            if start < end:
+                self._lifelines.append(Line([(x, start), (x, end)], "faint", 1.0))
 
     def _words(self, words: Words, with_name: bool) -> None:
         """Adds texts on the line of their peer. Near an edge they wrap early, to stay close to that line."""
@@ -172,9 +188,9 @@ class Layout:
             width, y = self._width(line, style), self._y
             left = _inside(middle, width, least=LEFT)
             box = rectangle(left, y + 1, left + width, y + LINE - 1)
-            self._patches.append(Area(box, "paper"))
+            self._patches.append((left, left + width, y))
             if style == "values":
-                self._front.append(Area(box, "accent", 0.22))
+                self._front.append(Area(box, "accent", TINT))
             self._front.append(Label(line, left + width / 2, y + LINE / 2, colour, size=size, bold=bold))
             self._y += LINE
 

@@ -4,7 +4,8 @@ How it works
 ------------
 ``_Run`` follows the steps through the model. It notes the local state of each peer after each step, and for each
 message the step that sent it. A message is drawn in the step in which it arrives or is lost. One that has no such step
-is drawn in the step that sent it, as an arrow that ends before its receiver.
+is drawn in the step that sent it, as an arrow that ends before its receiver. A *late* message is drawn in both steps:
+it takes ``LATE_STEPS`` steps or more, or a message of a later step overtakes it on its link.
 
 A step is an ``Action``. Three kinds of steps *take* a message, and only they have a ``sender``. In "deliver" the
 message arrives, and in "lose" it is lost. In "repeat" it arrives, and a copy stays on its way.
@@ -19,12 +20,14 @@ from typing import Final, Literal, NamedTuple
 from groupkit.experiments.explore.manual.raft_effects import raft_replies
 from groupkit.experiments.explore.models.model import Action, ProtocolModel, StepOutcome
 from groupkit.experiments.explore.models.raft import RaftModel
-from groupkit.experiments.explore.sequence.values import WHOLE, Values, changes, shortened, values_along
-from groupkit.plain import cut, short_repr
+from groupkit.experiments.explore.sequence.differences import Value
+from groupkit.experiments.explore.sequence.values import Values, changes, shortened, values_along
+from groupkit.plain import cut
 
 LONGEST: Final = 300  # characters of a printed line or an error
 MOST_PRINTED: Final = 5  # lines of one step
 MOST_NAMED: Final = 4  # receivers of a message that has not arrived
+LATE_STEPS: Final = 4  # from the sending of a message to its arrival
 MOST_TO_ITSELF: Final = 4  # messages of one step
 
 
@@ -66,7 +69,7 @@ class Diagram(NamedTuple):
 def diagram_of(model: ProtocolModel, actions: Sequence[Action], ignore: Collection[str], violation: str) -> Diagram:
     """Returns the diagram of these steps. ``ignore`` is as for ``explore``; ``violation`` may be empty."""
     run = _Run(model, actions, ignore)
-    rows = [Row(0, list(run.not_arrived(0)), model.down)]
+    rows = [Row(0, [*run.late(0), *run.not_arrived(0)], model.down)]
     rows += [run.row(step) for step in range(1, len(actions) + 1)]
     first = {peer: values[0] for peer, values in run.values.items() if peer not in model.down}
     last = {peer: values[-1] for peer, values in run.values.items() if peer not in rows[-1].down}
@@ -82,7 +85,8 @@ class _Run:
         self._outcomes: dict[int, StepOutcome] = {}  # of the steps in which a handler runs
         self._sent_in: dict[int, int] = {}  # the step that takes a message -> the step that sent it
         self._under_way: list[tuple[int, Action]] = []  # the step that sent a message, and its delivery
-        self._repeated: set[tuple[int, Action]] = set()  # those of them that have arrived once
+        self._repeated: dict[tuple[int, Action], int] = {}  # those of them that have arrived, with the last such step
+        self._copy_of: dict[int, int] = {}  # the step that takes a copy -> the step in which it has last arrived
         for start in model.starts(actions):
             if not start.draws and start not in actions:  # a start with random choices is a step with its own row
                 self._states[start.peer] = [self._handle(0, None, start)]
@@ -98,8 +102,10 @@ class _Run:
             delivery = action.event._replace(kind="deliver")
             sent = next(sent for sent, other in self._under_way if other == delivery)
             self._sent_in[step] = sent
+            if (sent, delivery) in self._repeated:  # an equal message of another step is no copy
+                self._copy_of[step] = self._repeated.pop((sent, delivery))
             if action.kind == "repeat":
-                self._repeated.add((sent, delivery))
+                self._repeated[sent, delivery] = step
             else:
                 self._under_way.remove((sent, delivery))
         if action.kind not in ("lose", "stop"):
@@ -122,7 +128,7 @@ class _Run:
         parts = [self._arrow(step, action) if action.sender else self._event(action)]
         if step in self._outcomes:
             parts += [words for words in self._effects(step, action) if words.texts]
-            parts += self.not_arrived(step)
+            parts += [*self.late(step), *self.not_arrived(step)]
         return Row(step, parts, self._down_after(step))
 
     def _event(self, action: Action) -> Words:
@@ -132,7 +138,7 @@ class _Run:
             described = self._model.describe(action.event)
         match action.kind:
             case "request":
-                return Words(peer, [f"a client asks for {described}"], "client")
+                return Words(peer, [f"request {described}"], "client")
             case "timer":
                 timer = described.removesuffix(f" of {peer} runs out").removesuffix(f" runs out at {peer}")
                 if timer.startswith("the timer "):  # its name is often a verb, as in "the timer suspect"
@@ -145,27 +151,43 @@ class _Run:
     def _arrow(self, step: int, action: Action) -> Words | Arrow:
         """Returns the arrow of a step in which a message arrives or is lost."""
         sent, remarks = self._sent_in[step], []
-        between = self._actions[sent : step - 1]  # the steps after the sending and before this one
-        if between:  # arrows are horizontal, so without a remark the message would seem to come from the step before
+        if step in self._copy_of:
+            remarks.append(f"a copy of step {self._copy_of[step]}")
+        elif step > sent + 1:  # arrows are horizontal, so the message would seem to come from the step before
             remarks.append(f"sent in step {sent}" if sent else "sent at the start")
-        # If this message has arrived before, name that step instead. An equal message of another step is no copy.
-        delivery = action.event._replace(kind="deliver")
-        for earlier, other in enumerate(between, sent + 1):
-            if other.kind == "repeat" and other.handled == delivery and self._sent_in[earlier] == sent:
-                remarks = [f"a copy of step {earlier}"]
         remarks += {"lose": ["lost"], "repeat": ["will arrive again"]}.get(action.kind, [])
         text = self._message(action) + (f" – {', '.join(remarks)}" if remarks else "")
         return Arrow(action.sender, [action.peer], text, "lost" if action.kind == "lose" else "arrives")
 
+    def late(self, step: int) -> Iterator[Arrow]:
+        """Yields the late messages of a step."""
+        for taken, sent in self._sent_in.items():
+            if sent == step and taken not in self._copy_of and self._is_late(taken):
+                action = self._actions[taken - 1]
+                fate = "will be lost" if action.kind == "lose" else "will arrive"
+                text = f"{self._message(action)} – {fate} in step {taken}"
+                yield Arrow(action.sender, [action.peer], text, "on its way")
+
+    def _is_late(self, taken: int) -> bool:
+        """Whether the message that the step ``taken`` takes is late."""
+        sent, action = self._sent_in[taken], self._actions[taken - 1]
+        for step, other in enumerate(self._actions[sent : taken - 1], sent + 1):
+            if (other.sender, other.peer) == (action.sender, action.peer) and self._sent_in[step] > sent:
+                return True
+        return taken - sent >= LATE_STEPS
+
     def not_arrived(self, step: int) -> Iterator[Arrow]:
         """Yields the messages of a step that no later step takes. Those of a broadcast share an arrow."""
         down = self._down_after(len(self._actions))
-        receivers: dict[tuple[str, str, bool], list[str]] = {}
-        for sent, delivery in self._under_way:
-            if sent == step and (sent, delivery) not in self._repeated:
-                key = delivery.sender, self._message(delivery), delivery.peer in down
-                receivers.setdefault(key, []).append(delivery.peer)
-        for (sender, text, is_lost), names in receivers.items():
+        waiting = [delivery for sent, delivery in self._under_way if sent == step]
+        for sent, delivery in self._repeated:
+            if sent == step:
+                waiting.remove(delivery)
+        alike: dict[tuple[str, int, bool], list[Action]] = {}  # equal messages have the same number
+        for delivery in waiting:
+            alike.setdefault((delivery.sender, delivery.number, delivery.peer in down), []).append(delivery)
+        for (sender, _, is_lost), deliveries in alike.items():
+            text, names = self._message(deliveries[0]), [delivery.peer for delivery in deliveries]
             to = ", ".join(names) if len(names) <= MOST_NAMED else f"{len(names)} peers"
             if is_lost:
                 yield Arrow(sender, names, f"{text} – never arrives at {to}", "lost")
@@ -219,7 +241,7 @@ class _Run:
             for note in self._outcomes[step].notes:
                 match note:
                     case ("answer" | "refusal") as kind, number, value:
-                        replies.append((kind, asked[number], shortened(short_repr(value, WHOLE))))
+                        replies.append((kind, asked[number], shortened(Value.of(value))))
         for kind, asked_in, text in replies:
             of_step = f" of step {asked_in}" if asked_in not in (0, step) else ""  # 0: forwarded, its step is unknown
             if kind == "lost":
@@ -229,7 +251,7 @@ class _Run:
 
 
 def _call(kind: str, fields: Mapping[str, object]) -> str:
-    texts = [f"{name}={shortened(short_repr(value, WHOLE))}" for name, value in fields.items()]
+    texts = [f"{name}={shortened(Value.of(value))}" for name, value in fields.items()]
     return f"{kind}({', '.join(texts)})"
 
 

@@ -2,20 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import islice
 from typing import Final
 
 from groupkit.experiments.explore.models.model import Action, ProtocolModel
 from groupkit.experiments.explore.models.raft import RaftModel
+from groupkit.experiments.explore.sequence.differences import (
+    MAX_DEPTH,
+    NOT_SET,
+    Value,
+    are_equal,
+    differing_parts,
+    hide_a_difference,
+)
 from groupkit.nodes.mistakes import attribute_names
 from groupkit.nodes.recording import STANDARD_ATTRIBUTES
-from groupkit.plain import short_repr
 
-Values = dict[str, str]  # the attributes of one peer, as text
+Values = dict[str, Value]  # the attributes of one peer
 States = Sequence[int | None]  # the local states of one peer, at the beginning and after each step; None: not started
-NOT_SET: Final = "(not set)"
 LONGEST: Final = 120  # characters of a value in the picture
-WHOLE: Final = 1_000_000  # characters of a value in which a change is noticed
+CONTEXT: Final = LONGEST // 4  # characters that a shortened value keeps before its first difference
+MOST_PARTS: Final = 8  # that are listed of one value
 
 
 def values_along(
@@ -30,7 +38,9 @@ def values_along(
     ones (role, term, ...) and those that the last step or a restart has changed. These may explain the violation: with
     ``shows = ("term",)``, a ``vote`` that a restart has erased is still drawn.
     """
-    values = {peer: _all_values(model, own, ignore) for peer, own in states.items()}
+    started = dict.fromkeys(state for own in states.values() for state in own if state is not None)
+    assigned = list(dict.fromkeys(name for state in started for name in model.attributes(state)))
+    values = {peer: _all_values(model, own, ignore, assigned) for peer, own in states.items()}
     needed = set(STANDARD_ATTRIBUTES)
     for step, action in enumerate(actions, 1):
         if action.kind == "restart" or step == len(actions):
@@ -47,13 +57,18 @@ def _shows(model: ProtocolModel, state: int | None) -> tuple[str, ...]:
     return attribute_names(getattr(node, "shows", ()), "shows", type(node))
 
 
-def _all_values(model: ProtocolModel, states: States, ignore: Collection[str]) -> list[Values]:
-    """Returns the attributes of one peer in each of its ``states``, always in the same order."""
+def _all_values(model: ProtocolModel, states: States, ignore: Collection[str], assigned: Sequence[str]) -> list[Values]:
+    """Returns the attributes of one peer in each of its ``states``, always in the same order.
+
+    ``assigned`` are the attributes that any peer has set. This one may still have the default of its class for them.
+    """
     started = [state for state in dict.fromkeys(states) if state is not None]
     names: list[str] = []
     for state in started:
-        names += [name for name in STANDARD_ATTRIBUTES if not callable(getattr(model.view(state), name, None))]
+        names += [name for name in STANDARD_ATTRIBUTES if not callable(_attribute(model.view(state), name).value)]
         names += [*_shows(model, state), *model.attributes(state)]
+    for state in started[:1]:
+        names += [name for name in assigned if not callable(_attribute(model.view(state), name).value)]
     names = [name for name in dict.fromkeys(names) if name not in ignore]
     texts = {state: _texts(model, state, names) for state in started}
     return [{} if state is None else texts[state] for state in states]
@@ -63,48 +78,114 @@ def _texts(model: ProtocolModel, state: int, names: Sequence[str]) -> Values:
     """Returns those of the attributes that the node has. They may also be properties, or defaults of its class."""
     node, texts = model.view(state), {}
     for name in names:
-        if hasattr(node, name):
-            texts[name] = short_repr(getattr(node, name), WHOLE)
+        if (value := _attribute(node, name)) is not NOT_SET:
+            texts[name] = value
     if isinstance(model, RaftModel):
-        texts["vote"] = model.attributes(state)["vote"]
+        texts["vote"] = Value(model.attributes(state)["vote"])
     return texts
+
+
+def _attribute(node: object, name: str) -> Value:
+    try:
+        value = getattr(node, name)
+    except AttributeError:
+        return NOT_SET
+    except Exception as error:  # of a property
+        return Value(f"(raises {type(error).__name__})")
+    return Value.of(value)
 
 
 def changed(old: Values, new: Values) -> list[str]:
     """Returns the names of the attributes that differ."""
-    return [name for name in new | old if old.get(name) != new.get(name)]
+    return [name for name in new | old if not are_equal([old.get(name, NOT_SET), new.get(name, NOT_SET)])]
 
 
 def changes(old: Values, new: Values, with_old: bool) -> list[str]:
-    """Returns a text for each attribute that has changed: ``vote=None``, or ``with_old`` ``vote=None (was 'a')``."""
+    """Returns a text for each change: ``vote=None``, or ``with_old`` ``vote=None (was 'a')``.
+
+    Of a long value it lists the parts that have changed: ``accounts['b']=90``.
+    """
     texts = []
     for name in changed(old, new):
         before, after = old.get(name, NOT_SET), new.get(name, NOT_SET)
-        was = f" (was {shortened(before, after)})" if with_old and name in old else ""
-        texts.append(f"{name}={shortened(after, before)}{was}")
+        # Only the new value has to be short: a long log may be empty after a restart.
+        is_clear = len(after) <= LONGEST and not hide_a_difference([before, after])
+        places, rest = ([(name, [before, after])], []) if is_clear else _listed(name, [before, after])
+        for path, (before, after) in places:
+            was = f" (was {shortened(before, after)})" if with_old and before is not NOT_SET else ""
+            texts.append(f"{path}={shortened(after, before)}{was}")
+        texts += rest
     return texts
 
 
 def shared_and_own(values: Mapping[str, Values]) -> tuple[list[str], dict[str, list[str]]]:
     """Returns the texts of the values that all peers have in common, and for each peer those of its other values."""
-    shared: dict[str, str] = {}
-    own: dict[str, list[str]] = {peer: [] for peer in values}
-    for peer, texts in values.items():
-        for name, text in texts.items():
-            others = [other.get(name, NOT_SET) for other in values.values() if other.get(name) != text]
-            if others or len(values) == 1:
-                own[peer].append(f"{name}={shortened(text, others[0] if others else '')}")
-            else:
-                shared[name] = f"{name}={shortened(text)}"
-    return list(shared.values()), own
+    shared: list[str] = []
+    texts: dict[tuple[str, str], list[str]] = {}  # by peer and attribute
+    for name in dict.fromkeys(name for own in values.values() for name in own):
+        owners = [peer for peer, own in values.items() if name in own]
+        compared = [values[peer][name] for peer in owners]
+        if len(owners) == len(values) > 1 and are_equal(compared):
+            shared.append(f"{name}={shortened(compared[0])}")
+            continue
+        places, rest = _listed(name, compared)
+        for number, peer in enumerate(owners):
+            texts[peer, name] = [f"{path}={_beside(parts[number], parts)}" for path, parts in places] + rest
+    return shared, {
+        peer: [text for name in own for text in texts.get((peer, name), ())] for peer, own in values.items()
+    }
+
+
+def _beside(text: str, others: Sequence[str]) -> str:
+    """Returns ``text`` shortened, with its difference from the most similar of the other texts."""
+    different = [other for other in others if other != text]
+    return shortened(text, max(different, key=lambda other: _common_start([text, other]), default=""))
+
+
+def _listed(name: str, values: list[Value]) -> tuple[list[tuple[str, list[Value]]], list[str]]:
+    """Returns the first ``MOST_PARTS`` of ``_places``, and a remark if there are more."""
+    places = list(islice(_places(name, values), MOST_PARTS + 1))
+    return places[:MOST_PARTS], [f"… more in {name}"] if len(places) > MOST_PARTS else []
+
+
+def _places(path: str, values: list[Value], outer: tuple[int, ...] = ()) -> Iterator[tuple[str, list[Value]]]:
+    """Yields the values with their name if their texts show how they differ, and otherwise the parts that differ.
+
+    ``outer`` has the ids of the values that the first one is a part of.
+    """
+    first = id(values[0].value)
+    is_whole = first in outer or len(outer) > MAX_DEPTH or _show_differences(values)
+    parts = [] if is_whole else list(differing_parts(values))
+    if not parts:
+        yield path, values
+    for way, inner in parts:
+        yield from _places(path + way, inner, (*outer, first))
+
+
+def _show_differences(values: Sequence[Value]) -> bool:
+    """Whether the texts of these values have all their differences, also when they are shortened."""
+    if hide_a_difference(values):
+        return False
+    longest = max(map(len, values))
+    if longest <= LONGEST:
+        return True
+    # If a list loses its first item, each index has another item. Its text differs at one place only.
+    start = _common_start(values)
+    end = _common_start([value[start:][::-1] for value in values])
+    return isinstance(values[0].value, list | tuple) and longest - start - end < CONTEXT - 2
+
+
+def _common_start(texts: Sequence[str]) -> int:
+    """Returns the number of characters with which all texts begin."""
+    differences = (place for place, letters in enumerate(zip(*texts)) if len(set(letters)) > 1)
+    return next(differences, min(map(len, texts)))
 
 
 def shortened(text: str, other: str = "") -> str:
     """Returns a value in about ``LONGEST`` characters. It keeps the place where it begins to differ from ``other``."""
     if len(text) <= LONGEST:
         return text
-    differences = (place for place, (letter, others) in enumerate(zip(text, other)) if letter != others)
-    same = next(differences, min(len(text), len(other))) - LONGEST // 4  # keep some context before the difference
-    if same > LONGEST // 4:  # drop a long common prefix, except its first character, such as "["
+    same = _common_start([text, other]) - CONTEXT
+    if same > 2:  # drop a long common prefix, except its first character, such as "["
         text = f"{text[0]}…{text[same:]}"
     return text if len(text) <= LONGEST else f"{text[: LONGEST // 2]}…{text[-LONGEST // 2 :]}"
