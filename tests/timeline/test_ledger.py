@@ -17,7 +17,11 @@ KINDS = ("changes", "bonded", "nodes", "no terms")
 FRAMES = ("leadership", "roles", "elections", "voters", "bonds", "faults")
 RUNS = pytest.mark.parametrize(
     ("kind", "seed"),
-    [pytest.param(kind, seed, marks=[pytest.mark.slow] * (seed > 1)) for seed in range(1, 13) for kind in KINDS],
+    [
+        pytest.param(kind, seed, marks=[pytest.mark.slow] * (seed > 1 or kind == "nodes"))
+        for seed in range(1, 13)
+        for kind in KINDS
+    ],
 )
 
 

@@ -430,3 +430,16 @@ def test_a_property_that_raises_is_drawn_and_areas_need_no_transparency():
     ax = play.plot()
     assert "lowest=(raises ValueError)" in [text.get_text().rpartition(" has ")[2].split(",")[0] for text in ax.texts]
     assert all(min(patch.get_facecolor()) > 0.7 for patch in ax.patches if patch.get_path().get_extents().width > 20)
+
+
+def test_a_message_that_is_overtaken_stands_also_in_the_step_that_sends_it():
+    class Relay(Node):
+        def on_client_request(self, request, value):
+            self.send("b", "put", value=value)
+
+        def on_put(self, sender, value):
+            self.value = value
+
+    play = Stepping(Relay, 2, requests=[("a", 1), ("a", "page at 0x20")], ordered=False)
+    play.take("a client asks a for 1", "a client", "a -> b: put(value='page", "a -> b")
+    assert {"put(value=1) – will arrive in step 4", "request 'page at 0x20'"} <= set(image_of(play)[1])

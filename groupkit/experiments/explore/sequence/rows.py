@@ -19,10 +19,11 @@ from typing import Final, Literal, NamedTuple
 
 from groupkit.experiments.explore.manual.raft_effects import raft_replies
 from groupkit.experiments.explore.models.model import Action, ProtocolModel, StepOutcome
+from groupkit.experiments.explore.models.nodes import NodeModel
 from groupkit.experiments.explore.models.raft import RaftModel
 from groupkit.experiments.explore.sequence.differences import Value
 from groupkit.experiments.explore.sequence.values import Values, changes, shortened, values_along
-from groupkit.plain import cut
+from groupkit.plain import MOST, cut
 
 LONGEST: Final = 300  # characters of a printed line or an error
 MOST_PRINTED: Final = 5  # lines of one step
@@ -138,6 +139,8 @@ class _Run:
             described = self._model.describe(action.event)
         match action.kind:
             case "request":
+                if isinstance(self._model, NodeModel):
+                    described = cut(Value.of(self._model.asked(action)), MOST)
                 return Words(peer, [f"request {described}"], "client")
             case "timer":
                 timer = described.removesuffix(f" of {peer} runs out").removesuffix(f" runs out at {peer}")
