@@ -59,6 +59,16 @@ def parse_request(
     """Returns the arguments of a plot as a ``Request``. Close-ups are off by default if axes or times are given.
 
     Raises an error for wrong arguments, or if the run lacks the attribute that the plot ``needs``.
+
+    ==========================================  ====================
+    call                                        ``Request.closeups``
+    ==========================================  ====================
+    ``plot()``                                  None (automatic)
+    ``plot(start=5)``, ``plot(ax=ax)``          False
+    ``plot(start=5, closeups=2)``               2
+    ``plot(fold=True)``                         True
+    ``plot(fold=True, ax=ax.inset_axes(...))``  False
+    ==========================================  ====================
     """
     check_run(timeline, None if isinstance(ax, FigureBase) else ax, needs, start=start, end=end, around=around)
     if fold not in (None, True, False):
@@ -78,6 +88,7 @@ def parse_request(
         if ax is not None:
             raise ValueError(f"give figsize={figsize!r} for a new figure, or ax, not both")
     if fold is not None:
+        # Axes outside a grid, such as an inset, have no room below. ``fold`` accepts them, and then draws no close-ups.
         closeups = bool(fold) and not (isinstance(ax, Axes) and ax.get_subplotspec() is None)
     elif closeups is None and any(given is not None for given in (ax, start, end, around)):
         closeups = False
@@ -102,8 +113,10 @@ def draw(timeline: Timeline, make_pane: PaneMaker, request: Request) -> Axes:
     closeup_panes = [_close_up(make_pane, closeup, number) for number, closeup in enumerate(closeups, 1)]
     if closeups:
         closeup_width = width / len(closeups) - SIDE_MARGINS / 2
-        heights[0] += NUMBERS_HEIGHT
+        heights[0] += NUMBERS_HEIGHT  # the row above the whole run, in which each close-up has its number
         heights.append(max(_height(pane, middle, closeup_width) for pane, middle in closeup_panes))
+        # If the panes and margins want 600 pixels, a figure below 390 gets no close-ups. That happens only with a given
+        # ``figsize``. The one pane then fills the figure, so its value in ``heights`` has no effect.
         if is_automatic and height < MIN_HEIGHT_SHARE * (sum(heights) + 2 * BOTTOM_MARGIN):
             closeups, closeup_panes, heights = [], [], heights[:1]
         whole = whole._replace(closeups=closeups)
@@ -136,12 +149,16 @@ def _size(ax: Axes | FigureBase | None, figsize: Size | None) -> Size:
 
 
 def _height(pane: Pane, middle_height: float, width: float) -> float:
-    """Returns the pixels that a pane needs above its time axis."""
+    """Returns the pixels that a pane needs above its time axis: for bars, middle lane and headings.
+
+    A middle lane of 230 with bars of 100 needs 330. With bars of 400 the middle lane grows to 300, so it needs 700.
+    """
     time = Scale(pane.start, pane.end, 0, max(1.0, width))
-    bars_height = Layout(pane.content, time, math.inf).wanted
+    bars_height = Layout(pane.content, time, math.inf).wanted  # of all rows of bars, if room is no limit
     height = max(middle_height, bars_height * 0.75) + bars_height  # many rows of bars must not dwarf the plot
     is_whole_run = pane.number == 0
-    # Only a tall pane gives the faults extra rows for their labels. If these rows would be missing, make it tall.
+    # ``Layout`` gives faults extra rows for their labels only in a pane of at least ``TALL_FIGURE_HEIGHT``. If the bars
+    # want less at ``height`` than without a limit, these rows are missing, so the pane is made that tall.
     if is_whole_run and Layout(pane.content, time, height).wanted < bars_height:
         height = max(height, TALL_FIGURE_HEIGHT + TICKS_HEIGHT)
     return height + headroom([pane])

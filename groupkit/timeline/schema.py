@@ -127,7 +127,8 @@ NETWORK_KINDS: Final = frozenset({"fault", "violation", "stall", "pace"})  # the
 
 PICTURE_ROWS: Final = {  # never recorded: pictures add them between the recorded rows
     "ballot": ("answers",),  # see analysis/ballots.py
-    "discard": ("discard",),  # see analysis/derived_rows.py, for the next two as well
+    "discard": ("discard",),  # see analysis/derived_rows.py, for the next three as well
+    "diverged": ("divergence",),
     "loss": ("loss",),
     "reached": ("index",),  # at the start of ``Timeline.last``: see ``PeerState``; without a peer, that of the group
     "reset": ("due",),  # see analysis/timers.py

@@ -145,6 +145,8 @@ async def split(play, is_back):
         play.cluster.kill(leader)
     play.cluster.heal()
     await play.end(others)
+    if play.cluster.timeline.meta.get("protocol") == "CommitsAlone":
+        return f"{leader} committed without a majority"
     return "led at the same time"
 
 

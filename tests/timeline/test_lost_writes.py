@@ -8,7 +8,7 @@ import matplotlib.pyplot as plt
 import pandas as pd
 import pytest
 
-from groupkit import Cluster, Counter, Node, Timeline, run, textbook
+from groupkit import Cluster, CommandError, Counter, Node, Timeline, run, textbook
 from groupkit.check import CounterModel, linearizable
 from groupkit.timeline.analysis.derived_rows import losses_of
 from groupkit.timeline.figure.content import content_of
@@ -190,6 +190,21 @@ def test_writes_that_a_restarted_leader_brings_back_are_not_lost():
     assert before == ["reverted", "answered"]
     assert timeline.commands().outcome.tolist() == ["answered", "reverted", "answered"]
     assert first_line(timeline).startswith("1 acknowledged write was lost at ") and "without it" in first_line(timeline)
+    assert health_of(timeline).head == "1 acknowledged write lost"
+
+
+def test_a_write_that_only_an_isolated_leader_holds_is_not_applied():
+    async def main():
+        async with Cluster(3, machine=Counter, seed=1) as cluster:
+            leader = await cluster.when().leader_elected()
+            cluster.isolate(leader)
+            with pytest.raises(CommandError):
+                await cluster[leader].group.execute(Counter.Increment(1), timeout=0.5)
+            return cluster.timeline
+
+    timeline = run(main)
+    assert timeline.entries().outcome.tolist() == ["pending"]
+    assert timeline.commands(details=True).applied.tolist() == [0]
 
 
 def test_without_log_matching_a_write_is_kept_at_an_earlier_index(story):
@@ -234,7 +249,9 @@ def test_a_leader_that_restarts_in_its_old_term_does_not_count_as_the_later_one(
     s = answered(story("abc", quorum=None).everybody(1, "a"), 1, "a", 1, 1)
     s.state("a", "down", 1).at(2).everybody(2, "b", but="a").at(3).state("a", "leader", 1, "a")
     assert outcomes(answered(s, 2, "b", 1, 2)) == ["reverted", "answered"]
-    assert first_line(s.timeline).endswith(": b was elected without it")
+    assert first_line(s.timeline).endswith(
+        ": a committed without a majority (1 of 3 peers), and b was elected without it"
+    )
 
 
 class CommitsInGroups(textbook.Raft):

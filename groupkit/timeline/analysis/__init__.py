@@ -9,7 +9,8 @@ Start with ``state.py``.
 - ``spans.py``: roles, voters, bonds and submitted commands, for their frames.
 - ``entries.py``: what became of each log entry, and which peer discarded it when.
 - ``writes.py``, ``losses.py``: the entries of each write; the acknowledged writes that are lost, and why.
-- ``derived_rows.py``: puts discards and losses among the rows, for all other readers.
+- ``divergence.py``, ``branches.py``: the peers that hold another history than the group; its line over time.
+- ``derived_rows.py``: puts discards, losses and divergences among the rows, for all other readers.
 - ``statuses.py``: the status of each peer over time, with what it had committed before a restart.
 - ``committed_log.py``: the committed entries, and which commands of a lost call are among them.
 - ``steps.py``: a step line, the form of an index over time.

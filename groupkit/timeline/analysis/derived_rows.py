@@ -1,11 +1,12 @@
 """Gives frames and pictures the discarded log entries and the lost writes of a run, and caches them.
 
-A ``Recorder`` holds the events of a run as tuples, called *rows*. Two kinds of events are not recorded, but derived:
+A ``Recorder`` holds the events of a run as tuples, called *rows*. Three kinds of events are not recorded, but derived:
 
 - a *discard*: a peer removes entries from its log;
-- a *loss*: committed entries or acknowledged writes are lost, or come back.
+- a *loss*: committed entries or acknowledged writes are lost, or come back;
+- a *divergence*: a peer begins or ceases to hold another history than the group.
 
-``Losses`` finds both by following the log of every peer. The functions ``..._of`` return its results, and
+``Losses`` finds them by following the log of every peer. The functions ``..._of`` return its results, and
 ``with_derived`` inserts them among the recorded rows. To follow the logs is slow, so ``_OnlyGrowth`` first checks
 whether there can be anything to find. A ``ReaderCache`` keeps one such object for each recorder, and passes new rows
 to its ``take``.
@@ -44,6 +45,8 @@ class _OnlyGrowth:
         self.holds = True
         self._is_raft = bool(meta.get("quorum"))  # only runs of groupkit's Raft name a quorum
         self._last: dict[str, int] = {}  # the last log index of each peer
+        self._is_bonded = meta.get("quorum") == "bonded"
+        self._first_leader: str | None = None
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -56,6 +59,11 @@ class _OnlyGrowth:
             self._last[peer] = last
         elif kind == "voters":  # majorities of different sets of voters need not overlap
             self.holds = False
+        elif kind == "state" and self._is_bonded:  # nor need the majorities of two leaders under bonded quorum
+            _, _, peer, role, _, _ = row
+            if role == "leader":
+                self._first_leader = self._first_leader or peer
+                self.holds = self.holds and peer == self._first_leader
         elif kind in CALL_KINDS:
             _, _, _, _, event, _ = row
             if event == "reverted":
@@ -72,9 +80,10 @@ class _Inherited(NamedTuple):
     first_rows: list[Row]  # the derived rows that are inserted after ``summary_end``
     summary_end: Row | None  # the last row of the summary
     applied: dict[int, int | None]  # the result of ``applied_of``, by the number of a write
+    divergences: dict[int, list[Row]]  # during the excerpt, by the ``id`` of the row that caused them
 
 
-_LOSSES: Final = ReaderCache(lambda recorder: Losses(recorder.meta, not recorder.dropped_rows))
+_LOSSES: Final = ReaderCache(lambda recorder: Losses(recorder.meta, not recorder.dropped_rows, recorder.inputs))
 _GROWTH: Final = ReaderCache(lambda recorder: _OnlyGrowth(recorder.meta))
 _INHERITED: Final[WeakKeyDictionary[Recorder, _Inherited]] = WeakKeyDictionary()
 _entry_key: Final = attrgetter("appended", "index", "term")
@@ -115,6 +124,18 @@ def losses_of(recorder: Recorder) -> Sequence[tuple[Row | None, Loss]]:
     return () if _GROWTH.of(recorder).holds else _losses_reader(recorder).losses
 
 
+def has_diverged(recorder: Recorder) -> bool:
+    """Whether any peer has held another history than the group."""
+    first_rows = _INHERITED[recorder].first_rows if recorder in _INHERITED else ()
+    return bool(_divergences_of(recorder)) or any(row[KIND] == "diverged" for row in first_rows)
+
+
+def _divergences_of(recorder: Recorder) -> dict[int, list[Row]]:
+    if recorder in _INHERITED:
+        return _INHERITED[recorder].divergences
+    return {} if _GROWTH.of(recorder).holds else _losses_reader(recorder).divergences.rows
+
+
 def applied_of(recorder: Recorder, numbers: Iterable[int]) -> list[int | None]:
     """Returns how many commands of each of these writes are in the group's committed log; None if unknown."""
     if recorder in _INHERITED:
@@ -127,9 +148,9 @@ def applied_of(recorder: Recorder, numbers: Iterable[int]) -> list[int | None]:
 def with_derived(rows: Iterable[Row], recorder: Recorder) -> Iterable[Row]:
     """Returns these rows of a recorder, and the rows that follow from them (``PICTURE_ROWS`` in ``schema.py``).
 
-    A row "discard" stands before the row that discards entries, and a row "loss" after the row that caused it.
+    The rows "discard" and "diverged" stand before the row that caused them, and a row "loss" after it.
     """
-    discards = discards_of(recorder)
+    discards, divergences = discards_of(recorder), _divergences_of(recorder)
     later: dict[int, list[Row]] = {}  # by the id of the row that they follow
     for cause, loss in losses_of(recorder):
         if cause is not None:
@@ -141,11 +162,13 @@ def with_derived(rows: Iterable[Row], recorder: Recorder) -> Iterable[Row]:
         for row in rows:
             if id(row) in discards:
                 yield row[TIME], "discard", row[PEER], discards[id(row)]
+            if id(row) in divergences:
+                yield from divergences[id(row)]
             yield row
             if id(row) in later:
                 yield from later[id(row)]
 
-    return merged() if discards or later else rows
+    return merged() if discards or divergences or later else rows
 
 
 @collector_paused()
@@ -177,6 +200,7 @@ def hand_over(recorder: Recorder, part: Recorder, start: float, summary: Sequenc
         [*earlier_losses, *reached],
         summary[-1] if summary else None,
         dict(zip(numbers, applied_of(recorder, numbers))),
+        {cause: rows for cause, rows in _divergences_of(recorder).items() if rows[0][TIME] >= start},
     )
 
 

@@ -19,7 +19,8 @@ A run has either groupkit's Raft or *users' nodes*, with a protocol of their own
 An entry that was committed or acknowledged is *reverted* when its last copy goes, or when it is *replaced*. With named
 voters the group has one committed log, its *history*. An entry is replaced when the history has another one at its
 index, or at an earlier index of its log. In a correct Raft that never happens. If two peers do commit different
-entries at one index, the history takes that of the leader that was elected last (``_overrules_history``).
+entries at one index, the history takes that of the leader that was elected last (``_overrules_history``). A strong
+read also replaces entries, if it shows that the group goes on without them (``_take_strong_read``).
 
 A recording may lack its beginning. Then the logs have gaps, and only the entries that were made since are listed.
 """
@@ -40,6 +41,7 @@ if TYPE_CHECKING:
 
 ENTRY_OUTCOMES: Final = ("pending", "committed", "discarded", "reverted")
 DISK_VERBS: Final = ("restart", "lose_writes")  # after these faults, a row "log" has what the disk holds
+READ_KINDS: Final = frozenset({"query", "answer", "unanswered"})
 WIPED, UNSYNCED, RESTARTED = "wiped", "unsynced", "restarted"  # how a disk has lost an entry
 
 
@@ -49,6 +51,7 @@ class Leadership:
 
     start: float
     end: float | None = None
+    voters: frozenset[str] = frozenset()  # the named voters that it counted at its start, or at its last commit
 
 
 @dataclass(slots=True, eq=False, repr=False)
@@ -73,6 +76,7 @@ class Entry:
     copies: int = 0  # the highest value of ``held``
     discarded_by: tuple[str, ...] = ()
     lost_by: dict[str, str] | None = None  # peer -> how its disk has lost the entry, if it has not got it again
+    committed_by: str | None = None  # the peer that committed it first
 
     def matches(self, term: int, command: Any) -> bool:
         """Whether a row means this entry. A user's nodes and a disk in a file have copies of the command."""
@@ -126,6 +130,7 @@ class _Peer:
     term: int | None = None
     leader: str | None = None
     leadership: Leadership | None = None  # while it leads
+    voters: frozenset[str] = frozenset()  # those in its log; empty while those of the configuration count
     is_down: bool = False
     reads_disk: float | None = None  # the time of a start or crash: a "log" row of that time shows its disk
     disk_fault: str = RESTARTED  # why that row may lack entries
@@ -173,6 +178,14 @@ class Entries:
         # For ``_is_edited``: the commands of calls and entries. They wait in ``_unread`` until their text is needed.
         self._unread: list[Any] = []
         self._commands: set[str] = set()
+        self._first_voters = frozenset(meta.get("voters") or ())
+        self._strong_reads: set[int] = set()  # the numbers of those that wait for their answer
+        self._missed: dict[Entry, Leadership] = {}  # the entries that a strong read has replaced, and who served it
+
+    @property
+    def shows_losses(self) -> bool:
+        """False for a user's protocol that compacts logs, or has no leader: a removed entry need not be lost."""
+        return self._has_snapshots or (bool(self.leaders) and not self.is_compacted)
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -199,6 +212,25 @@ class Entries:
             self.peers[row[PEER]].reads_disk = row[TIME]
         elif kind == "leave":
             self._leave(self.peers[row[PEER]], row[TIME])
+        elif kind == "voters":
+            self._take_voters(row)
+        elif kind in READ_KINDS:
+            self._take_read(row)
+
+    def _take_voters(self, row: Row) -> None:
+        _, _, name, voters, _ = row
+        self.peers[name].voters = frozenset(voters)
+
+    def _take_read(self, row: Row) -> None:
+        match row:
+            case (_, "query", _, number, "strong", _):
+                self._strong_reads.add(number)
+            case (_, "unanswered", _, number, _):
+                self._strong_reads.discard(number)
+            case (time, "answer", name, number, _) if number in self._strong_reads:
+                self._strong_reads.remove(number)
+                if leader := self.peers.get(self.peers[name].leader or ""):
+                    self._take_strong_read(leader, time)
 
     def _take_state(self, row: Row) -> None:
         time, _, name, role, term, leader = row
@@ -206,7 +238,7 @@ class Entries:
         if peer.leadership is not None and not (leads and term == peer.term):
             peer.leadership.end, peer.leadership = time, None
         if leads and peer.leadership is None:
-            peer.leadership = Leadership(time)
+            peer.leadership = Leadership(time, voters=peer.voters or self._first_voters)
         peer.term, peer.leader, peer.is_down = term, name if leads else leader, role == "down"
         if peer.leader is not None:
             self.leaders.setdefault(term, peer.leader)
@@ -382,8 +414,12 @@ class Entries:
             return
         for entry in entries:
             if entry.committed is None:
-                entry.committed = time
+                entry.committed, entry.committed_by = time, name
                 self._note_change(entry, time)
+        if peer.leadership is not None and peer.voters:
+            peer.leadership.voters = peer.voters
+        if self._is_bonded and self._missed:
+            self._bring_back(entries, time)
         agrees = index if self._is_bonded or self.is_compacted else self._add_to_history(peer, entries, index, time)
         peer.marked, peer.agrees = index, agrees
         if index > self._highest:
@@ -402,7 +438,7 @@ class Entries:
             # other entry is gone, or if the peer overrules the history. Otherwise its own entry is replaced.
             if other is not None and agrees == index and (other.is_gone or self._overrules_history(peer)):
                 self._replace_history(peer, entry.index, time)
-            elif other is not None or agrees < index:
+            elif other is not None or agrees < index or self._stays_missed(entry, peer):
                 agrees = min(agrees, entry.index - 1)
                 self.set_replaced(entry, True, time)
                 continue
@@ -413,15 +449,27 @@ class Entries:
         return agrees
 
     def _overrules_history(self, peer: _Peer) -> bool:
-        """Whether a peer leads, and no later leader, by time and term, holds the end of the history."""
+        """Whether a peer leads, and the end of the history is not held by a later leader, or a peer that awaits one."""
         if peer.leadership is None:
             return False
-        end = self.history.get(self.highest_committed())
+        end = self._end_of_history()
+        if end is None:
+            return True
         for other in self.peers.values():
-            is_later = other.leadership is not None and other.leadership.start > peer.leadership.start
-            if is_later and (other.term or 0) >= (peer.term or 0) and end is not None and other.holds(end):
+            if other.leadership is not None:
+                is_later = other.leadership.start > peer.leadership.start and (other.term or 0) >= (peer.term or 0)
+            else:  # an election on the other side of a split does not give the history back to the old leader
+                is_later = not other.is_down and end.term > (peer.term or 0) and end.appended > peer.leadership.start
+            if is_later and other.holds(end):
                 return False
         return True
+
+    def _end_of_history(self) -> Entry | None:
+        """Returns the last entry of the history that is not gone. A rival may have committed beyond it."""
+        index = self._highest
+        while index in self._at and (index not in self.history or self.history[index].is_gone):
+            index -= 1
+        return self.history.get(index)
 
     def _replace_history(self, peer: _Peer, first: int, time: float) -> None:
         """Removes the entries from the index ``first`` on from the history, except those that ``peer`` holds."""
@@ -472,6 +520,50 @@ class Entries:
     def at(self, index: int) -> tuple[Entry, ...]:
         """Returns all entries that any log has had at an index, the newest first."""
         return self._at.get(index, ())
+
+    # -- strong reads
+
+    def _take_strong_read(self, leader: _Peer, time: float) -> None:
+        """Replaces the committed entries that the group does not have, now that ``leader`` has served a strong read."""
+        if leader.leadership is None:
+            return
+        if self._is_bonded:  # a side that still runs has its own history
+            for entry in self._held_only_by_dead():
+                self._missed[entry] = leader.leadership
+                self.set_replaced(entry, True, time)
+                for peer in self.peers.values():
+                    peer.check_again_from(entry.index)
+        elif (missed := self.history.get(leader.last + 1)) is not None:
+            made = missed.appended if missed.leadership is None else missed.leadership.start
+            if made < leader.leadership.start:  # otherwise a former leader gave a stale answer, and nothing is lost
+                self._missed[missed] = leader.leadership
+                self._replace_history(leader, missed.index, time)
+
+    def _held_only_by_dead(self) -> list[Entry]:
+        """Returns the committed entries that are not replaced yet, and whose copies are all on peers that are down."""
+        running, found = [peer for peer in self.peers.values() if not peer.is_down], []
+        for peer in self.peers.values():
+            entry = peer.log.get(peer.last) if peer.is_down else None
+            while entry is not None and entry.is_new and not entry.is_replaced:
+                if any(other.holds(entry) for other in running):
+                    break
+                if entry.was_promised:
+                    found.append(entry)
+                entry = entry.previous
+        return found
+
+    def _stays_missed(self, entry: Entry, peer: _Peer) -> bool:
+        """Whether a leader that has served a read without ``entry`` still leads, and ``peer`` is no later leader."""
+        served = self._missed.get(entry)
+        if served is None or served.end is not None:
+            return False
+        return peer.leadership is None or peer.leadership.start < served.start
+
+    def _bring_back(self, committed: list[Entry], time: float) -> None:
+        """Under bonded quorum: entries that a read has missed count again when a running peer commits them."""
+        for entry in committed:
+            if self._missed.pop(entry, None):
+                self.set_replaced(entry, False, time)
 
     # -- leaving, and what has changed
 

@@ -8,7 +8,8 @@ One ``Entry`` (``entries.py``) stands for all copies of a log entry. It is:
 
 - *promised* if it was committed, or *acknowledged*: a client got the answer that it is committed;
 - *discarded* by a running peer that removes it from its log. A copy that a disk loses is not discarded;
-- *replaced* if the *history*, the committed log of the group, has other entries in its place. Copies may still exist;
+- *replaced* if the *history*, the committed log of the group, has other entries in its place, or a strong read has
+  shown that the group goes on without it. Copies may still exist;
 - *gone* if it is replaced, or no copy is left;
 - *reverted* if it is both promised and gone.
 
@@ -28,6 +29,7 @@ from collections.abc import Mapping, Sequence
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from groupkit.timeline.analysis.divergence import Divergences
 from groupkit.timeline.analysis.entries import RESTARTED, UNSYNCED, WIPED, Entries, Entry, Leadership
 from groupkit.timeline.analysis.outage_causes import listed, named_peers
 from groupkit.timeline.analysis.writes import Write, Writes
@@ -35,7 +37,7 @@ from groupkit.timeline.recording import rules_off
 from groupkit.timeline.schema import CALL_KINDS, KIND, PEER, TIME
 
 if TYPE_CHECKING:
-    from groupkit.sim.recorder import Row
+    from groupkit.sim.recorder import Input, Row
 
 DISK_WORDS: Final = {  # after the name of one peer, and of several
     WIPED: ("restarted with an empty disk", "restarted with empty disks"),
@@ -72,11 +74,12 @@ class Loss(NamedTuple):
 class Losses:
     """Collects the ``losses`` of a run. ``is_whole`` is false if the run's oldest rows were dropped."""
 
-    def __init__(self, meta: Mapping[str, Any], is_whole: bool) -> None:
+    def __init__(self, meta: Mapping[str, Any], is_whole: bool, inputs: Sequence[Input] = ()) -> None:
         self.entries = Entries(meta)
-        self.writes = Writes(self.entries, meta, is_whole)
+        self.writes = Writes(self.entries, meta, is_whole, inputs)
         self.losses: list[tuple[Row, Loss]] = []  # each with the row that caused it
         self._is_raft, self._is_bonded = bool(meta.get("quorum")), meta.get("quorum") == "bonded"
+        self.divergences = Divergences(self.entries, self.writes, self._is_bonded)
         self._rules_off = [rule for rule in rules_off(dict(meta)) if rule not in HARMLESS_RULES]
         self._read = 0  # how many items of ``entries.changed`` are processed
         self._reverted: set[Entry] = set()
@@ -95,11 +98,10 @@ class Losses:
         # ``entries.changed`` only grows: an entry is appended whenever it is committed, loses a copy, goes or comes
         # back. So the items from ``_read`` on are due to this row. Even without any, ``_take_bonded`` may have changed
         # a write, which is then in ``lost_before``.
-        if len(entries.changed) == self._read and not lost_before:
-            return
         changed, self._read = entries.changed[self._read :], len(entries.changed)
-        if not self._is_raft and (entries.is_compacted or not entries.leaders):
-            return  # a user's protocol that compacts logs, or has no leader: a removed entry need not be lost
+        self.divergences.take(row, changed)
+        if not (changed or lost_before) or not entries.shows_losses:
+            return
         reverted = []  # the entries from which the ``Loss`` gets its indexes and its reason
         for entry in changed:
             if not (entry.is_gone and entry.was_promised):
@@ -181,9 +183,12 @@ class Losses:
         # Then the disk has lost the last copy, and no leader is to blame.
         if disks and row[KIND] == "log" and id(row) not in self.entries.discards:
             return disks
-        why = self._leader_reason(row[PEER], reverted)
+        why = self._leader_reason(row[PEER], reverted, "" if disks else self._minority_reason(reverted))
         if disks:
             return f"{why}, after {disks}"
+        if self._is_bonded and row[KIND] == "answer":
+            holders = [peer.name for peer in self.entries.peers.values() if peer.holds(reverted[0])]
+            why = f"the only copies are on {named_peers(holders)}, which went down"
         if reverted[0].committed is None:
             return f"{why}; {reverted[0].leader or 'a leader'} had answered before the commit"
         if self._is_bonded:
@@ -192,8 +197,22 @@ class Losses:
             return f"{why}, while the rule {self._rules_off[0]} was off"
         return f"{why}, while the rules {listed(self._rules_off)} were off" if self._rules_off else why
 
-    def _leader_reason(self, name: str, reverted: Sequence[Entry]) -> str:
-        """Returns as text which leader has replaced the entries. ``name`` is the peer whose row reverted them."""
+    def _minority_reason(self, reverted: Sequence[Entry]) -> str:
+        """Returns as text who has committed one of these entries that no majority ever held; "" if nobody has."""
+        if self._is_raft:  # it always waits for a majority of the peers that it counts
+            return ""
+        # A node without a term and without a log may be a client or a proxy.
+        servers = sum(peer.term is not None or peer.last > 0 for peer in self.entries.peers.values())
+        for entry in reverted:
+            if entry.committed_by and entry.is_new and 2 * entry.copies <= servers:
+                return f"{entry.committed_by} committed without a majority ({entry.copies} of {servers} peers)"
+        return ""
+
+    def _leader_reason(self, name: str, reverted: Sequence[Entry], mistake: str = "") -> str:
+        """Returns as text which leader has replaced the entries, after the ``mistake`` that allowed it, if any.
+
+        ``name`` is the peer whose row reverted them.
+        """
         entries, first, last = self.entries, reverted[0], reverted[-1]
         peer = entries.peers[name]
         # ``successor`` is an entry of the winning log. If this peer still holds the reverted entry, its own log has
@@ -202,14 +221,25 @@ class Losses:
             successor = entries.history.get(min(last.index, entries.highest_committed()))
         else:
             successor = peer.log.get(first.index)
-        if successor is not None and _is_rival(successor.leadership, last):
-            both = listed(sorted([str(last.leader), str(successor.leader)]))
-            return f"{both} led at the same time, and the log of {successor.leader} won"
+        if successor is not None and (_is_rival(successor.leadership, last) or _lead_other_voters(last, successor)):
+            return f"{mistake or self._rivalry(last, successor)}, and the log of {successor.leader} won"
+        before = f"{mistake}, and " if mistake else ""
         own_leader_first = sorted(entries.peers.values(), key=lambda other: other.name != peer.leader)
         for leader in own_leader_first:
             if leader.leadership and leader.leadership.start >= first.appended and not leader.holds(first):
-                return f"{leader.name} was elected without them"
-        return "another log won" if peer.holds(first) else f"{name} dropped them from its log"
+                return f"{before}{leader.name} was elected without them"
+        return before + ("another log won" if peer.holds(first) else f"{name} dropped them from its log")
+
+    def _rivalry(self, lost: Entry, successor: Entry) -> str:
+        """Returns as text why the leaders of both entries could commit. In Raft, two leaders at once do no harm."""
+        if mistake := self._minority_reason([successor]):
+            return mistake
+        both = listed(sorted([str(lost.leader), str(successor.leader)]))
+        if lost.leadership and successor.leadership and lost.leadership.voters != successor.leadership.voters:
+            return f"{both} had majorities of different voters"
+        if lost.term == successor.term and not self._is_bonded:
+            return f"{both} were both elected in term {lost.term}"
+        return f"{both} led at the same time"
 
 
 def _is_rival(leadership: Leadership | None, entry: Entry) -> bool:
@@ -218,6 +248,12 @@ def _is_rival(leadership: Leadership | None, entry: Entry) -> bool:
     if leadership is None or own is None or leadership is own:
         return False
     return leadership.start <= entry.appended and (leadership.end is None or leadership.end > own.start)
+
+
+def _lead_other_voters(entry: Entry, other: Entry) -> bool:
+    """Whether the leaders that made both entries still lead, and count different voters."""
+    one, two = entry.leadership, other.leadership
+    return one is not None and two is not None and one.end is None and two.end is None and one.voters != two.voters
 
 
 def _disk_reason(entries: Sequence[Entry]) -> str:

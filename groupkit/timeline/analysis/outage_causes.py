@@ -253,7 +253,7 @@ def _faults_text(faults: Sequence[Fault], words: Words, leader: str | None = Non
 def _part(verb: str, faults: Sequence[Fault], words: Words, leader: str | None) -> str:
     """Returns the part of a sentence for the ``faults`` of one verb, such as "a and b were killed"."""
     if verb == "partition":  # the last one has replaced the others; its args are the sides
-        return f"the network was split into {' | '.join(map(_side, faults[-1].args))}"
+        return f"the network was split into {sides_text(faults[-1].args)}"
     if verb in CUTTING and verb not in DISABLING:  # single links; an isolation is named by its peer, below
         links = list(dict.fromkeys(link for fault in faults for link in link_names(fault.all_pairs)))
         if len(links) == 1:
@@ -268,10 +268,15 @@ def _part(verb: str, faults: Sequence[Fault], words: Words, leader: str | None) 
     return f"{named_peers(names)} {of_several}"
 
 
-def _side(names: Sequence[str]) -> str:
+def sides_text(sides: Sequence[Sequence[str]], space: str = " ") -> str:
+    """Returns the sides of a partition, such as ``a b | c``. ``space`` is used everywhere except after a "|"."""
+    return f"{space}| ".join(_side(names, space) for names in sides)
+
+
+def _side(names: Sequence[str], space: str = " ") -> str:
     """Returns one side of a partition: its names, or of many the first ones and their number."""
     names = sorted(names)
-    return " ".join(names) if len(names) <= 2 * MAX_NAMES else f"{' '.join(names[:MAX_NAMES])} … ({len(names)})"
+    return space.join(names if len(names) <= 2 * MAX_NAMES else [*names[:MAX_NAMES], "…", f"({len(names)})"])
 
 
 def named_peers(names: Collection[str]) -> str:

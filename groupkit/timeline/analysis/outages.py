@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_left
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -46,6 +47,7 @@ class Outage(NamedTuple):
     For pictures, ``brief`` is the beginning of ``why`` without the faults that only lasted or came later. ``waits`` is
     false if the calls of the client fail at once. ``idle_since`` is the time of its last failure, while it is open and
     no call waits. ``is_harmless``: it is a short transfer of the leadership during which no write has failed.
+    ``splits`` has the sides of each partition that ``why`` may name.
     """
 
     start: float
@@ -60,6 +62,7 @@ class Outage(NamedTuple):
     waits: bool = True
     idle_since: float | None = None
     is_harmless: bool = False
+    splits: tuple[Sequence[Sequence[str]], ...] = ()
 
 
 class Totals(NamedTuple):
@@ -260,7 +263,8 @@ class Outages:
     def _with_cause(self, outage: Outage, cause: Cause, first: FaultMark, last: FaultMark | None) -> Outage:
         numbers = {fault.number for fault in (*self._group.faults.between(first, last), *cause.faults)}
         faults = tuple(sorted(number for number in numbers if number is not None))
-        return outage._replace(why=cause.why, reason=cause.reason, faults=faults, brief=cause.text)
+        splits = tuple(fault.args for fault in cause.faults if fault.verb == "partition")
+        return outage._replace(why=cause.why, reason=cause.reason, faults=faults, brief=cause.text, splits=splits)
 
 
 _OUTAGES: Final = ReaderCache(Outages)

@@ -1,6 +1,13 @@
-"""What earlier rows have shown, and what the state of a run no longer says: a violation, a leader, a removed voter.
+"""``Past``: the few facts about earlier events that pictures need, and that the present state of the peers lacks.
 
-The end of a run (``Timeline.last``) lacks those rows, so it has its ``Past`` in ``meta["past"]``.
+Two runs in the same state can need different words:
+
+- No peer leads. The health line says "No leader yet" during the first election, and "No leader" if there was one.
+- d is down, and is no voter. That counts as a fault, unless d was removed from the voters.
+- All peers work. The health line is still red if a safety property was violated earlier.
+
+Begin with ``Past.at_start(recorder)``, and call ``past = past.after(row)`` for each recorded event (a *row*). The end
+of a run (``Timeline.last``) lacks the earlier rows, so it keeps their result in ``meta["past"]``.
 """
 
 from __future__ import annotations
@@ -25,7 +32,7 @@ class Past(NamedTuple):
     voters: Sequence[str]  # the last set that was committed
     removed: Sequence[str] = ()  # the peers that were voters, and are none now
     had_leader: bool = False
-    title: str = ""  # the last role in ``LEADING`` that a peer had
+    title: str = ""  # what the protocol calls its leader, such as "primary"; "" until a peer has had such a role
     violation: Sequence[Any] | None = None  # the first one: its time, its property, and why
 
     @classmethod
@@ -48,11 +55,13 @@ class Past(NamedTuple):
             return self
         match row:
             case (_, "state", peer, role, _, leader):
-                leads = shown_role(peer, role, leader) == "leader"
-                if leads or role.lower() in LEADING:
-                    title = role if role.lower() in LEADING else self.title
-                    return self._replace(had_leader=self.had_leader or leads, title=title)
-            case (_, "changed", _, voters, ()):
+                # These two are independent. A "peer" that names itself as ``leader`` leads, and has no title. A
+                # "primary" without the attribute ``leader`` has a title, and does not count as a leader.
+                leads, has_title = shown_role(peer, role, leader) == "leader", role.lower() in LEADING
+                if leads or has_title:
+                    return self._replace(had_leader=self.had_leader or leads, title=role if has_title else self.title)
+            case (_, "changed", _, voters, ()):  # new voters are committed; () means that no joint change is under way
+                # From a b c to a b d, c is removed. If c is added again later, it no longer counts as removed.
                 return self._replace(voters=voters, removed=sorted({*self.removed, *self.voters} - set(voters)))
             case (time, "violation", _, property, reason, *_) if self.violation is None:
                 return self._replace(violation=[time, str(property), reason_text(reason)])

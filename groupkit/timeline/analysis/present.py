@@ -5,6 +5,7 @@ from __future__ import annotations
 from copy import copy
 
 from groupkit.sim.recorder import Recorder, Row
+from groupkit.timeline.analysis.branches import Branches
 from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.state import INDEX_KINDS, PeerState, RunState, shown_role
@@ -14,13 +15,14 @@ from groupkit.timeline.schema import KIND, PEER, TIME
 
 
 class Present:
-    """A reader for the newest ``state``, and the committed index over time: of each peer, and of the ``group``."""
+    """A reader for the newest ``state``, and the committed index over time: of peers, ``group`` and ``branches``."""
 
     def __init__(self, recorder: Recorder) -> None:
         run = Recording(recorder)
         self.state = RunState(run.peers)
         self.committed = {peer: Steps([run.start], [0]) for peer in run.peers}
         self.group = Steps([run.start], [0])
+        self.branches = Branches(self.group)
         self._left: set[str] = set()
 
     def take(self, row: Row) -> None:
@@ -35,6 +37,11 @@ class Present:
             if peer in self.committed:
                 self.committed[peer].put(time, int(self.state.peers[peer].committed))
             self.group.put(time, int(self.state.group.index))
+            if row[KIND] == "diverged":
+                _, _, _, divergence = row
+                self.branches.diverge(time, peer, divergence)
+            elif row[KIND] == "committed" and peer in self.state.group.diverged:
+                self.branches.commit(time, peer, int(self.state.peers[peer].committed))
 
     def peers(self) -> dict[str, PeerState]:
         """Returns a copy of the state of each peer that has not left, with the role that pictures show."""

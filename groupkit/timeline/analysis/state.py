@@ -26,10 +26,11 @@ from groupkit.timeline.verbs import DESCRIPTIONS, PeerFaults, faults_after
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
+    from groupkit.timeline.analysis.divergence import Divergence
 
 
-# The kinds of rows that can change a committed index. The last two are derived: see ``derived_rows.py``.
-INDEX_KINDS: Final = frozenset({"committed", "state", "leave", "loss", "reached"})
+# The kinds of rows that can change a committed index. The last three are derived: see ``derived_rows.py``.
+INDEX_KINDS: Final = frozenset({"committed", "state", "leave", "diverged", "loss", "reached"})
 NOT_LEADING: Final = frozenset({"", "down", "follower", "candidate", "observer"})  # roles; ``leader`` may be stale
 LEADING: Final = frozenset({"leader", "primary", "master", "coordinator"})  # roles, in small letters
 
@@ -125,8 +126,11 @@ class RunState:
         return [*rows, *lasting, *link_changes]
 
     def reached_rows(self, time: float) -> list[Row]:
-        """Returns the derived rows that complete ``rows``: the indexes that were committed before restarts."""
+        """Returns the derived rows that complete ``rows``: the indexes from before restarts, and who has diverged."""
         rows: list[Row] = [(time, "reached", name, peer.reached) for name, peer in self.peers.items()]
+        for name, divergence in self.group.diverged.items():
+            last = max(divergence.last, int(self.peers[name].reached))
+            rows.append((time, "diverged", name, divergence._replace(last=last)))
         return [*rows, (time, "reached", None, self.group.index)]
 
 
@@ -154,12 +158,14 @@ class GroupIndex:
 
     A restart does not lower it: the peer forgets what is committed, but the entries stay. It falls if committed entries
     are lost, or if a running peer takes its index back. Then it is the highest that a running peer has.
+    A peer does not count while it holds a history that is already lost, as the old leader in a split brain does.
     """
 
-    __slots__ = ("_down", "_running", "index")
+    __slots__ = ("_down", "_running", "diverged", "index")
 
     def __init__(self) -> None:
         self.index = 0
+        self.diverged: dict[str, Divergence] = {}  # by peer
         self._running: dict[str, int] = {}  # peer -> its committed index
         self._down: set[str] = set()
 
@@ -167,6 +173,7 @@ class GroupIndex:
         """Returns a copy that takes further rows independently."""
         other = GroupIndex()
         other.index, other._running, other._down = self.index, dict(self._running), set(self._down)
+        other.diverged = dict(self.diverged)
         return other
 
     def take(self, row: Row) -> None:
@@ -174,7 +181,7 @@ class GroupIndex:
         kind = row[KIND]
         if kind == "committed":
             _, _, peer, index = row
-            if peer not in self._down:
+            if peer not in self._down and (peer not in self.diverged or self.diverged[peer].lost_at is None):
                 went_back = index < self._running.get(peer, 0)
                 self._running[peer] = index
                 self.index = max(self._running.values()) if went_back else max(self.index, index)
@@ -187,6 +194,11 @@ class GroupIndex:
                 self._down.discard(peer)
         elif kind == "leave":
             self._running.pop(row[PEER], None)
+        elif kind == "diverged":
+            _, _, peer, divergence = row
+            self.diverged.pop(peer, None)
+            if divergence is not None:
+                self.diverged[peer] = divergence
         elif kind == "loss":
             _, _, _, loss = row
             self._limit(min(self.index, loss.highest))

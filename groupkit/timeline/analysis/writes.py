@@ -32,7 +32,7 @@ from groupkit.timeline.analysis.entries import Entries, Entry
 from groupkit.timeline.schema import CALL_KINDS, KIND, PEER
 
 if TYPE_CHECKING:
-    from groupkit.sim.recorder import Row
+    from groupkit.sim.recorder import Input, Row
 
 WHOLE: Final = 100_000  # the most characters of an entry's text in which a command is searched
 
@@ -48,6 +48,7 @@ class Write:
     rows: list[Row]  # all rows about this call
     entries: dict[int, list[Entry]] = field(default_factory=dict)  # by position
     outcome: str = "pending"  # the first one that its caller got
+    is_read: bool = False  # a user's node gets the reads of ``cluster.client()`` as requests, and may log them
 
     @property
     def is_acknowledged(self) -> bool:
@@ -62,9 +63,10 @@ class Writes:
     """Collects the writes ``by_number``, and the ``commands_of`` each entry.
 
     The caller passes each row to ``entries`` first. ``is_whole`` is false if the run's oldest rows were dropped.
+    ``inputs`` are the recorded calls from outside, a list that grows with the run.
     """
 
-    def __init__(self, entries: Entries, meta: Mapping[str, Any], is_whole: bool) -> None:
+    def __init__(self, entries: Entries, meta: Mapping[str, Any], is_whole: bool, inputs: Sequence[Input] = ()) -> None:
         self.by_number: dict[int, Write] = {}
         self.commands_of: dict[Entry, list[Command]] = {}
         self._entries, self._is_raft = entries, bool(meta.get("quorum"))
@@ -79,6 +81,8 @@ class Writes:
         self._waiting: dict[str, list[Write]] = {}  # by the text of their command: those that may still be appended
         self._newest: dict[str | None, Write] = {}  # the last request to each peer
         self._unanswered: dict[str, Write] = {}  # by the text of its command: the last one whose outcome is unknown
+        self._inputs, self._inputs_read = inputs, 0
+        self._queries: dict[int, str] = {}  # by the number of a client: the text of the request with which it reads
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -114,6 +118,8 @@ class Writes:
             submitted, commands = (time, info[1]) if event == "submitted" else info[:2]
             caller = self._callers.pop(number, None)
             self._begin(Write(number, peer, submitted, commands, [row] if caller is None else [caller, row]))
+            if caller is not None and not self._is_raft:
+                self.by_number[number].is_read = self._is_query(caller, commands[0])
             return
         if number not in self.by_number:  # the recorder has dropped its first rows
             count = info[-1] if event in ("indexed", "committed") else 1
@@ -202,6 +208,18 @@ class Writes:
 
     # -- users' nodes
 
+    def _is_query(self, caller: Row, request: Any) -> bool:
+        """Whether a request is the ``query`` of the client that the row ``caller`` names."""
+        for call in self._inputs[self._inputs_read :]:
+            match call:
+                case (_, _, "client", int(number), _, _, command, _, _, reads, query) if reads:
+                    text = short_repr(query, WHOLE)
+                    if reads == 1 or text != short_repr(command, WHOLE):  # otherwise its writes look the same
+                        self._queries[number] = text
+        self._inputs_read = len(self._inputs)
+        _, _, _, _, client = caller
+        return client in self._queries and self._queries[client] == short_repr(request, WHOLE)
+
     def _find_in_nodes(self, entry: Entry) -> Command | None:
         """Returns the request of a new entry of a user's node. The surest evidence is tried first."""
         # The last request to the leader counts only if it came at this very moment, and can still need an entry.
@@ -266,9 +284,9 @@ class Writes:
     # -- results
 
     def is_lost(self, write: Write, position: int) -> bool:
-        """Whether a command was acknowledged, and all of its entries are gone."""
+        """Whether a command was acknowledged, and all of its entries are gone. A read cannot be lost."""
         entries = write.entries.get(position, ())
-        if not write.is_acknowledged or not any(entry.is_acknowledged for entry in entries):
+        if write.is_read or not write.is_acknowledged or not any(entry.is_acknowledged for entry in entries):
             return False
         # A user's protocol may copy an entry into a new term, so any entry that is left keeps the command. In
         # groupkit's Raft a second entry is in another leader's log, and keeps the command only if it is committed.

@@ -3,7 +3,8 @@
 Each line is read once for each column of pixels, so many commits cost no more than a few. A peer is drawn where it
 can be seen to be behind: for some columns, and by some pixels. So slow motion shows what a long run hides. A label has
 a few places beside what it names, and takes the first in which it touches no line and no other label. The label
-of a lag never reaches beyond the time in which all its peers are behind.
+of a lag never reaches beyond the time in which all its peers are behind. Peers that hold another history are not
+behind. They share a second line, a *branch*, with the label "diverged".
 """
 
 from __future__ import annotations
@@ -14,8 +15,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby, pairwise
 from typing import Final, NamedTuple
 
+from groupkit.timeline.analysis.branches import Branch
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.figure.content import Commits, Fall, Restart
+from groupkit.timeline.figure.measures import LEAST_BRANCH
 from groupkit.timeline.figure.reverts import lost_labels
 from groupkit.timeline.figure.shapes import (
     ARROW_HEAD,
@@ -39,6 +42,7 @@ NAMED_LAG: Final = 10  # a smaller one has no label
 SHARED_LABEL_DISTANCE: Final = 6.0  # marks that are closer share a label
 RESTART_RADIUS: Final = 3.5  # of the mark of a restart
 GROUP_LINE: Final = 2.2  # the width of the line of the group
+BRANCH_LINE: Final = 1.5  # the width of the line of another history
 HALF_LABEL_HEIGHT: Final = 7.0  # half the height of a label
 
 MOST_RESTARTS: Final = 24  # more marks would hide the line
@@ -50,6 +54,36 @@ class Lag(NamedTuple):
     peer: str
     first: int
     indexes: list[int]
+
+
+class BranchLine(NamedTuple):
+    """The visible part of a ``branch``. ``indexes``: its committed index in each column from ``first`` on."""
+
+    branch: Branch
+    first: int
+    indexes: list[int]
+
+
+def branch_lines(commits: Commits, times: Sequence[float]) -> list[BranchLine]:
+    """Returns the branches that are long enough to be seen. ``times`` has the time of each column of pixels."""
+    lines = []
+    for branch in commits.branches:
+        first, last = bisect_left(times, branch.start), bisect_left(times, branch.end)
+        if last - first >= LEAST_BRANCH:
+            indexes = branch.line.at_each(times[first:last])
+            if branch.moved and first:  # it begins with a step up from the line of the group
+                indexes[0] = branch.shared
+            lines.append(BranchLine(branch, first, indexes))
+    return lines
+
+
+def guides(lines: Sequence[BranchLine], falls: Sequence[Fall], time: Scale, index: Scale) -> Iterator[Line]:
+    """Yields a dashed line from where two histories part to the tip of the arrow, which would else point at nothing."""
+    for fall in falls:
+        start = min((one.branch.start for one in lines if one.branch.shared == fall.after), default=math.inf)
+        if fall.lost and time.pixel(fall.time) - time.clipped(start) >= LEAST_BRANCH:
+            y = index.clipped(fall.after)
+            yield Line([(time.clipped(start), y), (time.pixel(fall.time), y)], "faint", 1.0, dashed=True)
 
 
 class Box(NamedTuple):
@@ -74,6 +108,8 @@ def index_range(commits: Commits, start: float, end: float) -> tuple[float, floa
     times = [start, end, *(max(start, fall.time - 1e-5) for fall in falls)]
     shown = [line.at(max(time, line.times[0])) for line in lines for time in times]
     shown += [index for fall in falls for index in (fall.before, fall.after)]
+    # A level branch, such as that of a dead peer, may be far away. Only those that rise extend the range.
+    shown += [index for one in commits.branches if len(one.line.values) > 1 for index in one.line.values]
     low, high = min(shown), max(shown)
     # Peers that are behind extend the range downwards, to at most three times its size, or 12 indexes if that is more.
     floor = high - max(12, 3 * (high - low))
@@ -107,23 +143,28 @@ class CommitLane:
         """Reserves the room of upright lines through the lane."""
         self.lines += [Box(x - 1, self.index.last, x + 1, self.index.first) for x in xs]
 
-    def shapes(self, total: bool) -> list[Shape]:
+    def shapes(self, total: bool, counts: bool = True) -> list[Shape]:
         """Returns all shapes of the lane, from the back to the front. A line that leaves the lane is dashed.
 
-        ``total``: the last index is written at the end.
+        ``total``: the last index is written at the end. ``counts``: the arrow of a loss gets its label here.
         """
         lags = [lag for peer, line in self.commits.peers.items() for lag in self._lags(peer, line)]
         falls = [fall for fall in self.commits.falls if self.start <= fall.time <= self.end]
         restarts = self._restarts()
         lines = [self._line(self._stairs(0, self.original), "quiet", 1.4, dashed=True)] if self.original else []
         lines += [self._line(self._lag_points(lag), "quiet", 1.1, min(lag.indexes) < self.index.low) for lag in lags]
+        branches = [one for one in branch_lines(self.commits, self.times) if self._is_inside(one)]
+        for guide in guides(branches, falls, self.time, self.index):
+            lines.append(self._line(list(guide.points), guide.colour, guide.width, dashed=True))
+        lines += [self._line(self._stairs(one.first, one.indexes), "quiet", BRANCH_LINE) for one in branches]
         lines.append(self._line(self._stairs(0, self.group), "ink", GROUP_LINE))
         marks = [shape for fall in falls for shape in self._fall(fall)]
         marks += [self._ring(point) for point, _ in restarts]
         labels = [
             *(self._total() if total else ()),
             *self._original_label(),
-            *self._fall_labels(falls),
+            *self._fall_labels([fall for fall in falls if counts or not fall.lost]),
+            *(label for one in branches for label in self._branch_label(one)),
             *self._lag_labels(lags),
         ]
         labels += [label for point, peers in restarts for label in self._restart_label(point, peers)]
@@ -163,6 +204,28 @@ class CommitLane:
                 x = label.right
             yield Line([(x, y), (self.time.last, y)], "grid", 1.0)
 
+    # -- peers that have diverged
+
+    def _is_inside(self, line: BranchLine) -> bool:
+        return line.indexes[-1] >= self.index.low and line.indexes[0] <= self.index.high
+
+    def _branch_label(self, line: BranchLine) -> Iterator[Label]:
+        """Yields a label such as "a, b diverged" at a branch, if possible on the side away from the group's line."""
+        peers = line.branch.peers_at(self.times[line.first + len(line.indexes) // 2])
+        outer, inner = [], []
+        for eighth in 4, 5, 3, 6, 2, 7, 1:
+            step = len(line.indexes) * eighth // 8
+            column, index = line.first + step, line.indexes[step]
+            is_apart = index not in (self.group[column], line.branch.shared)
+            if is_apart and peers and line.branch.peers_at(self.times[column]) == peers:
+                x, y = self.xs[column], self.index.clipped(index)
+                above, below = (x - 2, y - HALF_LABEL_HEIGHT - 3, "right"), (x + 4, y + HALF_LABEL_HEIGHT + 3, "left")
+                outer.append(above if index > self.group[column] else below)
+                if abs(self.index.apart(index, self.group[column])) > 4 * HALF_LABEL_HEIGHT:
+                    inner.append(below if index > self.group[column] else above)
+        texts = [*(f"{subject} diverged" for subject in _names(peers)), "diverged"]
+        yield from self._place(texts, [*outer, *inner], "quiet")
+
     # -- peers that are behind
 
     def _lags(self, peer: str, line: Steps) -> Iterator[Lag]:
@@ -172,8 +235,10 @@ class CommitLane:
             # A restart resets the index to 0. If the peer soon learns it again, keep the old index, and draw no spike.
             if first > 0 and last - first < LEAST_LAG:
                 indexes[first:last] = [indexes[first - 1]] * (last - first)
+            elif self._are_all_reset(first, last):  # after a power cut, no peer is behind another
+                indexes[first:last] = self.group[first:last]
         for name, start, end in self.commits.absences:
-            if name == peer:  # a peer that has not joined yet, or has left, does not count as behind
+            if name == peer:
                 first, last = bisect_left(self.times, start), bisect_left(self.times, end)
                 indexes[first:last] = self.group[first:last]
         for first, last in _true_ranges(
@@ -182,6 +247,12 @@ class CommitLane:
             lag = Lag(peer, first, indexes[first:last])
             if self._is_lag(lag, LEAST_LAG):
                 yield lag
+
+    def _are_all_reset(self, first: int, last: int) -> bool:
+        """Whether all peers have the index 0 in the columns ``first:last``, apart from a few at both ends."""
+        margin = min(LEAST_LAG, (last - first - 1) // 2)
+        times = self.times[first + margin], self.times[last - 1 - margin]
+        return not any(line.at(time) for line in self.commits.peers.values() for time in times)
 
     def _is_lag(self, lag: Lag, pixels: int) -> bool:
         """Whether the lag is at least ``pixels`` long and deep."""
@@ -285,7 +356,10 @@ class CommitLane:
 
     def _restart_point(self, restart: Restart) -> Point:
         """Returns the point on the peer's line just before the restart, which resets its index."""
-        before = self.commits.peers[restart.peer].at(max(self.start, restart.time - self.time.unit / 100))
+        time = max(self.start, restart.time - self.time.unit / 100)
+        before = self.commits.peers[restart.peer].at(time)
+        if not any(one.start <= time and restart.peer in one.peers_at(time) for one in self.commits.branches):
+            before = min(before, self.commits.group.at(time))  # above that its entries are lost, and it has no line
         return self.time.pixel(restart.time), self.index.clipped(before)
 
     def _ring(self, point: Point) -> Ring:

@@ -13,6 +13,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import starmap
 from typing import Any, Final, NamedTuple
 
+from groupkit.timeline.analysis.branches import Branch
 from groupkit.timeline.analysis.periods import ABSENT, BAR, periods_of
 from groupkit.timeline.analysis.periods import DOWN as PEER_DOWN
 from groupkit.timeline.analysis.periods import REVERTED as INDEX_FELL
@@ -74,7 +75,7 @@ class Fall(NamedTuple):
 
 
 class Absence(NamedTuple):
-    """A period in which a peer had not joined the group yet, or had left it."""
+    """A period in which a peer cannot be behind: it had not joined the group yet, had left it, or had diverged."""
 
     peer: str
     start: float
@@ -84,7 +85,7 @@ class Absence(NamedTuple):
 class Commits(NamedTuple):
     """The middle lane: the committed index of the group, and of each peer.
 
-    ``original``: that of the run that was forked. It ends at its last point.
+    ``original``: that of the run that was forked. It ends at its last point. ``branches``: those of other histories.
     """
 
     group: Steps
@@ -93,6 +94,7 @@ class Commits(NamedTuple):
     falls: Sequence[Fall]
     original: Steps | None = None
     absences: Sequence[Absence] = ()
+    branches: Sequence[Branch] = ()
 
 
 class Content(NamedTuple):
@@ -150,7 +152,9 @@ def content_of(run: Recording, start: float, end: float) -> Content:
         present = present_of(run.recorder)
         peers = {peer: line.between(start, end) for peer, line in present.committed.items()}
         original = Steps(*map(list, zip(*fork["committed"]))) if fork["committed"] else None
-        commits = Commits(present.group.between(start, end), peers, sorted(restarts), falls, original, absences)
+        group, branches = present.group.between(start, end), present.branches.between(start, end)
+        absences += [Absence(peer, one.start, until) for one in branches for peer, until in one.peers.items()]
+        commits = Commits(group, peers, sorted(restarts), falls, original, absences, branches)
     return Content(
         with_outages(lanes["leaders"], outages) if "leader" in attributes else None,
         commits,

@@ -120,12 +120,21 @@ def _outside(outage: Outage, others: Sequence[StartAndEnd], first: int) -> Itera
 def _bar(style: str, outage: Outage) -> Bar:
     """Returns the bar of an outage of the group (style ``OUTAGE``) or of a client (``STUCK``).
 
+    Its labels are alternatives, of which the first that fits is drawn. ``DURATION`` stands for the bar's length.
+    An outage that has lasted 2 s and goes on has these:
+
+    - "outage 2.0 s so far: the leader a was killed while b was down" (``outage.why``)
+    - "outage 2.0 s so far: the leader a was killed" (``outage.brief``)
+    - "2.0 s: the leader a was killed"
+    - without a cause: "outage 2.0 s so far", "outage 2.0 s", and "2.0 s"
+
     Two codes in ``outage.reason`` matter here. "earlier": the group's outage began before the first row that is left
     of the run, so its duration is a lower bound. "start": no leader had been elected yet.
     """
     noun = "outage" if style == OUTAGE else f"client {client_word(outage)}"
     start, duration, short = outage.start, DURATION, DURATION
     if outage.reason == "earlier" and style == OUTAGE:
+        # A bar that begins before the picture is drawn with a pointed end.
         start, duration, short = start - POINTED_END_MARGIN, f"at least {DURATION}", f"≥ {DURATION}"
     elif outage.open:
         duration = f"{DURATION} so far"
@@ -136,20 +145,32 @@ def _bar(style: str, outage: Outage) -> Bar:
         explained.append(f"{plain[-1]}: {outage.brief}")
     elif outage.reason in ("start", "earlier"):  # a time without a leader is not why a client stays stuck after it
         explained = []
-    return bar._replace(labels=tuple(dict.fromkeys([*explained, *plain])))
+    return bar._replace(labels=tuple(dict.fromkeys([*explained, *plain])))  # without repetitions
 
 
 def with_stops(run: Recording, faults: Sequence[Bar], leaders: Sequence[Bar]) -> list[Bar]:
-    """Returns the bars of these faults, each with the ``stops`` in which it is red. ``leaders``: those of that time."""
+    """Returns the bars of these faults, each with its ``stops``: the periods in which it is red.
+
+    ``leaders`` are the bars of the leaders in that time. A fault is red only while it lasts, and only during an outage:
+
+    1. If it began the outage, it is red for all of that outage.
+    2. Otherwise it is red only while no peer reaches a majority.
+
+    Example: a leads a, b and c. The follower b is down from 10 to 30 s, and a from 20 to 40 s. c is elected at 31 s, so
+    the outage is from 20 to 31 s. By rule 1, the bar of a is red from 20 to 31 s. By rule 2, that of b is red from 20
+    to 30 s. With five peers, a majority would be left, and the bar of b would stay amber.
+    """
     outages = _outages_since(run, min((bar.start for bar in faults), default=run.end))
     majority_losses = periods_of(run.recorder).no_majority
     last_led = {bar.end: leader_of(bar) for bar in leaders if bar.style == LEADS}  # time -> who led until then
+    # The times at which a leader itself was killed, frozen or isolated. ``members`` are the peers that a fault hits.
     leader_hit_at = {bar.start for bar in faults if bar.subject in OF_PEERS and last_led.get(bar.start) in bar.members}
     found = []
     for bar in faults:
         stops: list[StartAndEnd] = []
         # If a leader and a follower fail at the same moment, only the leader's fault has begun the outage.
         other_fault_hit_leader = bar.start in leader_hit_at and last_led[bar.start] not in bar.members
+        # The outages that overlap the bar: from the first that ends in or after it, to the last that begins in it.
         for number in range(bisect_left(outages, bar.start, key=attrgetter("end")), len(outages)):
             outage = outages[number]
             if outage.start > bar.end:

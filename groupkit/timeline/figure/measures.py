@@ -19,6 +19,8 @@ THINNEST: Final = 2.0
 APART: Final = 8.0  # between two labels
 NARROW_BAND: Final = 4.0  # a band up to this width needs a stronger colour
 NARROW_BAR: Final = 6.0  # the same for a narrower bar of a fault
+LEAST_BRANCH: Final = 8.0  # a shorter line of another history is left out
+COMMITS_LABEL: Final = 60.0  # the room of the label "commits" at the end of the line
 EXPLAINED_BAR: Final = 84.0  # has room for "a: no majority"
 
 MOST_LEADER_ROWS: Final = 3

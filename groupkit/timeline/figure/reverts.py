@@ -1,7 +1,8 @@
 """The bars of acknowledged writes that were lost, and their sentence. ``analysis/losses.py`` finds these writes.
 
 A bar goes from the submission of its first write to the moment of the loss. Peers drop their copies one after another,
-so a bar also counts what is lost within the time of an election, or of the same leadership. Bars do not overlap.
+so a bar also counts what is lost within the time of an election, or of the same leadership. Bars overlap only if two
+leaders lose their writes side by side. The count stands at the arrow and in the sentence, and not in the bar.
 A write can come back, if another copy of it is committed later. Then it is taken out of its bar again.
 """
 
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.analysis.losses import Loss
 
 ONE_MOMENT: Final = 1.0  # seconds: a sentence has one time for what is closer
+BAR_LABELS: Final = ("acknowledged, then lost", "lost")
 
 
 @dataclass(slots=True, eq=False)
@@ -75,9 +77,11 @@ class Reverts:
                 bar.writes[write.number], self._counted_in[write.number] = lost, bar
                 changed[bar] = None
         # Entries without a write, such as a leader's empty entry, get no bar. They extend the indexes of a recent one.
-        only_entries = loss.first and not loss.writes
-        if only_entries and self._all and loss.time - self._all[-1].newest.time <= self._seconds:
-            self._all[-1].reach(loss)
+        if loss.first and not loss.writes and self._all:
+            if own := self._bar_of_leader(loss):
+                own.reach(loss)
+            elif self._is_recent(self._all[-1], loss):
+                self._all[-1].reach(loss)
         for bar in changed:
             self._show(bar)
 
@@ -88,23 +92,44 @@ class Reverts:
 
     def _bar_for(self, loss: Loss) -> Reverted:
         """Returns the bar that counts a new loss."""
-        bar = self._all[-1] if self._all else None
+        bar = self._bar_of_leader(loss) or (self._all[-1] if self._all else None)
         if bar is not None and bar.count:
             is_same_leadership = loss.leadership is not None and loss.leadership is bar.newest.leadership
-            if is_same_leadership or loss.time - bar.newest.time <= self._seconds:
+            if is_same_leadership or self._is_recent(bar, loss):
                 bar.reach(loss)
                 bar.newest = loss
                 return bar
         self._all.append(Reverted(loss.time, loss.why, loss.first, loss.last, loss, loss.time, loss.time))
         return self._all[-1]
 
+    def _bar_of_leader(self, loss: Loss) -> Reverted | None:
+        """Returns the bar of the leader that made the lost entries, if it has one and still leads."""
+        if not _still_leads(loss, loss.time):
+            return None
+        return next((bar for bar in reversed(self.bars) if bar.newest.leadership is loss.leadership), None)
+
+    def _is_recent(self, bar: Reverted, loss: Loss) -> bool:
+        """Whether a loss continues ``bar``. The losses of two leaders that both still lead are two histories."""
+        are_rivals = _still_leads(loss, loss.time) and _still_leads(bar.newest, loss.time)
+        return not are_rivals and loss.time - bar.newest.time <= self._seconds
+
     def _show(self, bar: Reverted) -> None:
         if bar.count:
-            labels = f"{lost_text(bar.count)} lost", *lost_labels(bar.count)
-            bar.number = self._board.put(bar.number, REVERTED, bar.start, bar.newest.time, Sign(REVERTED, None, labels))
+            sign = Sign(REVERTED, None, BAR_LABELS)
+            bar.number = self._board.put(bar.number, REVERTED, bar.start, bar.newest.time, sign)
         elif bar.number is not None:
             self._board.withdraw(bar.number)
             bar.number = None
+
+
+def _still_leads(loss: Loss, time: float) -> bool:
+    """Whether the leadership in which the lost entries were made lasts beyond ``time``."""
+    return loss.leadership is not None and (loss.leadership.end is None or loss.leadership.end > time)
+
+
+def largest_of(bars: Sequence[Reverted]) -> Reverted:
+    """Returns the loss that the sentence explains: the first of those with the most writes."""
+    return max(bars, key=lambda bar: bar.count)
 
 
 def lost_labels(count: int) -> list[str]:
@@ -127,14 +152,14 @@ class LossSentence(NamedTuple):
 
 def loss_sentence(bars: Sequence[Reverted], violation: Sequence[Any] | None) -> LossSentence:
     """Returns the sentence about these losses. ``violation`` is the first one of the run, as ``Past`` has it."""
-    first, count = bars[0], sum(bar.count for bar in bars)
-    when, why = f"at {moment_text(first.time)}", loss_reason(first.why, first.count)
-    if first.newest.time - first.time > ONE_MOMENT:
-        when = f"from {moment_text(first.time)} to {moment_text(first.newest.time)}"
+    largest, count = largest_of(bars), sum(bar.count for bar in bars)
+    when, why = f"at {moment_text(largest.time)}", loss_reason(largest.why, largest.count)
+    if largest.newest.time - largest.time > ONE_MOMENT:
+        when = f"from {moment_text(largest.time)} to {moment_text(largest.newest.time)}"
     lead = f"{lost_text(count)} {'was' if count == 1 else 'were'} lost"
-    lead += f" {when}" if len(bars) == 1 else f", the first {first.count:,} {when}"
+    lead += f" {when}" if len(bars) == 1 else f", {largest.count:,} of them {when}"
     if violation is None:
         return LossSentence(lead, why, "")
     time, property, _ = violation
-    other_time = f" at {moment_text(time)}" if abs(time - first.time) > ONE_MOMENT else ""
+    other_time = f" at {moment_text(time)}" if abs(time - largest.time) > ONE_MOMENT else ""
     return LossSentence(lead, why, f"{property} was violated{other_time}")

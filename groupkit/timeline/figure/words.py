@@ -8,12 +8,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from groupkit.timeline.figure.bars import DURATION, POINTED_END_MARGIN, VIOLATION, Bar
+from groupkit.timeline.figure.bars import DURATION, POINTED_END_MARGIN, REVERTED, VIOLATION, Bar
 from groupkit.timeline.figure.bursts import discards_among, with_bursts, without_discards
 from groupkit.timeline.figure.content import LANES, content_of
+from groupkit.timeline.figure.reverts import lost_labels
 from groupkit.timeline.recording import Recording, rules_note
 
 MOST_SENTENCES: Final = 30  # for bars and marks
+MOST_BRANCHES: Final = 4  # of more, the longest
 MOST_FAULTS: Final = 8  # of more, each burst gets one sentence
 
 
@@ -35,9 +37,14 @@ def in_words(run: Recording, start: float, end: float) -> str:
     if content.commits is not None:
         group = content.commits.group
         sentences.append(f"The committed index goes from {group.values[0]} to {group.values[-1]}")
-        for time, peer, before, after, _ in content.commits.falls[:MOST_SENTENCES]:
+        for time, peer, before, after, lost in content.commits.falls[:MOST_SENTENCES]:
             fall = f"{peer} falls back from index {before}" if peer else "the committed index falls back"
+            if lost:
+                fall = f"{lost_labels(lost)[0]}, {fall}"
             timed.append((time, f"At {_time(time)} s: {fall} to {after}"))
+        for branch in sorted(content.commits.branches, key=lambda one: one.start - one.end)[:MOST_BRANCHES]:
+            period, peers = f"{_time(branch.start)} to {_time(min(branch.end, end))}", ", ".join(sorted(branch.peers))
+            timed.append((branch.start, f"From {period} s: {peers} diverged after index {branch.shared}"))
     sentences += [text for _, text in sorted(timed, key=lambda one: one[0])]
     if left_out:
         sentences.append(f"Shorter periods that are left out: {left_out}")
@@ -61,7 +68,7 @@ def _sentence(bar: Bar, start: float, end: float) -> str:
     first, last = _time(max(bar.start, start)), _time(min(bar.end, end))
     if bar.start < start - 2 * POINTED_END_MARGIN or bar.end > end:  # its duration counts more than is shown
         bar = bar._replace(labels=[label.replace(DURATION, f"{DURATION} in all") for label in bar.labels])
-    label = bar.texts()[0]
+    label = f"writes {bar.texts()[0]}" if bar.style == REVERTED else bar.texts()[0]
     return f"At {first} s: {label}" if first == last else f"From {first} to {last} s: {label}"
 
 

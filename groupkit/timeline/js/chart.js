@@ -20,11 +20,12 @@ import { Chart, FAULT_ROW, SIZE, indexAt } from "./chart_layout.js";
 import { commitDetails } from "./commit_details.js";
 import { CanvasPanel, clamp, formatTime, h, listNames, pointIn, setAttribute, setData, setText } from "./drawing.js";
 import { healthText } from "./health_line.js";
+import { firstDifference } from "./log_columns.js";
 import { Menu } from "./menu.js";
 import { Scale, area, durationText, label, line, measureOn, paint, range, rectangle, textsOf } from "./shapes.js";
 import { entryAt } from "./state.js";
 
-/** @import {Band, Bar, Content, Steps} from "./chart_layout.js" */
+/** @import {Band, Bar, Branch, Content, Steps} from "./chart_layout.js" */
 /** @import {Point, Shape} from "./shapes.js" */
 /** @typedef {{span: number, end: number | null}} CloseUp the seconds up to `end`, or with null up to now */
 
@@ -44,14 +45,16 @@ export function contentOf({ history, latest, meta: { fork } }, now) {
   const stopsOf = (/** @type {Bar} */ { subject, start, members }) => (red.get(`${subject} ${start} ${members}`) ?? []).map(([first, last]) => [first, last ?? now]);
   /** @type {Bar[]} */
   const bars = history.bars.map((/** @type {Bar} */ bar) => ({ ...bar, end: Math.min(bar.end, now), lasts: bar.end > now, stops: stopsOf(bar) }));
-  const { group, steps: peers, absences, falls } = history;
+  const { group, steps: peers, falls, branches } = history;
+  const diverged = branches.flatMap((/** @type {Branch} */ one) => one.peers.map(([peer, until]) => ({ peer, start: one.line[0][0], end: until ?? Infinity })));
+  const absences = [...history.absences, ...diverged]; // in these periods a peer is not behind
   const original = fork.committed.length ? (fork.steps ??= stepsOfOriginal(fork)) : null;
   const lane = (/** @type {string[]} */ ...looks) => bars.filter(({ look }) => looks.includes(look));
   /** @type {(fields: any[]) => Bar} */
   const barOf = ([subject, start, end, look, term, labels]) => ({ subject, start, end: end ?? now, look, term, labels, members: [], stops: [] });
   return {
     leaders: latest.hasLeaders() ? lane("leads", "minority") : history.titled.length ? history.titled.map(barOf) : null,
-    commits: peers.size ? { group, peers, original, absences, falls } : null,
+    commits: peers.size ? { group, peers, original, absences, falls, branches } : null,
     faults: lane("down", "fault"),
     marks: [...lane("mark", "violation"), ...fork.marks.map(barOf).filter((/** @type {Bar} */ bar) => bar.start <= now)],
     original: fork.bars.map(barOf),
@@ -380,7 +383,10 @@ export class ChartPanel extends CanvasPanel {
     setAttribute(box, "aria-valuetext", `${formatTime(store.clock())} ${healthText(store)}${committed}`);
     const leaders = (content.leaders ?? []).filter(({ start, end, look }) => look === "leads" && start <= time.high && end >= time.low);
     const lost = losses.map(([start, , , labels]) => ({ start, end: start, labels }));
-    const seen = [...leaders, ...bands, ...lost, ...faults.map(({ bar }) => bar)].sort((one, other) => one.start - other.start);
+    const diverged = (content.commits?.branches ?? [])
+      .map(({ line: [[start]], end, peers }) => ({ start, end: end ?? content.now, labels: [`${listNames(peers.map(([name]) => name))} diverged`] }))
+      .filter(({ start, end }) => start <= time.high && end >= time.low);
+    const seen = [...leaders, ...bands, ...diverged, ...lost, ...faults.map(({ bar }) => bar)].sort((one, other) => one.start - other.start);
     setAttribute(box, "aria-description", `From ${formatTime(time.low)} to ${formatTime(time.high)}: ${factsOf(seen.slice(-MOST_FACTS))}`);
   }
 
@@ -423,7 +429,7 @@ const factsOf = (bars) => [...new Set(bars.map((bar) => textsOf(bar)[0]))].join(
  * @param {any} store
  * @param {number} time
  */
-function describeCommit(store, time) {
+export function describeCommit(store, time) {
   /** @type {{group: Steps}} */
   const { group } = store.history;
   const [since, index] = group.findLast(([when]) => when <= time) ?? group[0];
@@ -431,8 +437,13 @@ function describeCommit(store, time) {
   if (!index) return "Nothing is committed";
   if (since <= store.history.start) return `Index ${index} is committed`;
   const peers = [...store.clusterAt(since).peers.values()];
-  const holders = peers.filter((peer) => peer.role !== "down" && peer.last >= index).map((peer) => peer.name);
-  const committer = peers.find((peer) => peer.committed === index);
+  /** @type {Branch[]} */
+  const branches = store.history.branches;
+  const others = branches.filter(({ line, moved }) => (moved?.[1] ?? line[0][0]) <= since).flatMap((one) => one.peers);
+  const hasDiverged = (/** @type {any} */ peer) => others.some(([name, until, from]) => name === peer.name && from <= since && since < (until ?? Infinity));
+  const committer = peers.find((peer) => peer.committed === index && !hasDiverged(peer));
+  const hasEntry = (/** @type {any} */ peer) => peer.last >= index && (firstDifference([peer, committer]) ?? Infinity) > index;
+  const holders = committer?.entries ? peers.filter((peer) => peer.role !== "down" && hasEntry(peer)).map((peer) => peer.name) : [];
   const entry = committer?.entries ? entryAt(committer, index) : null;
   const what = entry ? `: ${entry[1]} of term ${entry[0]}` : "";
   return `Index ${index}${what}, committed at ${formatTime(since)}${holders.length ? `; by then it had reached ${listNames(holders)}` : ""}`;

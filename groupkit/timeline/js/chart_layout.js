@@ -7,10 +7,10 @@
 // alternatives, the longest first; "{duration}" in them stands for its length. A fault `lasts` if nothing has ended it
 // yet. Its `stops` are the periods in which it stops the service.
 
-import { NO_TERM, firstAfter } from "./drawing.js";
+import { NO_TERM, firstAfter, listNames } from "./drawing.js";
 import {
-  APART, AXIS, BURST_PAUSE, EXPLAINED_BAR, FAULT_ROW, FEW_BANDS, FEWEST_INDEXES, FEWEST_IN_BURST, LABEL_ROW, LEADER_ROW, LEAST_LANE, MOST_FAULT_ROWS,
-  MOST_LABELLED, MOST_LEADER_ROWS, MOST_LISTED, NARROW_BAND, NARROW_BAR, SHORT_FAULT, SIZE, THINNEST,
+  APART, AXIS, BURST_PAUSE, COMMITS_LABEL, EXPLAINED_BAR, FAULT_ROW, FEW_BANDS, FEWEST_INDEXES, FEWEST_IN_BURST, LABEL_ROW, LEADER_ROW, LEAST_BRANCH,
+  LEAST_LANE, MOST_FAULT_ROWS, MOST_LABELLED, MOST_LEADER_ROWS, MOST_LISTED, NARROW_BAND, NARROW_BAR, SHORT_FAULT, SIZE, THINNEST,
 } from "./measures.js";
 import { BOLD, Scale, area, arrowDown, colourOfTerm, fitting, label, line, range, rectangle, textsOf, timeText, timeTicks } from "./shapes.js";
 
@@ -22,7 +22,12 @@ import { BOLD, Scale, area, arrowDown, colourOfTerm, fitting, label, line, range
  */
 /** @typedef {{subject: string, start: number, end: number, look: string, term: number | null, labels: string[], members: string[], stops: Span[], lasts?: boolean}} Bar */
 /** @typedef {{start: number, end: number, open: boolean, look: string, why: string, labels: string[], note: string}} Band */
-/** @typedef {{group: Steps, peers: Map<string, Steps>, absences: {peer: string, start: number, end: number}[], original: Steps | null, falls: Fall[]}} Commits */
+/** @typedef {{group: Steps, peers: Map<string, Steps>, absences: {peer: string, start: number, end: number}[], original: Steps | null, falls: Fall[], branches: Branch[]}} Commits */
+/**
+ * Another history than the group's: see groupkit/timeline/analysis/branches.py. A time is null while it has not come.
+ * @typedef {{shared: number, line: Steps, end: number | null, peers: [name: string, until: number | null, since: number][], moved: Span | null}} Branch
+ */
+/** @typedef {{branch: Branch, first: number, indexes: number[]}} BranchLine its index in each column from `first` on */
 /** @typedef {[time: number, before: number, after: number, labels: string[]]} Fall of the committed index, where writes were lost */
 /** @typedef {{leaders: Bar[] | null, commits: Commits | null, faults: Bar[], marks: Bar[], original: Bar[], now: number}} Content */
 /** @typedef {[left: number, right: number]} Span */
@@ -280,16 +285,58 @@ export class Chart {
     const { time, bottom } = this;
     const times = this.columns();
     const [own, other] = indexesOf(commits, times);
-    const all = [...own, ...other, ...this.losses.flatMap(([, before, after]) => [before, after])];
+    const branches = branchLines(commits, times);
+    const all = [...own, ...other, ...risingIndexes(branches), ...this.losses.flatMap(([, before, after]) => [before, after])];
     const low = Math.min(...all);
     const index = new Scale(low, Math.max(low + FEWEST_INDEXES, ...all), bottom - 1, this.top + 4);
     const pointsOf = (/** @type {number[]} */ indexes) => indexes.map((value, step) => /** @type {Point} */ ([time.pixel(times[step]), index.pixel(value)]));
     const points = pointsOf(own);
     if (other.some((value, step) => value !== own[step])) yield line(pointsOf(other), "quiet", 1, true);
+    yield* this.branchShapes(branches, times, own, index);
     yield line(points, "ink", 1.5);
     yield* this.arrows(index);
     const [, y] = points[Math.max(0, points.length - 49)];
+    if (branches.some(({ first, indexes }) => first + indexes.length >= times.length - 1 - COMMITS_LABEL)) return;
     yield label("commits", time.last - 4, bottom - y >= 16 ? y + 8 : y - 9, "quiet", "right", SIZE);
+  }
+
+  /** @type {(branches: BranchLine[], times: number[], own: number[], index: Scale) => Iterable<Shape>} */
+  *branchShapes(branches, times, own, index) {
+    /** @type {(indexes: number[], first: number) => Point[]} */
+    const pointsOf = (indexes, first) => indexes.map((value, step) => [this.time.pixel(times[first + step]), index.pixel(value)]);
+    const shown = branches.filter(({ indexes }) => index.low <= indexes[0] && indexes[0] <= index.high);
+    const lines = shown.map(({ indexes, first }) => pointsOf(indexes, first));
+    const taken = [...pointsOf(own, 0), ...lines.flat()];
+    for (const [moment, , after] of this.losses) {
+      const start = Math.min(...shown.filter(({ branch }) => branch.shared === after).map(({ branch }) => branch.line[0][0]));
+      const [left, right, y] = [this.time.clipped(start), this.time.pixel(moment), index.clipped(after)];
+      if (right - left < LEAST_BRANCH) continue;
+      for (const x of range(Math.ceil(left), Math.ceil(right))) taken.push([x, y]);
+      yield line([[left, y], [right, y]], "faint", 1, true);
+    }
+    for (const [number, { branch, first, indexes }] of shown.entries()) {
+      yield line(lines[number], "quiet", 1.2);
+      const places = [4, 5, 3, 6, 2, 7, 1].flatMap((eighth) => {
+        const step = Math.floor((indexes.length * eighth) / 8);
+        const peers = branch.peers.filter(([, until, since]) => since <= times[first + step] && times[first + step] < (until ?? Infinity)).map(([name]) => name);
+        if (!peers.length || indexes[step] === branch.shared) return [];
+        const [text, [x, y]] = [`${listNames(peers, 3)} diverged`, lines[number][step]];
+        const [width, ahead] = [this.measure(text, SIZE), indexes[step] - own[first + step]];
+        return [{ isInner: ahead <= 0, text, width, left: x - 3 - width, y: y - 8 }, { isInner: ahead >= 0, text, width, left: x + 3, y: y + 8 }];
+      });
+      const place = sortedBy(places, ({ isInner }) => [isInner]).find(({ left, width, y }) => this.isClear(left, left + width, y, taken));
+      if (!place) continue;
+      const { text, width, left, y } = place;
+      for (const x of [left, left + width / 2, left + width]) taken.push([x, y - 5], [x, y + 5]);
+      yield label(text, left, y, "quiet", "left", SIZE);
+    }
+  }
+
+  /** @type {(left: number, right: number, y: number, points: Point[]) => boolean} */
+  isClear(left, right, y, points) {
+    if (left < this.time.first || right > this.time.last - COMMITS_LABEL || y <= this.top + 5 || y >= this.bottom - 5) return false;
+    const arrows = this.losses.map(([moment]) => [this.time.pixel(moment), y]);
+    return ![...points, ...arrows].some(([x, other]) => left - 2 < x && x < right + 2 && Math.abs(other - y) < 6.5);
   }
 
   /** @type {(index: Scale) => Shape[]} */
@@ -312,10 +359,32 @@ export class Chart {
  * The committed index of the group at these times, and that of a fork's original as far as it goes.
  * @type {(commits: Commits, times: number[]) => [own: number[], original: number[]]}
  */
-export function indexesOf({ group, original }, times) {
+export function indexesOf({ group, original, branches }, times) {
   const known = original ? times.filter((time) => time <= original[original.length - 1][0]) : [];
-  return [times.map((time) => indexAt(group, time)), known.map((time) => indexAt(original ?? [], time))];
+  const own = times.map((time) => indexAt(group, time));
+  for (const { moved, shared } of branches) {
+    if (!moved) continue;
+    for (const [step, time] of times.entries()) if (moved[0] <= time && time < moved[1]) own[step] = Math.min(own[step], shared);
+  }
+  return [own, known.map((time) => indexAt(original ?? [], time))];
 }
+
+/**
+ * See `branch_lines` in groupkit/timeline/figure/commit_lane.py.
+ * @type {(commits: Commits, times: number[]) => BranchLine[]}
+ */
+export function branchLines({ branches }, times) {
+  return branches.flatMap((branch) => {
+    const during = times.filter((time) => branch.line[0][0] <= time && time < (branch.end ?? Infinity));
+    if (during.length < LEAST_BRANCH) return [];
+    const [first, indexes] = [times.indexOf(during[0]), during.map((time) => indexAt(branch.line, time))];
+    if (branch.moved && first) indexes[0] = branch.shared;
+    return [{ branch, first, indexes }];
+  });
+}
+
+/** @type {(lines: BranchLine[]) => number[]} those that need room. A level line, such as that of a dead peer, may be far away */
+export const risingIndexes = (lines) => lines.flatMap(({ indexes }) => (indexes[0] < indexes[indexes.length - 1] ? indexes : []));
 
 /**
  * See `with_outages` in groupkit/timeline/figure/bars.py.

@@ -8,32 +8,36 @@ stuck or failing while the group works. The sentence has the worst thing first: 
 from __future__ import annotations
 
 import math
-import re
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import Any, NamedTuple
 
+from groupkit.timeline.analysis.branches import Branch
+from groupkit.timeline.analysis.derived_rows import has_diverged
+from groupkit.timeline.analysis.outage_causes import sides_text
 from groupkit.timeline.analysis.outages import Outage, outages_of, totals_of
 from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.figure.bars import DURATION, OUTAGE, REVERTED, STUCK, VIOLATION
 from groupkit.timeline.figure.content import content_of, falls_of
 from groupkit.timeline.figure.harm import client_word, rank_of, stuck_outages
-from groupkit.timeline.figure.reverts import loss_sentence, lost_labels
+from groupkit.timeline.figure.reverts import largest_of, loss_sentence, lost_labels
 from groupkit.timeline.figure.shapes import duration_text, moment_text
 from groupkit.timeline.pictures.titles import title_bars
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.sentences import counted
 
-SIDES = re.compile(r"(?<=split into ).+?(?=,| and | while |$)")  # of a split, in the cause of an outage
+MAX_BRANCH_STEPS = 500  # of a line with more steps, a page gets samples
 RIVALS = "two sides merged, which needs a new election"  # ``outages()`` keeps its released text
 
 
 class Band(NamedTuple):
     """An outage of the group or of a client, in virtual seconds. If it is ``open``, ``end`` is the end of the run.
 
-    ``labels`` stand above it, the first that fits. ``note`` is what the health line adds while it lasts. The
-    sentence also has one without a length for lost writes or a violation.
+    ``labels`` stand above it, the first that fits. The sentence also has one without a length for lost writes or a
+    violation.
     """
 
     start: float
@@ -42,7 +46,14 @@ class Band(NamedTuple):
     style: str
     why: str
     labels: Sequence[str]
-    note: str = ""
+    splits: Sequence[Sequence[Sequence[str]]] = ()  # the sides of each partition in ``why``
+    noun: str = ""  # of an amber band: "client" or "call"
+    word: str = ""  # and "stuck" or "failing"
+
+    @property
+    def note(self) -> str:
+        """What the health line adds while it lasts, such as "a client is stuck"."""
+        return f"a {self.noun} is {self.word}" if self.noun else ""
 
     @property
     def duration(self) -> float:
@@ -52,11 +63,11 @@ class Band(NamedTuple):
     def as_json(self) -> dict[str, Any]:
         """Returns it for a page. It stays the same while the band lasts: then ``end`` is None."""
         # In "split into a b | c d", a line may break only after a "|", so that each side stays together.
-        why = SIDES.sub(lambda sides: re.sub(r"(?<!\|) ", "\N{NO-BREAK SPACE}", sides[0]), self.why)
-        end = None if self.open else round(self.end, 6)
-        fields = {**self._asdict(), "start": round(self.start, 6), "end": end, "why": why}
-        fields["look"] = fields.pop("style")  # the name in the JavaScript
-        return fields
+        why = self.why
+        for sides in self.splits:
+            why = why.replace(sides_text(sides), sides_text(sides, "\N{NO-BREAK SPACE}"))
+        period = {"start": round(self.start, 6), "end": None if self.open else round(self.end, 6), "open": self.open}
+        return {**period, "why": why, "labels": self.labels, "note": self.note, "look": self.style}
 
 
 class Clause(NamedTuple):
@@ -77,7 +88,7 @@ def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
     """Returns the ``bands`` and the ``sentence``, as ``[lead, band]`` for each of its lines.
 
     ``titled`` has the bars of ``title_bars``, as ``[peer, start, end, style, term, labels]``. ``falls`` has the arrows
-    of lost writes, as ``[time, index before, index after, labels]``.
+    of lost writes, as ``[time, index before, index after, labels]``. ``branches`` has the other histories.
     """
     bands = bands_of(run, most)
     sentence = [[lead, band and band.as_json()] for lead, band in sentence_of(run, bands)]
@@ -86,7 +97,34 @@ def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
         titled.append([peer, round(start, 6), None if math.isinf(end) else round(end, 6), style, term, labels])
     losses = periods_of(run.recorder).reverts.bars[-most if most else 0 :]
     falls = [[round(fall.time, 6), fall.before, fall.after, lost_labels(fall.lost)] for fall in falls_of(losses)]
-    return {"bands": [band.as_json() for band in bands], "sentence": sentence, "titled": titled, "falls": falls}
+    branches = present_of(run.recorder).branches.between(run.start, run.end) if has_diverged(run.recorder) else []
+    return {
+        "bands": [band.as_json() for band in bands],
+        "sentence": sentence,
+        "titled": titled,
+        "falls": falls,
+        "branches": [_branch_as_json(branch) for branch in branches[-most if most else 0 :]],
+    }
+
+
+def _branch_as_json(branch: Branch) -> dict[str, Any]:
+    """Returns a ``Branch`` as ``js/chart_layout.js`` has it."""
+
+    def rounded(time: float) -> float | None:
+        return None if math.isinf(time) else round(time, 6)
+
+    times, indexes = branch.line
+    kept = sorted({*range(0, len(times), math.ceil(len(times) / MAX_BRANCH_STEPS)), len(times) - 1})
+    line = [[rounded(times[0]), indexes[0]]]
+    for before, step in pairwise(kept):  # a sample also has the time since which the line rises to it
+        line.append([rounded(times[step]), indexes[step], *([rounded(times[before + 1])] if step > before + 1 else [])])
+    return {
+        "shared": branch.shared,
+        "line": line,
+        "end": rounded(branch.end),
+        "peers": [[name, rounded(until), rounded(branch.joined[name])] for name, until in sorted(branch.peers.items())],
+        "moved": branch.moved and [rounded(time) for time in branch.moved],
+    }
 
 
 def stops_as_json(run: Recording, start: float) -> list[list[Any]]:
@@ -115,7 +153,7 @@ def bands_of(run: Recording, most: int | None = None) -> list[Band]:
 def _red_band(outage: Outage) -> Band:
     duration = f"at least {DURATION}" if outage.reason == "earlier" else DURATION
     why = RIVALS if outage.reason == "rivals" else outage.why
-    return Band(outage.start, outage.end, outage.open, OUTAGE, why, [f"outage {duration}"])
+    return Band(outage.start, outage.end, outage.open, OUTAGE, why, [f"outage {duration}"], outage.splits)
 
 
 def _amber_bands(stuck: Sequence[Outage], election: float) -> list[Band]:
@@ -129,8 +167,8 @@ def _amber_bands(stuck: Sequence[Outage], election: float) -> list[Band]:
         else:
             word = client_word(part)
             noun = "client" if part.client else "call"
-            labels, note = [f"{noun} {word} {DURATION}", f"{noun} {word}"], f"a {noun} is {word}"
-            bands.append(Band(part.start, part.end, part.open, STUCK, part.why, labels, note))
+            labels = [f"{noun} {word} {DURATION}", f"{noun} {word}"]
+            bands.append(Band(part.start, part.end, part.open, STUCK, part.why, labels, part.splits, noun, word))
     return bands
 
 
@@ -151,7 +189,7 @@ def sentence_of(run: Recording, bands: Sequence[Band]) -> list[Clause]:
         clauses.append(Clause(f"{lead} at {moment_text(totals.longest.start)}", _red_band(totals.longest)))
     if stuck := [band for band in bands if band.style == STUCK and not band.open]:
         band = max(stuck, key=lambda band: band.duration)
-        subject = band.note.replace(" is ", " was ").capitalize()
+        subject = f"A {band.noun} was {band.word}"
         clauses.append(Clause(f"{subject} for {DURATION} at {moment_text(band.start)}", band))
     if not (loss or totals.number or is_out) and "leader" in attributes_of(run.recorder):
         calm = f"No outage since {moment_text(run.start)}" if run.start else "No outage so far"
@@ -164,7 +202,7 @@ def _loss_clause(run: Recording) -> Clause | None:
     """Returns the line about lost writes, or without any that about the first violation."""
     periods = periods_of(run.recorder)
     if losses := periods.reverts.bars:
-        sentence, time = loss_sentence(losses, periods.past.violation), losses[0].time
+        sentence, time = loss_sentence(losses, periods.past.violation), largest_of(losses).arrow
         return Clause(sentence.lead, Band(time, time, False, REVERTED, sentence.reason, ()))
     if periods.past.violation:
         time, property, why = periods.past.violation

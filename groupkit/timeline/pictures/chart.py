@@ -6,6 +6,7 @@ faults, and the time axis. Each label stands at what it names. One that has no r
 - A *band* is a period without service: red for an outage of the group, amber for a stuck client (``bands.py``).
 - A *fall* is a moment at which a committed index went back. A *loss* is a fall that lost acknowledged writes. It is
   drawn as a red arrow down.
+- A *branch* is the line of the peers that have diverged: they hold another history than the group.
 - A *mark* is a ``Bar`` for a moment, such as a join or a violation. Marks share the rows of the faults.
 - The *summary* is the text below the chart, which names the worst events. ``bands.py`` writes it.
 
@@ -24,10 +25,12 @@ from typing import NamedTuple
 
 from groupkit.timeline.figure.bars import DURATION, LEADS, MINORITY, OUTAGE, STUCK, VIOLATION, WIPE, Bar
 from groupkit.timeline.figure.bursts import discards_among, shared_labels, with_bursts, without_discards
+from groupkit.timeline.figure.commit_lane import BranchLine, branch_lines, guides
 from groupkit.timeline.figure.content import Commits, Content
 from groupkit.timeline.figure.measures import (
     APART,
     AXIS,
+    COMMITS_LABEL,
     EXPLAINED_BAR,
     FAULT_ROW,
     FEW_BANDS,
@@ -328,16 +331,62 @@ class Chart:
         own = [commits.group.at(moment) for moment in times]
         other = [original.at(moment) for moment in times if moment <= original.times[-1]] if original else []
         indexes = [*own, *other, *(index for fall in self.losses for index in (fall.before, fall.after))]
+        branches = branch_lines(commits, times)
+        indexes += [index for one in branches if one.indexes[0] < one.indexes[-1] for index in one.indexes]
         index = Scale(min(indexes), max(min(indexes) + FEWEST_INDEXES, *indexes), self.bottom - 1, self.top + 4)
         points = [(time.pixel(moment), index.pixel(value)) for moment, value in zip(times, own)]
         if other and other != own[: len(other)]:
             yield Line([(x, index.pixel(value)) for (x, _), value in zip(points, other)], "quiet", 1.0, dashed=True)
+        yield from self._branches(branches, times, own, index)
         yield Line(points, "ink", 1.5)
         for fall in self.losses:
             yield from arrow_down(time.pixel(fall.time), index.pixel(fall.before), index.pixel(fall.after))
         _, y = points[max(0, count - 48)]  # 48 pixels before the end of the line, about where the label begins
         has_room_below = self.bottom - y >= 16
-        yield Label("commits", time.last - 4, y + 8 if has_room_below else y - 9, "quiet", "right", SIZE)
+        if all(one.first + len(one.indexes) < count - COMMITS_LABEL for one in branches):  # or two lines are there
+            yield Label("commits", time.last - 4, y + 8 if has_room_below else y - 9, "quiet", "right", SIZE)
+
+    def _branches(
+        self, branches: Sequence[BranchLine], times: Sequence[float], own: Sequence[int], index: Scale
+    ) -> Iterator[Shape]:
+        """Yields the line of each branch, and its label where that has room. ``own`` are the indexes of the group."""
+
+        def points_of(indexes: Sequence[int], first: int) -> list[Point]:
+            return [(self.time.pixel(times[step]), index.pixel(value)) for step, value in enumerate(indexes, first)]
+
+        shown = [one for one in branches if index.low <= one.indexes[0] <= index.high]
+        lines, taken = [points_of(one.indexes, one.first) for one in shown], points_of(own, 0)
+        taken += [point for points in lines for point in points]
+        for guide in guides(shown, self.losses, self.time, index):
+            (left, y), (right, _) = guide.points
+            taken += [(x, y) for x in range(math.ceil(left), math.ceil(right))]
+            yield guide
+        for (branch, first, indexes), points in zip(shown, lines):
+            yield Line(points, "quiet", 1.2)
+            places = []
+            for eighth in 4, 5, 3, 6, 2, 7, 1:
+                step = len(points) * eighth // 8
+                peers, (x, y) = sorted(branch.peers_at(times[first + step])), points[step]
+                if not peers or indexes[step] == branch.shared:
+                    continue
+                text = f"{', '.join(peers) if len(peers) <= 3 else f'{len(peers)} peers'} diverged"
+                width, ahead = self.measure(text, SIZE), indexes[step] - own[first + step]
+                # Lines rise, so there is room above to the left, and below to the right. The side away from the
+                # group's line comes first.
+                places += [(ahead <= 0, text, x - 3 - width, y - 8), (ahead >= 0, text, x + 3, y + 8)]
+            for _, text, left, y in sorted(places, key=lambda place: place[0]):
+                right = left + self.measure(text, SIZE)
+                if self._is_clear(left, right, y, taken):
+                    taken += [(x, y + side) for x in (left, (left + right) / 2, right) for side in (-5, 5)]
+                    yield Label(text, left, y, "quiet", "left", SIZE)
+                    break
+
+    def _is_clear(self, left: float, right: float, y: float, points: Sequence[Point]) -> bool:
+        """Whether a label is in the lane of the commits, and touches no arrow and none of these points."""
+        if left < self.time.first or right > self.time.last - COMMITS_LABEL or not self.top + 5 < y < self.bottom - 5:
+            return False
+        arrows = [(self.time.pixel(loss.time), y) for loss in self.losses]
+        return not any(left - 2 < x < right + 2 and abs(other - y) < 6.5 for x, other in [*points, *arrows])
 
     def _time_axis(self) -> Iterator[Shape]:
         yield Line([(self.time.first, self.axis + 1), (self.time.last, self.axis + 1)], "grid", 1.0)

@@ -180,7 +180,7 @@ def _commit_details(chart: Chart, commits: Commits) -> Iterator[Shape]:
     """Yields the committed index with its axis, and the peers that are behind, as the matplotlib figure has them."""
     time = chart.time
     index = Scale(*index_range(commits, time.low, time.high), chart.bottom, chart.top)
-    yield from CommitLane(commits, time, index, chart.content.now, chart.measure).shapes(total=False)
+    yield from CommitLane(commits, time, index, chart.content.now, chart.measure).shapes(total=False, counts=False)
     yield Label("index", time.first - 6, chart.top - 9, "quiet", "right", SIZE)
     for tick in index_ticks(index):
         yield Label(f"{tick:.0f}", time.first - 6, index.pixel(tick), "quiet", "right", SIZE)

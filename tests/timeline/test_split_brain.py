@@ -1,0 +1,296 @@
+"""Pictures of two histories, and counts of lost writes, equal a ledger of what the live peers have applied."""
+
+import re
+from functools import cache
+from itertools import pairwise
+from random import Random
+
+import pytest
+
+from groupkit import Cluster, ConsensusConfig, Counter, Rules, Timeline, run, textbook
+from groupkit.timeline.figure.commit_lane import index_range
+from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.layout import Layout
+from groupkit.timeline.figure.shapes import Label, Ring, Scale
+from groupkit.timeline.figure.svg import text_width
+from groupkit.timeline.pictures.json_data import whole_run
+from groupkit.timeline.pictures.still import still
+from tests.page import Page
+from tests.timeline.eventful_runs import QUICK, quietly
+from tests.timeline.lossy_runs import CommitsAlone, Journal, Play
+from tests.timeline.pictures.test_chart import flat, shapes_of
+from tests.timeline.test_lost_writes import first_line
+
+ONE = Counter.Increment(1)
+
+
+class NeedsTwoCopies(textbook.Raft):
+    def can_commit(self, index):
+        return sum(self.match[peer] >= index for peer in self.peers) >= 2 and self.term_at(index) == self.term
+
+
+KINDS = {
+    "two copies": (5, {"node": NeedsTwoCopies}),
+    "new election": (5, {"node": CommitsAlone}),
+    "three leaders": (5, {"node": CommitsAlone}),
+    "voters": (3, {"rules": Rules().without("joint_consensus")}),
+    "bonded": (5, {"quorum": "bonded"}),
+}
+CASES = [pytest.param(kind, seed, marks=[pytest.mark.slow] * (seed > 0)) for kind in KINDS for seed in range(12)]
+
+
+class Split(Play):
+    """A run in which several sides commit. ``ledger`` has (time, {peer: (committed index, applied commands)})."""
+
+    async def play(self, kind):
+        cluster, self.ledger = self.cluster, []
+        self.old, rest = await self.roles()
+        sides = [[self.old]]
+        if kind == "voters":
+            sides[0] += [str(cluster.add_peer().id) for _ in range(2)]
+            await self.wait(2)
+        elif kind in ("two copies", "bonded"):
+            sides[0].append(rest.pop())
+        cluster.partition(*sides, rest)
+        if kind == "voters":
+            quietly(cluster[self.old].group.change_voters(add=sides[0][1:]))
+        if kind != "bonded":
+            await self.writes([self.old], self.random.choice([0, 3]))
+        await self.wait(3)
+        await self.commit_on([*sides, rest])
+        if kind in ("new election", "three leaders"):
+            second = self.leader_of(rest)
+            if kind == "three leaders":
+                rest.remove(second)
+                sides.append([second])
+                cluster.partition(*sides, rest)
+            else:
+                cluster.kill(second)
+                cluster.restart(second)
+            self.write(self.old)
+            await self.wait(2)
+            await self.commit_on([*sides, rest])
+        self.winners, self.losers, self.healed = rest, sides, cluster.clock.now
+        self.during = cluster.timeline.until(self.healed)
+        cluster.heal()
+        await self.end(rest)
+
+    def leader_of(self, side):
+        return next(name for name in side if self.cluster[name].node.role == "leader")
+
+    async def commit_on(self, sides):
+        rates = [self.random.randint(1, 3) for _ in sides]
+        for _ in range(4):
+            await self.writes([self.leader_of(side) for side, rate in zip(sides, rates) for _ in range(rate)], 1)
+            await self.wait(0.4)
+            self.ledger.append((self.cluster.clock.now, {str(peer.id): self.state_of(peer) for peer in self.cluster}))
+            await self.wait(0.01)
+
+    def state_of(self, peer):
+        if self.is_node:
+            return peer.node.committed, list(peer.node.log[: peer.node.committed])
+        return int(peer.group.committed()), list(peer.node.machine.commands)
+
+
+@cache
+def played(kind, seed):
+    peers, options = KINDS[kind]
+    if "node" not in options:
+        config = ConsensusConfig(**QUICK, snapshot_every=6 if seed % 2 else None)
+        options = {**options, "machine": Journal, "config": config}
+
+    async def main():
+        async with Cluster(peers, seed=seed, strict=False, **options) as cluster:
+            split = Split(cluster, seed, "node" in options)
+            await split.play(kind)
+        return split
+
+    return run(main)
+
+
+def figure_shapes(timeline, start=0.0):
+    content = content_of(timeline, start, timeline.end)
+    layout = Layout(content, Scale(start, timeline.end, 0, 900), 500)
+    index = Scale(*index_range(content.commits, start, timeline.end), layout.bottom, layout.top)
+    return [*layout.bars(text_width), *layout.commits(index, text_width)]
+
+
+def labels(shapes):
+    return [shape.text for shape in shapes if isinstance(shape, Label)]
+
+
+@pytest.mark.parametrize(("kind", "seed"), CASES)
+def test_each_history_has_one_line_with_its_peers_and_its_index(kind, seed):
+    split = played(kind, seed)
+    whole, (second_poll, _) = split.timeline, split.ledger[1]
+    for timeline in whole, split.during, whole.last(whole.end - second_poll + 0.001):
+        commits = content_of(timeline, timeline.start, timeline.end).commits
+        for time, peers in (poll for poll in split.ledger if poll[0] > timeline.start):
+            histories = {
+                frozenset(name for name in peers if peers[name] == state): state[0] for state in peers.values()
+            }
+            branches = [one for one in commits.branches if one.start <= time < one.end]
+            lines = {frozenset(one.peers_at(time)): one.line.at(time) for one in branches}
+            others = frozenset(peers).difference(*lines)
+            assert {**lines, others: commits.group.at(time)} == histories
+            if kind == "bonded":
+                assert commits.group.at(time) == max(histories.values())
+            else:
+                assert others.issuperset(split.winners)
+
+
+@pytest.mark.parametrize(("kind", "seed"), CASES)
+def test_each_lost_history_has_one_arrow_and_the_line_of_the_group_falls_nowhere_else(kind, seed):
+    split = played(kind, seed)
+    timeline = split.timeline
+    commits = content_of(timeline, 0, timeline.end).commits
+    assert timeline.commands(details=True).applied.tolist() == split.applied
+    assert len(commits.falls) == len(split.losers) and sum(fall.lost for fall in commits.falls) == sum(split.lost)
+    for time, (before, after) in zip(commits.group.times[1:], pairwise(commits.group.values)):
+        assert after > before or (kind == "bonded" and abs(time - commits.falls[0].time) < 0.1)
+    counts = [text for text in labels(figure_shapes(timeline)) if re.match(r"\d+ .*lost", text)]
+    assert sorted(int(text.split()[0]) for text in counts) == sorted(fall.lost for fall in commits.falls)
+    assert len(re.findall(r">\d+ (?:writes )?lost<", still(timeline))) <= len(commits.falls)
+    cause = {
+        "two copies": f"{split.old} committed without a majority (2 of 5 peers)",
+        "voters": "had majorities of different voters",
+        "bonded": "each side commits",
+    }.get(kind, "committed without a majority (1 of 5 peers)")
+    assert cause in first_line(timeline)
+
+
+@pytest.mark.parametrize(("kind", "seed"), CASES)
+def test_pages_and_still_pictures_draw_the_same_and_no_side_is_behind(kind, seed):
+    split = played(kind, seed)
+    timeline, (start, _) = split.during, split.ledger[-4]
+    frame = whole_run(timeline)
+    for view in (0, timeline.end, 701, 300), (start, timeline.end - 0.001, 521, 300):
+        shapes, page = shapes_of(timeline, *view), Page({**frame, "chart": view})
+        for shape, other in zip(shapes, page.shapes, strict=True):
+            assert flat([other.get(name) for name in shape._fields]) == pytest.approx(flat(shape), abs=0.01), shape
+    close_up = [shape.get("text", "") for shape in Page({**frame, "chart": [*view, True]}).shapes]
+    figure = labels(figure_shapes(timeline, start))
+    if kind != "bonded":
+        losers = {name for side in split.losers for name in side}
+        for text in *figure, *close_up:
+            assert not (text.endswith("behind") and losers.intersection(re.split(r"\W", text)))
+        named = {text for text in [*figure, *labels(shapes)] if text.endswith(" diverged")}
+        assert named and named <= {f"{', '.join(sorted(side))} diverged" for side in split.losers}
+
+
+async def agrees_with_a_read(cluster, peer):
+    value = (await cluster[peer].group.query(Counter.Value())).result
+    calls = cluster.timeline.commands(details=True)
+    assert calls.applied.sum() == (calls.outcome == "committed").sum() == value
+    return value
+
+
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("fault", ["kill", "isolate", "freeze"])
+def test_a_loss_that_a_strong_read_shows_counts_although_a_copy_is_left(fault, seed):
+    async def main():
+        async with Cluster(3, machine=Counter, seed=seed, strict=False, config=ConsensusConfig(**QUICK)) as cluster:
+            old = await cluster.when().leader_elected()
+            others = [peer.id for peer in cluster if peer.id != old]
+            for _ in range(seed + 1):
+                await cluster[old].group.execute(ONE)
+            getattr(cluster, fault)(old)
+            cluster.kill(*others)
+            cluster.restart(others, wipe=True)
+            await cluster.clock.advance(5)
+            await cluster[others[0]].group.query(Counter.Value(), consistency="weak")
+            assert set(cluster.timeline.commands().outcome) == {"committed"}
+            assert await agrees_with_a_read(cluster, others[seed % 2]) == 0
+            assert "restarted with empty disks" in first_line(cluster.timeline)
+            cluster.kill(*(peer for peer in cluster if peer.alive))
+            cluster.heal()
+            cluster.restart([old, others[0]])  # only the peer with the copy can win
+            await cluster.clock.advance(5)
+            assert await agrees_with_a_read(cluster, old) == seed + 1
+
+    run(main)
+
+
+@pytest.mark.parametrize(("small", "large"), [(3, 0), (2, 4), (4, 2)])
+def test_under_bonded_quorum_a_read_shows_the_loss_of_a_side_that_is_down(small, large):
+    async def main():
+        async with Cluster(5, machine=Counter, seed=1, quorum="bonded", config=ConsensusConfig(**QUICK)) as cluster:
+            await cluster.clock.advance(3)
+            cluster.partition({"a", "b"})
+            await cluster.clock.advance(5)
+            for name in "a" * small + "c" * large:
+                await cluster[name].group.execute(ONE)
+            await cluster["c"].group.query(Counter.Value())
+            assert set(cluster.timeline.commands().outcome) == {"committed"}, "either side may still win"
+            cluster.kill("a", "b")
+            assert await agrees_with_a_read(cluster, "c") == large
+            assert "the only copies are on a and b" in first_line(cluster.timeline)
+            cluster.kill("c", "d", "e")
+            cluster.restart(["a", "b"])
+            await cluster.clock.advance(5)
+            assert await agrees_with_a_read(cluster, "a") == small
+
+    run(main)
+
+
+def test_a_stale_answer_of_a_former_leader_is_no_loss():
+    async def main():
+        rules = Rules().without("read_index", "check_quorum")
+        async with Cluster(3, machine=Counter, seed=1, rules=rules, strict=False) as cluster:
+            old = await cluster.when().leader_elected()
+            cluster.isolate(old)
+            await cluster.clock.advance(8)
+            await cluster[cluster.leader()].group.execute(ONE)
+            cluster.kill(*(peer for peer in cluster if peer.id != old))
+            assert await cluster[old].group.query(Counter.Value()) == 0
+            assert cluster.timeline.commands(details=True).applied.tolist() == [1]
+
+    run(main)
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_the_largest_of_several_losses_is_explained_and_reads_are_not_among_them(seed, tmp_path):
+    class ForgetsItsLog(textbook.Raft):
+        durable = ("term", "vote")
+
+    async def main():
+        losses = []
+        async with Cluster(3, node=ForgetsItsLog, seed=seed) as cluster:
+            for seconds, wipe in zip(Random(seed).sample([0.4, 0.8, 1.6], 3), [False, True, False]):
+                await cluster.clock.advance(2)
+                with cluster.client(every=0.1, peer=cluster.leader(), reads=0.5, query=("get", "x")):
+                    await cluster.clock.advance(seconds)
+                await cluster.clock.advance(0.2)
+                log = cluster[cluster.leader()].node.log
+                losses.append((sum(command != ("get", "x") for _, command in log), wipe))
+                cluster.kill(*cluster)
+                cluster.restart(list("abc"), wipe=wipe)
+            cluster.timeline.save(tmp_path / "run.jsonl.gz")
+            return losses, cluster.timeline
+
+    losses, timeline = run(main)
+    total, (largest, wipe) = sum(count for count, _ in losses), max(losses)
+    for one in timeline, Timeline.load(tmp_path / "run.jsonl.gz"):
+        assert first_line(one).startswith(f"{total} acknowledged writes were lost, {largest} of them at ")
+        assert ("empty disks" in first_line(one)) == wipe
+        assert (one.commands().outcome == "reverted").sum() == total
+
+
+def test_after_a_power_cut_no_peer_is_behind_and_the_restart_is_on_the_line():
+    async def main():
+        async with Cluster(3, machine=Counter, seed=1, strict=False) as cluster:
+            for peer in cluster:
+                cluster.unsynced_disk(peer, 2)
+            with cluster.client():
+                await cluster.clock.advance(8)
+            cluster.kill(*cluster)
+            await cluster.clock.advance(2)
+            cluster.restart(list("abc"))
+            await cluster.clock.advance(20)
+            return cluster.timeline
+
+    shapes = figure_shapes(run(main))
+    (line,) = (shape for shape in shapes if hasattr(shape, "width") and shape.colour in ("ink", "quiet"))
+    (ring,) = (shape for shape in shapes if isinstance(shape, Ring))
+    assert ring.y == [y for x, y in line.points if x < ring.x][-1]
