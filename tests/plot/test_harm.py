@@ -208,7 +208,8 @@ def test_reverted_writes_are_counted(seed):
     timeline = generated(seed)
     reverted, bars = timeline.commands().query("outcome == 'reverted'"), bars_of(timeline, "reverted")
     counts = [reverted["submitted"].between(bar.start, bar.end).sum() for bar in bars]
-    assert [int(bar.labels[0].split()[0]) for bar in bars] == counts and sum(counts) == len(reverted)
+    falls = content_of(timeline, 0, timeline.end).commits.falls
+    assert [fall.lost for fall in falls if fall.lost] == counts and sum(counts) == len(reverted)
 
 
 @pytest.mark.parametrize("seed", SEEDS)

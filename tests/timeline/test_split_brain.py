@@ -1,6 +1,8 @@
 """Pictures of two histories, and counts of lost writes, equal a ledger of what the live peers have applied."""
 
+import json
 import re
+import subprocess
 from functools import cache
 from itertools import pairwise
 from random import Random
@@ -15,7 +17,7 @@ from groupkit.timeline.figure.shapes import Label, Ring, Scale
 from groupkit.timeline.figure.svg import text_width
 from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.pictures.still import still
-from tests.page import Page
+from tests.page import JS, Page, node
 from tests.timeline.eventful_runs import QUICK, quietly
 from tests.timeline.lossy_runs import CommitsAlone, Journal, Play
 from tests.timeline.pictures.test_chart import flat, shapes_of
@@ -176,6 +178,31 @@ def test_pages_and_still_pictures_draw_the_same_and_no_side_is_behind(kind, seed
             assert not (text.endswith("behind") and losers.intersection(re.split(r"\W", text)))
         named = {text for text in [*figure, *labels(shapes)] if text.endswith(" diverged")}
         assert named and named <= {f"{', '.join(sorted(side))} diverged" for side in split.losers}
+
+
+TOOLTIPS = """
+import { readFileSync } from "node:fs";
+import { describeCommit } from "$JS/chart.js";
+import { Store } from "$JS/store.js";
+const [frame, times] = JSON.parse(readFileSync(0));
+const store = new Store({ on() {}, send() {} });
+store.receive(frame);
+console.log(JSON.stringify(times.map((time) => describeCommit(store, time))));
+"""
+
+
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize("seed", range(4))
+def test_the_tooltip_names_only_peers_that_have_the_entry(seed):
+    split = played("two copies", seed)
+    command = [node().args[0], "--input-type=module", "-e", TOOLTIPS.replace("$JS", JS.as_uri())]
+    question = json.dumps([whole_run(split.during), [time for time, _ in split.ledger]])
+    tips = json.loads(subprocess.check_output(command, input=question, encoding="utf-8"))
+    for tip, (_, peers) in zip(tips, split.ledger, strict=True):
+        index, entries = peers[split.winners[0]]
+        _, newest = entries[-1]
+        assert tip.startswith(f"Index {index}: ") and newest in tip
+        assert set(tip.partition("had reached ")[2].split(", ")) <= set(split.winners)
 
 
 async def agrees_with_a_read(cluster, peer):

@@ -235,7 +235,7 @@ class CommitLane:
             # A restart resets the index to 0. If the peer soon learns it again, keep the old index, and draw no spike.
             if first > 0 and last - first < LEAST_LAG:
                 indexes[first:last] = [indexes[first - 1]] * (last - first)
-            elif self._are_all_reset(first, last):  # after a power cut, no peer is behind another
+            elif last < len(indexes) and self._are_all_reset(first, last):  # nor after a power cut that is over
                 indexes[first:last] = self.group[first:last]
         for name, start, end in self.commits.absences:
             if name == peer:
