@@ -45,10 +45,10 @@ def checked_limits(
 
 
 def check_down(limits: Limits, model: ProtocolModel) -> None:
-    """Raises an error for a ``down`` that cannot change the result, or that leaves no peer."""
+    """Raises an error for a ``down`` without a goal, or that leaves no peer."""
     if limits.down and limits.settled is None:
         raise TypeError(
-            f"down={limits.down} needs settled=goal: for invariants, a peer that stays down is the same as a slow one. "
+            f"down={limits.down} needs settled=goal. To check only invariants, give settled=lambda nodes: True. "
             "For a crash with a restart, give crashes=1"
         )
     if limits.down >= (up := len(model.peers) - len(model.down)):

@@ -47,6 +47,17 @@ def run_live(model: ProtocolModel, actions: Sequence[Action], invariants: Sequen
     return cluster
 
 
+def lose_messages_to_down_peers(cluster: Any) -> None:
+    """Drops the messages to peers that are down. A search loses them at once, a cluster only when they arrive."""
+    run = run_of(cluster)
+    with silence(), pending_errors():
+        for message in links.in_flight(run.world):
+            if not run.world.processes[message.dst].alive:
+                links.drop_message(run.world, message.number)
+                run.touched()
+    unread_violations.read(run.violations)
+
+
 def stays_stuck(cluster: Any, goal: Goal) -> bool:
     """Whether the goal stays false while the cluster runs normally, for at most ``STUCK_EVENTS`` or ``STUCK_SECONDS``.
 

@@ -55,7 +55,7 @@ class Exploration:
         self._actions = search.way() if verdict == "broken" else []
         self.steps = [self._model.sentence(action) for action in self._actions]
         self._replies = self._model.replies(self._actions) if self._actions else {}
-        self.why = self._model.with_steps(why, self._actions, self._invariants.of_history)
+        self.why = self._model.with_steps(why, self._actions, self._invariants.of_history, search.space.exact_order)
         self._search = search if verdict == "gave up" else None  # for ``start=``, which lets it go on
         self._stopped = search.stopped  # a handler has raised an exception
 

@@ -56,7 +56,7 @@ from groupkit.experiments.explore.models.model import (
     Numbers,
     ProtocolModel,
     StepOutcome,
-    with_call,
+    with_event,
 )
 from groupkit.internal.bases import GroupkitError
 from groupkit.invariants import changed_entry, committed_entries
@@ -178,13 +178,13 @@ class Space:
     """The states of the whole system, and the events that can happen in each, while the peers in ``down`` stay down.
 
     ``ordered``: links keep the order of messages. ``with_history``: the history of requests is part of a state.
-    ``checks_steps``: so is the violation of the step that led to it.
+    ``checks_steps``: so is the violation of the step that led to it. ``exact_order``: see ``with_event``.
 
     ``state & nodes_mask`` is equal for states with equal nodes. ``past_mask`` selects ``Past``, ``rest_mask`` both
     ``Left`` and ``Past``, and ``step_mask`` the step's violation.
     """
 
-    checks_steps = False  # pickles of earlier versions lack it
+    checks_steps = exact_order = False  # pickles of earlier versions lack them
 
     def __init__(
         self,
@@ -193,12 +193,14 @@ class Space:
         with_history: bool,
         down: Sequence[str] = (),
         checks_steps: bool = False,
+        exact_order: bool = False,
     ) -> None:
         self.model = model
         self.ordered = ordered
         self.down = tuple(dict.fromkeys([*model.down, *down]))
         self.with_history = with_history
         self.checks_steps = checks_steps
+        self.exact_order = exact_order
         self._places = {peer: place for place, peer in enumerate(model.peers)}
         self._sides = [Side(peer, place, len(model.peers)) for peer, place in self._places.items()]
         self._left_shift = NOISE + 2 * WIDTH * len(self._sides)
@@ -220,6 +222,10 @@ class Space:
         """The number of peers that steps have stopped. Others may be down from the start."""
         return len(self.down) - len(self.model.down)
 
+    def with_down(self, down: Sequence[str]) -> Space:
+        """Returns a new space with the same settings, in which the peers in ``down`` stay down."""
+        return Space(self.model, self.ordered, self.with_history, down, self.checks_steps, self.exact_order)
+
     # The first states.
 
     def beginnings(self, left: Left) -> Iterator[tuple[list[Action], State]]:
@@ -229,21 +235,21 @@ class Space:
 
     def started(self, starts: Sequence[Action], left: Left) -> State:
         """Returns the first state after the starts among ``starts``. Other peers draw the first of their results."""
-        state, past = 0, Past()
+        state, calls = 0, list[tuple[int, int]]()
         for side, start in zip(self._sides, self.model.starts(starts)):
             outcome = self.model.outcome(-1, start)
             if outcome.error:
                 raise HandlerFailed(outcome.error, -1, start)
-            past = self._with_calls(past, outcome)
+            calls += outcome.calls
             state += self._encode_peer(side, outcome.state, self._with_sent(((),) * len(self._sides), outcome))
-        return state + self.rest(left, past)
+        return state + self.rest(left, self._with_calls(Past(), calls))  # all peers start at the same moment
 
     def along(self, steps: Sequence[Action]) -> Iterator[tuple[Space, State, str]]:
         """Yields the first state, and the state after each of ``steps``.
 
         Each comes with a new space that it belongs to, and with the violation of its step, or "".
         """
-        space, count = Space(self.model, self.ordered, self.with_history, (), self.checks_steps), len(steps)
+        space, count = self.with_down(()), len(steps)
         requests = tuple(step.event for step in steps if step.kind == "request")
         state = space.started(steps, Left(requests, losses=count, crashes=count, timers=count, duplicates=count))
         yield space, state, ""
@@ -259,7 +265,7 @@ class Space:
 
     def stopped(self, state: State, peer: str) -> tuple[Space, State]:
         """Returns a new space in which ``peer`` stays down, too, and ``state`` as a state of that space."""
-        space = Space(self.model, self.ordered, self.with_history, (*self.down, peer), self.checks_steps)
+        space = self.with_down((*self.down, peer))
         return space, space.adopt(self, state) + space.rest(self.left(state), self.past(state))
 
     def rest(self, left: Left, past: Past) -> int:
@@ -466,7 +472,7 @@ class Space:
                 change = self._encode_peer(side, outcome.state, self._with_sent(queues, outcome)) - before
                 if self.with_history and outcome.calls:
                     past = self._past.values[key >> 2 * WIDTH]
-                    change += self._encode_past(self._with_calls(past, outcome)) - self._encode_past(past)
+                    change += self._encode_past(self._with_calls(past, outcome.calls)) - self._encode_past(past)
                 if self.checks_steps and action.kind != "restart":  # a crash may lose what is not on the disk
                     change += self._encode_step(local, outcome.state)
                 changes.append(change)
@@ -492,11 +498,9 @@ class Space:
                 outbox[place] = (*outbox[place], message) if self.ordered else tuple(sorted((*outbox[place], message)))
         return tuple(outbox)
 
-    def _with_calls(self, past: Past, outcome: StepOutcome) -> Past:
-        """Returns ``past`` with the requests and replies of ``outcome`` added, if the history is kept."""
-        for turn, call in outcome.calls if self.with_history else ():
-            past = past._replace(history=with_call(past.history, turn, call))
-        return past
+    def _with_calls(self, past: Past, calls: Sequence[tuple[int, int]]) -> Past:
+        """Returns ``past`` with the requests and replies of one event added, if the history is kept."""
+        return past._replace(history=with_event(past.history, calls, self.exact_order)) if self.with_history else past
 
     def _encode_past(self, past: Past) -> int:
         return self._past.number_of(past, past) << self._past_shift

@@ -81,7 +81,9 @@ class Calm:
     def __init__(self, before: Judge, goal: Goal, down: Sequence[str] = ()) -> None:
         self._before = old = before.space
         self._goal = goal
-        self._space = Space(old.model, old.ordered, "history" in goal.wanted, (*old.down, *down))
+        self._space = Space(
+            old.model, old.ordered, "history" in goal.wanted, (*old.down, *down), exact_order=old.exact_order
+        )
         self._judge = Judge(self._space, before.invariants)
         self._rests: dict[int, int] = {}  # a cache for ``adopt``: the bits for limits and history, there -> here
         self._good: set[State] = set()  # from which the goal can be reached

@@ -17,8 +17,7 @@ from functools import partial
 from itertools import count, product
 from typing import Final, NamedTuple
 
-from groupkit.cluster.invariants import name_of, why_violated
-from groupkit.experiments.explore.invariants import Invariants
+from groupkit.cluster.invariants import name_of
 from groupkit.experiments.explore.judge import Judge
 from groupkit.experiments.explore.liveness.goal import Goal
 from groupkit.experiments.explore.liveness.settle import Calm, Ending
@@ -26,7 +25,7 @@ from groupkit.experiments.explore.liveness.timed import FailedLater, TooManyStat
 from groupkit.experiments.explore.models.model import Action, Limits, ProtocolModel
 from groupkit.experiments.explore.search import Subject, new_judge
 from groupkit.experiments.explore.space import HandlerFailed, Left, State
-from groupkit.invariants import RAFT_SAFETY, committed_entries_equal
+from groupkit.invariants import RAFT_SAFETY
 
 PROPERTIES: Final = {  # Raft's invariants, as figure 3 of the paper names them
     "one_leader_a_term": "Election Safety",
@@ -47,7 +46,7 @@ class Position(NamedTuple):
 
     judge: Judge  # has the space to which ``state`` belongs; there is a new one when a peer stays down
     state: State
-    # For each invariant: why it does not hold, or ""; and the id of what it has remembered so far (``invariants.py``).
+    # For each invariant: why it does not hold, or ""; and the number of the invariants' memory (``invariants.py``).
     verdicts: Sequence[tuple[str, int]]
     actions: tuple[Action, ...] = ()
     sentence: str = ""  # the last action in words
@@ -74,8 +73,6 @@ class Board:
         self.left = left
         self.checks = limits.checks(model)
         self.goal = None if limits.settled is None else Goal(limits.settled)
-        # A judge reports only the first violation. ``Position.verdicts`` needs all, so each check also runs alone.
-        self._each = [Invariants([check], model.shared) for check in self.checks]
         self._calms: dict[Judge, Calm] = {}  # the cache of ``why_goal_unreachable``
 
     def titled(self, text: str) -> str:
@@ -135,27 +132,20 @@ class Board:
         if open_starts := self.open_starts(position):
             return position._replace(choices=self._named(action for starts in open_starts for action in starts))
         judge, space = position.judge, position.judge.space
-        # ``why`` is the first violation, or "". The returned state also encodes what the invariants now remember.
-        why, state = judge.check(position.state)
-        nodes, extra = judge.nodes(state), judge.extra_arguments(state, judge.invariants.wanted)
-        # No single state shows that the last step has overwritten a committed entry, so the space detects that.
-        # It is listed under the invariant ``committed_entries_equal``.
-        step_violation, _ = space.checked_step(position.state)
-        verdicts = []
-        for check, invariant, (_, memory) in zip(self.checks, self._each, position.verdicts):
-            if invariant.of_history:  # a check of linearizability: ``broken`` skips it, and it has no memory
-                verdicts.append((why_violated(invariant.of_history[0], nodes, {"history": extra["history"]}), 0))
-            else:
-                text, remembered = invariant.broken(nodes, extra, memory)
-                verdicts.append((text or (step_violation if check is committed_entries_equal else ""), remembered))
+        reasons, state = judge.check_each(position.state)  # this state also has what the invariants now remember
         actions = [drawn.action for option in space.options(state) for drawn in space.draws(state, option)]
         # A "stop" takes a peer down for good. ``space.stops`` counts the peers that earlier steps have stopped.
         if space.stops < self.limits.down:
             actions += [Action("stop", peer) for peer in space.locals(state)]
         # Rewrite "(called 2.0, returned 3.0)" in the texts as "(called in step 3, answered in step 5)".
-        with_steps = partial(self.model.with_steps, way=position.actions, of_history=judge.invariants.of_history)
-        violation = position.violation or with_steps(why)
-        verdicts = [(with_steps(text), memory) for text, memory in verdicts]
+        with_steps = partial(
+            self.model.with_steps,
+            way=position.actions,
+            of_history=judge.invariants.of_history,
+            exact_order=space.exact_order,
+        )
+        violation = position.violation or with_steps(next(filter(None, reasons.values()), ""))
+        verdicts = [(with_steps(reasons[id(check)]), space.past(state).memory) for check in self.checks]
         return position._replace(state=state, verdicts=verdicts, choices=self._named(actions), violation=violation)
 
     def _named(self, actions: Iterable[Action]) -> dict[str, Action]:

@@ -35,7 +35,8 @@ if TYPE_CHECKING:
 Link = tuple[str, str]
 # The history of the clients. Each request and each reply is a *call*, and has a number. Groups of requests and groups
 # of replies alternate: in ((0, 1), (2,), (3,)), the requests 0 and 1 came first, then the reply 2, then the request 3.
-# The order within a group does not matter to a check, so a group is sorted, and more states are equal.
+# The order within a group does not matter to linearizability, so a group is sorted, and more states are equal.
+# Users' own functions may depend on that order. They get the *exact order*: a group for each moment, from group 1 on.
 #
 # A request that was refused and never answered has had no effect, so checks leave it out. But if a node still holds a
 # copy of it, such as a duplicate, it may yet take effect. So group 0 also has two kinds of markers, numbered like
@@ -61,6 +62,22 @@ def with_call(history: NumberedHistory, turn: int, call: int) -> NumberedHistory
     if len(history) % 2 == turn:  # the last group is of the other turn, or there is none: begin a new group
         return (*history, (call,))
     return (*history[:-1], tuple(sorted((*history[-1], call))))
+
+
+def with_event(history: NumberedHistory, calls: Iterable[tuple[int, int]], exact_order: bool) -> NumberedHistory:
+    """Returns ``history`` with the ``calls`` of one event, each as (turn, number).
+
+    With ``exact_order`` they share one moment, as in a live cluster. Only a request after a reply comes later.
+    """
+    last_turn = None
+    for turn, call in calls:
+        if not exact_order or turn not in (REQUEST, REPLY):
+            history = with_call(history, turn, call)
+        elif not any(call in group for group in history):  # only the first try and the first answer have a time
+            if last_turn is None or (last_turn, turn) == (REPLY, REQUEST):
+                history = (*(history or [()]), ())
+            history, last_turn = (*history[:-1], (*history[-1], call)), turn
+    return history
 
 
 class Action(NamedTuple):
@@ -270,10 +287,13 @@ class ProtocolModel(Protocol):
         """Returns words for what peers reply to the ``requests`` along ``way``, by the number of the step."""
         return {}
 
-    def with_steps(self, why: str, way: Sequence[Action], of_history: Sequence[Callable[..., Any]]) -> str:
+    def with_steps(
+        self, why: str, way: Sequence[Action], of_history: Sequence[Callable[..., Any]], exact_order: bool
+    ) -> str:
         """Returns the text of a violation at the end of ``way``, with steps in place of the times of its calls.
 
-        ``of_history`` has the checks of linearizability, of which one may have written that text.
+        ``of_history`` has the checks of linearizability, of which one may have written that text. ``exact_order`` is
+        that of the search, see ``with_event``.
         """
         return why
 

@@ -63,7 +63,7 @@ from groupkit.experiments.explore.models.model import (
     Numbers,
     ProtocolModel,
     StepOutcome,
-    with_call,
+    with_event,
 )
 from groupkit.experiments.explore.randomness.draws import MAX_ENUMERATED, ScriptedEvent
 from groupkit.experiments.explore.randomness.outcomes import all_outcomes
@@ -112,9 +112,22 @@ class _Shared(Shared):
     # What the present event did to each request, by client and key. ``held`` is +1 for each copy that the node has
     # received, and -1 for each that it has refused or forwarded.
     changes: dict[tuple[str, Any], RequestOperation]
+    calls: list[tuple[int, _Call]]  # the requests and answers of the present event in their order, each with its turn
+
+    def called(self, client: str, key: Any, value: Any, now: float, *, attempt: int = 0) -> None:
+        self.calls.append((REQUEST, (*self._name(client, key, attempt > 0), "request", value)))
+
+    def answered(self, client: str, key: Any, value: Any, now: float, *, outside: bool) -> None:
+        self.calls.append((REPLY, (*self._name(client, key, outside), "answer", plain_copy(value))))
 
     def _operation(self, request: Request) -> RequestOperation:
-        return self.changes.setdefault((request.client, request.key), RequestOperation(request.client, None, 0.0))
+        name = self._name(request.client, request.key, request.attempt > 0)
+        return self.changes.setdefault(name, RequestOperation(request.client, None, 0.0))
+
+    def _name(self, client: str, key: Any, outside: bool) -> tuple[str, Any]:
+        """Returns what identifies a request. A node may be called "client", and use the keys of the code outside."""
+        is_namesake = client == CLIENT and not outside and self.hosts[client].world.corrected
+        return (client, ("node", key)) if is_namesake else (client, key)
 
 
 class NodeModel(ProtocolModel):
@@ -290,9 +303,7 @@ class NodeModel(ProtocolModel):
         if action.kind == "deliver":
             message = self._messages.values[action.number]
             self._ran.add((host.id, message.kind))
-            fields = message.fields
-            arrived = [(host.id, fields["key"], "answer", fields["value"])] if message.kind == "answer" else []
-            return self._run(host, lambda: host.take(action.sender, message), arrived)
+            return self._run(host, lambda: host.take(action.sender, message))
         if action.kind == "request":
             return self._run(host, lambda: self._ask(host, action.number))
         key, _ = self._timers.values[action.number]
@@ -370,7 +381,9 @@ class NodeModel(ProtocolModel):
                         texts.setdefault(step, []).append(f"{action.peer} {verb}{asked}{short_repr(value)}")
         return {step: "; ".join(parts) for step, parts in texts.items()}
 
-    def with_steps(self, why: str, way: Sequence[Action], of_history: Sequence[Callable[..., Any]]) -> str:
+    def with_steps(
+        self, why: str, way: Sequence[Action], of_history: Sequence[Callable[..., Any]], exact_order: bool
+    ) -> str:
         """Returns ``why`` with "(called in step 3, answered in step 5)" in place of "(called 2.0, returned 3.0)".
 
         In the history of a search, answers without a request between them have one time. That changes no verdict, but
@@ -378,13 +391,16 @@ class NodeModel(ProtocolModel):
         """
         if "(called " not in why:
             return why
-        history: NumberedHistory = ()
+        events: dict[int, list[tuple[int, int]]] = {}  # the calls of each step; all starts happen at once
         steps: dict[tuple[Any, str], int] = {}  # of the first request and the first answer, by (client, key)
-        for step, _, outcome in self.outcomes_along(way):
-            for turn, number in outcome.calls:
-                history = with_call(history, turn, number)
+        for step, action, outcome in self.outcomes_along(way):
+            events.setdefault(0 if action.kind == "start" else step, []).extend(outcome.calls)
+            for _, number in outcome.calls:
                 client, key, kind, _ = self._calls.values[number]
                 steps.setdefault(((client, key), kind), step)
+        history: NumberedHistory = ()
+        for calls in events.values():
+            history = with_event(history, calls, exact_order)
         times = {call: float(place) for place, call in enumerate(steps)}
         operations = self._named_operations(history)
         exact = {
@@ -497,11 +513,11 @@ class NodeModel(ProtocolModel):
 
     # One event.
 
-    def _run(self, host: _Host, event: Callable[[], None], arrived: Sequence[_Call] = ()) -> StepOutcome:
-        """Calls ``event``, which runs a handler, and returns what it did. ``arrived``: the answer that it handles."""
+    def _run(self, host: _Host, event: Callable[[], None]) -> StepOutcome:
+        """Calls ``event``, which runs a handler, and returns what it did."""
         self._running, self._sent, self._replies, self._error = host.id, [], [], ""
         host.notes = []
-        self._shared.operations, self._shared.changes = {}, {}
+        self._shared.calls, self._shared.changes = [], {}
         self._shared.attempts = dict(self._attempts)
         try:
             event()
@@ -510,22 +526,16 @@ class NodeModel(ProtocolModel):
             raise
         if self._error:
             return StepOutcome(-1, error=self._error, notes=host.notes)
-        calls = [(turn, self._calls.number_of(content(call), call)) for turn, call in self._new_calls(arrived)]
+        calls = [(turn, self._calls.number_of(content(call), call)) for turn, call in self._new_calls()]
         if not self._outside.many:
             self._check_outside()
         self._now = None
         notes = (*host.notes, *[(kind, key, value) for _, key, kind, value in self._replies])
         return StepOutcome(-1 if self._checking else self._state_number(host), self._sent, calls, notes=notes)
 
-    def _new_calls(self, arrived: Sequence[_Call]) -> Iterator[tuple[int, _Call]]:
+    def _new_calls(self) -> Iterator[tuple[int, _Call]]:
         """Yields what the present event changes in the history, each with the tag that ``with_call`` takes."""
-        for call in arrived:
-            yield REPLY, call
-        for (_, client, key), operation in self._shared.operations.items():
-            yield REQUEST, (client, key, "request", operation.value)
-        for client, key, kind, value in self._replies:
-            if kind == "answer":
-                yield REPLY, (client, key, kind, value)
+        yield from self._shared.calls
         for (client, key), change in self._shared.changes.items():
             for _ in range(abs(change.held)):
                 yield HELD if change.held > 0 else RELEASED, (client, key, "held", None)
