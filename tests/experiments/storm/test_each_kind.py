@@ -1,0 +1,103 @@
+"""Each kind of fault that a storm names has its documented effect, for each size of the group."""
+
+from itertools import combinations
+from random import Random
+
+import pytest
+
+from groupkit import Counter, Node, StormWarning, storm
+from groupkit.cluster.peer import peer_names
+from groupkit.experiments.storm.faults import ALL_KINDS, FAULTS, Span
+
+
+class Led(Node):
+    def __init__(self):
+        self.role, self.term, self.leader = "leader" if self.id == "a" else "follower", 1, "a"
+
+
+SUBJECTS = {
+    "raft": {},
+    "machine": {"machine": Counter, "commands": lambda random: Counter.Increment(1)},
+    "node": {"node": Led, "invariants": []},
+}
+LEFT_OUT = {
+    "raft": (),
+    "machine": ("late messages", "old entries"),
+    "node": ("early election", "late messages", "old entries", "full disk", "members"),
+}
+FEWEST = {"bridge": 3, "old entries": 3, "ring": 4}
+EFFECTS = {  # words in the rows of the faults
+    **dict.fromkeys(["crash", "restarts"], "kill restart"),
+    **dict.fromkeys(["freeze", "frozen leader"], "freeze thaw"),
+    **dict.fromkeys(["drift", "all drift"], "drift"),
+    **dict.fromkeys(["flapping", "one way", "bridge", "ring"], "cut heal"),
+    **{kind: kind for kind in ("loss", "duplicate", "reorder", "partition")},
+    "slow": "latency",
+    "isolated leader": "isolate",
+    "early election": "timeout_now",
+    "late messages": "timeout_now latency",
+    "old entries": "partition kill isolate restart",
+    "full disk": "fail_disk",
+    "slow disk": "slow_disk",
+    "unsynced disk": "unsynced_disk kill restart",
+}
+# A seed may not draw these, or draw them for a moment without a leader.
+BY_CHANCE = ("full disk", "members", "isolated leader", "frozen leader")
+
+
+def check_effect(kind, subject, peers):
+    def effect_and_name(seed):
+        result = storm(seed, peers=peers, seconds=3, faults=[kind], shrink=False, **SUBJECTS[subject])
+        assert result or kind == "unsynced disk"
+        rows = result.cluster.recorder.rows
+        if kind == "members":
+            return any(row[1] in ("change", "transfer") for row in rows), kind in result.plan.kinds
+        faults = repr([row for row in rows if row[1] == "fault"])
+        return all(repr(word) in faults for word in EFFECTS[kind].split()), kind in result.plan.kinds
+
+    if kind in LEFT_OUT[subject]:
+        with pytest.warns(StormWarning, match=f"this storm had no faults: '{kind}' cannot be used with"):
+            assert effect_and_name(0) == (False, False)
+    elif kind in BY_CHANCE:
+        assert (True, True) in map(effect_and_name, range(20))
+    else:
+        assert effect_and_name(peers) == (peers >= FEWEST.get(kind, 2),) * 2, peers
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("subject", SUBJECTS)
+@pytest.mark.parametrize("kind", ALL_KINDS)
+def test_a_named_kind_shows_in_the_timeline(kind, subject):
+    for peers in range(2, 10):
+        check_effect(kind, subject, peers)
+
+
+@pytest.mark.parametrize("kind", ["ring", "bridge"])
+def test_a_kind_that_cuts_nothing_is_not_named(kind):
+    for peers in range(2, 6):
+        check_effect(kind, "node", peers)
+
+
+def test_a_storm_over_a_machine_warns_if_no_kind_is_left():
+    check_effect("old entries", "machine", 3)
+    assert storm(0, peers=1, seconds=1, faults=["old entries", "partition"], **SUBJECTS["machine"])
+
+
+def neighbours(kind, count):
+    names = peer_names(count)
+    actions = FAULTS[kind](Random(count), names, Span(0, 1, (0.01, 0.01), 1))
+    cut = [set(ends) for _, verb, *ends in actions if verb == "cut"]
+    return [frozenset(other for other in names if {name, other} not in cut) for name in names]
+
+
+@pytest.mark.parametrize(("count", "reached"), [(4, 3), (5, 3), (6, 5), (7, 5), (8, 5), (9, 7), (13, 9)])
+def test_in_a_ring_each_peer_reaches_another_majority(count, reached):
+    assert all(
+        len(one) == len(two) == reached and one != two for one, two in combinations(neighbours("ring", count), 2)
+    )
+
+
+@pytest.mark.parametrize("count", range(3, 10))
+def test_only_the_bridge_reaches_both_halves(count):
+    left, right, everybody = sorted(set(neighbours("bridge", count)), key=len)
+    assert len(left & right) == 1 and left | right == everybody and len(right) - len(left) <= 1
