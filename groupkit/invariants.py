@@ -9,6 +9,9 @@ Other nodes, such as clients and watchers, are left out. None stands for an entr
 not kept, and equals any other. The ``log`` of groupkit's own Raft begins after its snapshot; the entries in the
 snapshot count as None.
 
+A node leads if its ``role`` is "leader". So does a "primary", "master" or "coordinator", unless its ``leader`` names
+another peer. Capital letters do not matter, and a role may be a member of an ``Enum``.
+
 Where ``committed_entries_equal`` is among the invariants, each peer is also compared with itself before the step: what
 a running peer has committed never changes. A restart begins with no past, and ``committed`` itself may go back.
 """
@@ -16,12 +19,14 @@ a running peer has committed never changes. A restart begins with no past, and `
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from enum import Enum
 from itertools import combinations, product
 from typing import Any, Final, NamedTuple
 
 from groupkit.plain import short_repr
 from groupkit.plain.sameness import same_value
 from groupkit.textbook import Raft
+from groupkit.timeline.analysis.state import LEADING
 
 __all__ = ["RAFT_SAFETY", "committed_entries_equal", "leader_has_committed_entries", "one_leader_a_term"]
 
@@ -33,7 +38,7 @@ def one_leader_a_term(nodes: Sequence[Any]) -> None:
     for group in _groups(nodes, ("role", "term")):
         leaders: dict[int, str] = {}
         for node in group:
-            if node.role == "leader" and leaders.setdefault(node.term, node.id) != node.id:
+            if _leads(node) and leaders.setdefault(node.term, node.id) != node.id:
                 raise AssertionError(f"{leaders[node.term]} and {node.id} both lead in term {node.term}")
 
 
@@ -52,7 +57,7 @@ def committed_entries_equal(nodes: Sequence[Any]) -> None:
 def leader_has_committed_entries(nodes: Sequence[Any]) -> None:
     """A leader has all entries that were committed up to its term (Leader Completeness, Raft 5.4)."""
     for group in _groups(nodes, OF_RAFT):
-        for leader, node in product([node for node in group if node.role == "leader"], group):
+        for leader, node in product([node for node in group if _leads(node)], group):
             committed = node.committed
             if node.term <= leader.term and _differ(_log_up_to(leader, committed), _log_up_to(node, committed)):
                 raise AssertionError(
@@ -110,6 +115,17 @@ def changed_entry(before: Sequence[Any], node: Any) -> ChangedEntry | None:
             text = f"{node.id} had committed {short_repr(entry)} at index {index}, and now has {has} there"
             return ChangedEntry(node.id, index, f"{committed_entries_equal.__name__} does not hold: {text}")
     return None
+
+
+def _leads(node: Any) -> bool:
+    """Whether ``node`` has the role of a leader. Unlike a wait for a leader, this needs no attribute ``leader``."""
+    role = node.role
+    if role == "leader":
+        return True
+    for word in (role.name, role.value) if isinstance(role, Enum) else (role,):
+        if isinstance(word, str) and word.lower() in LEADING:
+            return word.lower() == "leader" or getattr(node, "leader", None) in (None, node.id)
+    return False
 
 
 def _log_up_to(node: Any, index: int) -> Any:

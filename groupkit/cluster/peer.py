@@ -54,7 +54,8 @@ class Peer(HelpfulHandle):
         """A read-only copy of the protocol's current state on this peer.
 
         With groupkit's Raft it has ``role``, ``term``, ``leader``, ``log``, ``committed`` and ``machine``. With a
-        protocol of your own it has the attributes of your node.
+        protocol of your own it has the attributes of your node. An object from outside the node, such as a constant or
+        a database that all peers share, is not copied. Nor is an open file or a lock.
         """
         self._run.pump.reactions.note_read()
         text, attributes, cls = self._protocol.node(self.id)

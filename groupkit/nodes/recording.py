@@ -71,8 +71,14 @@ class NodeRecording:
         raw_state = getattr(node, "role", None), getattr(node, "term", None), getattr(node, "leader", None)
         if raw_state != self._raw_state:
             self._record_state(raw_state)
-        if "log" in self._standard and node.log != self._log:
-            self._record_log(node.log)
+        if "log" in self._standard:
+            try:
+                if node.log != self._log:
+                    self._record_log(node.log)
+            except (TypeError, ValueError):  # it holds more than plain data, such as a request or a NumPy array
+                if not self._host.world.corrected:  # in the runs of earlier versions, this has stopped the node
+                    raise
+                self._show_as_value("log")
         if "committed" in self._standard and node.committed != self.committed:
             self._record_committed(node.committed)
         if self.shows:

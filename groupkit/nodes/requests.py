@@ -9,16 +9,21 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
 from groupkit.plain import short_repr
+
+SECOND_CLIENT: Final = "client (own key)"  # see ``Request``
 
 
 class Request:
     """A client's request, as ``on_client_request`` gets it.
 
     ``client`` is the node that asks, or "client" for code outside the simulation. ``key`` says which of that client's
-    requests it is. Together they identify an operation: a client that tries again uses the same key."""
+    requests it is. Together they identify an operation: a client that tries again uses the same key.
+
+    Without a key, a request from outside gets a new number. If a later one gives that number as its own key, it is
+    another operation, and its ``client`` is "client (own key)"."""
 
     __slots__ = ("attempt", "client", "key", "open", "value")
 
@@ -88,6 +93,7 @@ class Requests:
         self.attempts: dict[int, Attempt] = {}  # by number: those that wait for their reply
         self.operation_of_attempt: dict[int, RequestOperation] = {}
         self.tried = 0  # the number of the last attempt
+        self._default_keys: dict[int, None] = {}  # of the requests from outside that gave no key, in rising order
         self.answers = 0  # how many operations were answered
         self._last_call = self._last_answer = -1.0  # their times in the history
         self._change_sets: list[dict[RequestOperation, None]] = []  # one for each call of ``follow``
@@ -102,20 +108,34 @@ class Requests:
         for changed in self._change_sets:
             changed[operation] = None
 
+    def identify(self, key: Any) -> tuple[str, Any]:
+        """Returns the client and the key for the newest attempt from outside, which has given ``key`` or None.
+
+        Nodes tell requests apart by these two, so a request without a key shares them with no other."""
+        if key is not None:
+            return SECOND_CLIENT if key in self._default_keys else "client", key
+        key = max(self.tried, next(reversed(self._default_keys), 0))
+        while (True, "client", key) in self.operations:
+            key += 1
+        self._default_keys[key] = None
+        return "client", key
+
     def called(self, client: str, key: Any, value: Any, now: float, *, attempt: int = 0) -> None:
         """Notes that a client tries a request. The first try begins its operation. For ``attempt`` see ``Request``."""
         identity = (attempt > 0, client, key)
         if identity not in self.operations:
             # Equal times would mean that the request overlaps with one that was answered before it.
             self._last_call = max(now, self._last_answer + 1e-9)
-            operation = self.operations[identity] = RequestOperation(client, value, self._last_call)
+            operation = self.operations[identity] = RequestOperation(
+                "client" if attempt else client, value, self._last_call
+            )
             self._changed(operation)
         if attempt:
             self.operation_of_attempt[attempt] = self.operations[identity]
 
-    def name_client(self, key: Any, name: str) -> None:
-        """Gives the request ``key`` from outside another client in the history. Nodes still see "client"."""
-        self.operations[True, "client", key].client = name
+    def name_client(self, attempt: int, name: str) -> None:
+        """Gives the request of an ``attempt`` from outside another client in the history. Nodes still see "client"."""
+        self.operation_of_attempt[attempt].client = name
 
     def received(self, request: Request) -> None:
         """Notes that a node has received ``request``."""

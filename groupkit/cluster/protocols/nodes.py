@@ -22,6 +22,7 @@ from groupkit.cluster.waits import obstacles
 from groupkit.cluster.waits.when import ELECTION_ATTRIBUTES
 from groupkit.internal.arguments import seconds
 from groupkit.machines import example_command
+from groupkit.nodes.copies import copied_attributes
 from groupkit.nodes.host import NodeHost, Shared, kept_copy
 from groupkit.nodes.node import Names, Node, Nodes
 from groupkit.nodes.requests import check_key
@@ -115,7 +116,7 @@ class NodeProtocol:
         """Returns the name, the attributes and the class for the copy that ``cluster[peer].node`` shows."""
         host = self.hosts[peer]
         from_host = {name: getattr(host, name) for name in ("id", "peers", "others", "groups", "latency")}
-        from_node = {name: kept_copy(value) for name, value in attributes(host.node).items()}
+        from_node = copied_attributes(host)
         return repr(host.node), {**from_host, "now": host.clock(), **from_node}, type(host.node)
 
     def group(self, network: Any, peer: str) -> NoReturn:
