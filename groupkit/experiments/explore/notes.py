@@ -43,6 +43,9 @@ def assumptions(search: Search) -> Iterator[str]:
         yield "links keep the order of messages: ordered=False tries any order"
     if search.subject.ignore:
         yield "nothing depends on " + ", ".join(f"self.{name}" for name in search.subject.ignore)
+    reads_history = "history" in search.invariants.asked or (goal is not None and "history" in goal.wanted)
+    if reads_history and not search.space.exact_order:
+        yield "the order of consecutive calls or answers in history does not matter: raise most_states and seconds"
     yield from model.assumptions()
     if goal is not None:
         yield "the faults end, and an unlucky order of events does not repeat for ever"

@@ -185,6 +185,10 @@ class NodeModel(ProtocolModel):
         self._other_order = Copier(self.shared, reorder=True)
         self._unordered: set[tuple[str, int]] = set()  # messages and requests with a set of several elements
 
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update(state)
+        self._world.corrected = getattr(self._world, "corrected", False)  # a search of 0.10.0 goes on as it began
+
     def _shared_attributes(self) -> dict[str, Any]:
         """Returns the objects that several nodes have in their attributes, by the name of such an attribute."""
         owners: dict[int, str] = {}
@@ -663,7 +667,11 @@ class NodeModel(ProtocolModel):
 
     def find(self, message: links.InFlight) -> int | None:
         """Returns this model's number for a message of a live cluster; None if it has none."""
-        return self._messages.find((message.kind, content(message.payload)))
+        fields = message.payload
+        # A cluster counts the attempts as they come. Here, that of a forwarded request is its number, like its key.
+        if message.kind == "client_request" and fields["attempt"]:
+            fields = {**fields, "attempt": fields["key"]}
+        return self._messages.find((message.kind, content(fields)))
 
     def repeat(self, cluster: Any, action: Action, message: int) -> None:
         """Lets ``action`` happen in a live cluster, with its draws. The timers of all peers are put off by one step."""
