@@ -21,11 +21,8 @@ __all__ = ["Raft"]
 
 
 class Raft(Node):
-    """One server. An entry of ``log`` is ``(term, command)``; the first entry has index 1.
-
-    A request may never get an answer, for example if the leader changes and no further command follows. So give it a
-    timeout: ``await cluster["a"].request("x", timeout=1)``.
-    """
+    """One server. An entry of ``log`` is ``(term, command)``; the first entry has index 1. After a change of the
+    leader, a request may never get an answer. So give it a timeout: ``request("x", timeout=1)``."""
 
     durable = ("term", "vote", "log")  # on the disk before any message leaves (Figure 2)
     shows = ("vote",)

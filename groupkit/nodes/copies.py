@@ -60,7 +60,7 @@ def _outside_objects(host: NodeHost) -> Iterator[Any]:
             yield other.node
             yield from attributes(other.node).values()
     make = host.make
-    around = [make, *make.args, *make.keywords.values()] if isinstance(make, partial) else [make]
+    around: list[Any] = [make, *make.args, *make.keywords.values()] if isinstance(make, partial) else [make]
     for cls in type(host.node).__mro__:
         if cls not in (Node, object):
             around += vars(cls).values()
