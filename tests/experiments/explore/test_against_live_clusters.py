@@ -85,7 +85,7 @@ def always(nodes):
     return True
 
 
-@pytest.mark.parametrize("seeds", [[0, 3], pytest.param(range(40), marks=pytest.mark.slow)])
+@pytest.mark.parametrize("seeds", [[0], pytest.param(range(40), marks=pytest.mark.slow)])
 def test_a_search_finds_a_violation_exactly_if_a_live_cluster_has_one(seeds):
     for seed in seeds:
         compare(Random(seed))
