@@ -18,6 +18,7 @@ from groupkit.check.search.backtracking import STATES_SHOWN, OrderSearch
 from groupkit.check.search.budget import Budget, take_turns
 from groupkit.check.search.cached_model import CachedModel
 from groupkit.check.search.subhistory import Subhistory, TimedOperation, split
+from groupkit.history.values import native
 
 STEPS_FOR_STATES = 20_000  # of the search for the states that a failure reports
 
@@ -107,12 +108,12 @@ def other_start(failure: Failure, model: Model) -> tuple[Any, ...]:
     kind: Any = type(model)
     if kind not in (RegisterModel, KeyValueModel, CounterModel):
         return ()
-    output = failure.failed.output
+    output = native(failure.failed.output)
     match failure.failed.input:
         case ("cas", *_, old, _) if output is True:
             value = old
         case ("inc" | "dec" as name, amount):
-            value = output - amount if name == "inc" else output + amount
+            value = output - int(amount) if name == "inc" else output + int(amount)
         case ("append", _, text) if isinstance(output, str):
             value = output.removesuffix(text)
         case (name, *_) if name in READS:

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
+from decimal import Decimal
 from enum import Enum
 from numbers import Integral, Real
+from types import EllipsisType
 from typing import Any, Final, Protocol
 
 from groupkit.history.operation import FailedOperation as FailedOperation  # its module in pickles of 0.6.0
 from groupkit.history.operation import Operation as Operation
 from groupkit.history.operation import RegisterSwap as RegisterSwap
 from groupkit.history.short_text import short_repr
-from groupkit.history.values import Token, alike, hashable_key, same, token
+from groupkit.history.values import Token, alike, hashable_key, native, same, token
 
 READS: Final = ("read", "get", "value")  # the calls of the ready-made models that return the state
 
@@ -91,6 +93,12 @@ def hints_of(model: Model) -> Callable[[Any, Any], OperationHint] | None:
     return None
 
 
+def _repr_of(model: Model, is_usual_start: bool) -> str:
+    """Returns the call that makes a ready-made model, or an instance of a subclass, which may have its own `init`."""
+    is_given = "init" in vars(model) and (not is_usual_start or hasattr(type(model), "init"))
+    return f"{type(model).__name__}({short_repr(model.init) if is_given else ''})"
+
+
 class RegisterModel:
     """The model of a register: one value, `None` at the start (or `init`).
 
@@ -101,11 +109,14 @@ class RegisterModel:
     `groupkit.Register` the same holds for `True` and `1`.
     """
 
-    def __init__(self, init: Any = None) -> None:
-        self.init = init
+    def __init__(self, init: Any = ...) -> None:
+        if init is not ...:
+            self.init = init
+        elif not hasattr(self, "init"):  # a subclass may have its own
+            self.init = None
 
     def __repr__(self) -> str:
-        return f"{type(self).__name__}({'' if self.init is None else short_repr(self.init)})"
+        return _repr_of(self, self.init is None)
 
     def step(self, state: Any, input: Any, output: Any) -> tuple[bool, Any]:
         match input:
@@ -116,12 +127,14 @@ class RegisterModel:
             case ("cas", old, new):
                 # If the values are only `alike`, as [1] and (1,), both outputs are right, so the output decides. The
                 # input from a `groupkit.Register` is a `RegisterSwap`, for which True and 1 are alike, too.
-                swaps = same(state, old) or (output is not False and alike(state, old, type(input) is RegisterSwap))
+                swaps = same(state, old) or (
+                    native(output) is not False and alike(state, old, type(input) is RegisterSwap)
+                )
                 return same(swaps, output), new if swaps else state
         raise ValueError(f'a register takes ("read",), ("write", v) and ("cas", old, new), not {short_repr(input)}')
 
     def is_read(self, input: Any, output: Any) -> bool:
-        return input[0] == "read" or (input[0] == "cas" and output is False)
+        return input[0] == "read" or (input[0] == "cas" and native(output) is False)
 
     def _hint(self, input: Any, output: Any) -> OperationHint:
         match input:
@@ -134,14 +147,14 @@ class RegisterModel:
         return NO_HINT
 
     def check(self, operation: Operation) -> None:
-        self.step(self.init, operation.input, operation.output)
+        self.step(start_of(self), operation.input, operation.output)
         _check_swap(operation)
 
 
 def _hint_of_swap(old: Token | None, new: Token | None, output: Any) -> OperationHint:
     if old is None:
         return NO_HINT
-    return OperationHint(avoids=old) if output is False else OperationHint(needs=old, gives=new)
+    return OperationHint(avoids=old) if native(output) is False else OperationHint(needs=old, gives=new)
 
 
 class KeyValueModel:
@@ -190,7 +203,7 @@ class KeyValueModel:
         raise _unknown_store_input(input)
 
     def is_read(self, input: Any, output: Any) -> bool:
-        return bool(input[0] == "get") or (input[0] == "cas" and output is False)
+        return bool(input[0] == "get") or (input[0] == "cas" and native(output) is False)
 
     def _hint(self, input: Any, output: Any) -> OperationHint:
         match input:
@@ -212,15 +225,16 @@ class KeyValueModel:
         """Returns the value, with one spelling for None and "": that of `init` if it is empty, or else ""."""
         if not _is_empty(value):
             return value
-        return self.init if _is_empty(self.init) else ""
+        start = start_of(self)
+        return start if _is_empty(start) else ""
 
     def check(self, operation: Operation) -> None:
-        self.step(self.init, operation.input, operation.output)
+        self.step(start_of(self), operation.input, operation.output)
         _check_swap(operation)
 
 
 def _check_swap(operation: Operation) -> None:
-    if operation.input[0] == "cas" and operation.ret is not None and not isinstance(operation.output, bool):
+    if operation.input[0] == "cas" and operation.ret is not None and not isinstance(native(operation.output), bool):
         raise ValueError(
             f"the output of a cas is whether it swapped, True or False, not {short_repr(operation.output)}"
         )
@@ -243,12 +257,15 @@ class CounterModel:
     of either sign.
     """
 
-    def __init__(self, init: int = 0) -> None:
-        _check_whole(init, "a counter starts at")
-        self.init = init
+    def __init__(self, init: int | EllipsisType = ...) -> None:
+        if init is not ...:
+            _check_whole(init, "a counter starts at")
+            self.init: int = native(init)
+        elif not hasattr(self, "init"):  # a subclass may have its own
+            self.init = 0
 
     def __repr__(self) -> str:
-        return f"{type(self).__name__}({self.init or ''})"
+        return _repr_of(self, self.init == 0)
 
     def step(self, state: Any, input: Any, output: Any) -> tuple[bool, Any]:
         match input:
@@ -256,10 +273,10 @@ class CounterModel:
                 return same(state, output), state
             case ("inc", amount):
                 _check_whole(amount, "a counter goes up by")
-                new = state + amount
+                new = state + int(amount)  # numpy's numbers would overflow
             case ("dec", amount):
                 _check_whole(amount, "a counter goes down by")
-                new = state - amount
+                new = state - int(amount)
             case ("reset",):
                 new = 0
             case _:
@@ -267,14 +284,14 @@ class CounterModel:
                 raise ValueError(f"a counter takes {inputs}, not {short_repr(input)}")
         # Subclasses of int are not taken as the new number: True only acknowledges the call, and the `Index` that
         # `group.execute` returns is a position in the log.
-        is_number = type(output) is int or (isinstance(output, Real) and not isinstance(output, int))
+        is_number = type(output) is int or (isinstance(output, Real | Decimal) and not isinstance(output, int))
         return not is_number or same(output, new), new
 
     def is_read(self, input: Any, output: Any) -> bool:
         return bool(input[0] == "value")
 
     def check(self, operation: Operation) -> None:
-        self.step(self.init, operation.input, operation.output)
+        self.step(start_of(self), operation.input, operation.output)
 
 
 def _unknown_store_input(input: object) -> ValueError:

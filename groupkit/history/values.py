@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import copyreg
 import pickle
+import sys
 from collections import deque
 from collections.abc import Hashable
 from dataclasses import fields, is_dataclass
@@ -23,10 +24,19 @@ from typing import Any
 Token = tuple[str, Hashable]  # a hashable stand-in for a state: see `token`
 
 
+def native(value: Any) -> Any:
+    """Returns Python's `bool` or `int` for one of numpy, and any other value as it is."""
+    numpy = sys.modules.get("numpy")
+    is_scalar = numpy is not None and isinstance(value, numpy.generic)
+    return value.item() if is_scalar and value.dtype.kind in "biu" else value
+
+
 def same(left: Any, right: Any) -> bool:
     """Whether two plain values are equal: as `==`, but `True` is not `1`, and NaN equals NaN, in containers too."""
     if left is right:
         return True
+    if type(left) is not type(right):
+        left, right = native(left), native(right)
     if isinstance(left, bool) or isinstance(right, bool):
         return isinstance(left, bool) and isinstance(right, bool) and left == right
     if isinstance(left, dict) and isinstance(right, dict):
@@ -50,7 +60,7 @@ def alike(left: Any, right: Any, booleans: bool) -> bool:
     if is_record and all(alike(getattr(left, f.name), getattr(right, f.name), booleans) for f in fields(left)):
         return True
     if booleans:
-        left, right = (int(value) if isinstance(value, bool) else value for value in (left, right))
+        left, right = (int(value) if isinstance(value, bool) else value for value in map(native, (left, right)))
     return same(left, right)
 
 
@@ -159,6 +169,15 @@ def _exact(value: Any, seen: dict[int, tuple[int, Any]]) -> Hashable:
 
 def hashable_key(key: Any) -> Hashable:
     """Returns a model's key in a form that a dict takes. Equal keys, such as 1 and 1.0, stay equal."""
+    if key is None or type(key) is str:
+        return key
+    if type(key) is tuple:
+        return tuple(map(hashable_key, key))
+    if type(key) is list:
+        return list, *map(hashable_key, key)
+    if type(key) is dict:
+        return dict, frozenset(map(hashable_key, key.items()))
+    key = native(key)
     return key if is_hashable(key) else frozen(key)
 
 

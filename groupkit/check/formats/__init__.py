@@ -3,7 +3,8 @@
 Start here: this module recognises the format. A format has either two events for an operation, or one row.
 
 - Events: `edn.py`, `json_events.py` and `jepsen_log.py` parse the text; `events.py` pairs calls with returns.
-- Rows: `table.py` reads the table; `cells.py` interprets its calls and results.
+- Rows: `table.py` reads the table; `cells.py` interprets its calls and results; `thousands.py` refuses a 1,200
+  that has two readings.
 - Shared: `text.py` reads the file, `times.py` parses times, and `reading.py` has the result and the known calls.
 """
 
@@ -85,6 +86,9 @@ def read_history(
     model gets `fail` as an ordinary result, since a refused `lock` can be wrong, too.
 
     Spaces separate the words of a call. Quotes keep a word as it is written: `put 'x,' '1.10'`.
+
+    Write numbers without separators of thousands. A table is refused if its `1,200` may be 1200 as well as 1.2. Another
+    number, such as `0,5`, can decide that. In a DataFrame, and with commas between the columns, `1.200` is 1.2.
 
     Times are numbers (`0.5` or `0,5`), dates (`2026-01-31 12:00:01.5`, UTC if they have no zone) or times of day
     (`12:00:01.5`), of one kind in a file. A call that starts exactly when another ends is concurrent with it, even if

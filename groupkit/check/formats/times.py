@@ -22,6 +22,12 @@ MAYBE_THOUSANDS: Final = re.compile(r"[+-]?[1-9]\d{0,2}(?:[.,]\d{3})+")
 EXACT_ARITHMETIC: Final = Context(prec=130)
 
 
+class _Doubtful(Decimal):
+    """A time such as 1.200, which is a thousand times as large if its mark separates thousands."""
+
+    __slots__ = ()
+
+
 class Times:
     """Reads the times of one file, which must be of one kind. `decimal_comma`: `1,500` is one and a half."""
 
@@ -57,7 +63,8 @@ class Times:
             mark = "," if "," in text else "."
             if MAYBE_THOUSANDS.fullmatch(text):
                 self._doubtful.setdefault(mark, f"{name} is {text!r}")
-            elif mark in text:
+                return "a number", _Doubtful(text.replace(",", "."))
+            if mark in text:
                 self._decimal_marks.add(mark)
             return "a number", Decimal(text.replace(",", "."))
         decimals = FRACTION.search(text)  # datetime would cut nanoseconds off
@@ -83,9 +90,36 @@ class Times:
             # the comma is a decimal mark: a time such as "2,5", or ``decimal_comma``.
             mixed = len(self._decimal_marks | self._doubtful.keys()) > 1
             if mixed or (mark == "," and not self._decimal_marks and not self._decimal_comma):
-                raise ValueError(f"{where}, where {mark!r} may separate thousands: write times as 1500 or 1.5")
+                raise _may_be_thousands(mark, where)
         if any(later - earlier > 12 * 3600 for earlier, later in pairwise(sorted(self._of_day))):
             raise ValueError("the times of day have a gap of over 12 hours, so they may pass midnight: add the dates")
+
+    @property
+    def decimal_marks(self) -> set[str]:
+        """The marks, "." or ",", that are certainly a decimal mark in some time."""
+        return self._decimal_marks
+
+    def check_order(self, spans: Iterable[tuple[Time, Time | None]]) -> None:
+        """Raises `ValueError` if a mark may separate thousands, and the calls would then have another order.
+
+        `spans` has the start and the end of each call.
+        """
+        if self._decimal_marks or not self._doubtful:
+            return
+        readings = set()  # of each time: with a decimal mark, and with a separator of thousands
+        for start, end in spans:
+            times = [start] if end is None else [start, end]
+            others = [time * 1000 if isinstance(time, _Doubtful) else time for time in times]
+            if others != sorted(others) or max(times) >= 1000:  # the file cannot have separators of thousands
+                return
+            readings.update(zip(times, others))
+        for (time, other), (next_time, next_other) in pairwise(sorted(readings)):
+            if time == next_time or other >= next_other:
+                raise _may_be_thousands(*min(self._doubtful.items()))
+
+
+def _may_be_thousands(mark: str, where: str) -> ValueError:
+    return ValueError(f"{where}, where {mark!r} may separate thousands: write times as 1500 or 1.5")
 
 
 def as_floats(times: Iterable[Time]) -> dict[Time, float]:

@@ -8,12 +8,16 @@ from typing import Any
 
 from groupkit.check.doubts import ModelWarning
 from groupkit.check.models import IMPOSSIBLE, NO_HINT, Model, Operation, OperationHint, hints_of, start_of
+from groupkit.check.search.state_contents import SCALARS, contents
 from groupkit.history.operation import model_input
 from groupkit.history.short_text import short_repr
 from groupkit.history.values import Token, exact, frozen, is_hashable, token
 
 WRONG_OUTPUT = -1  # in place of a state: the output of the operation is wrong
 MAX_CACHED_ANSWERS = 1_000_000  # a larger cache is emptied
+# How many values inside states may be inspected for changes: at first, and for each further step. So a long search
+# inspects only some steps. A model that changes its state nearly always does so from the beginning.
+INSPECTED_AT_FIRST, INSPECTED_PER_STEP = 50_000, 2
 
 
 class CachedModel:
@@ -40,6 +44,7 @@ class CachedModel:
         # only for the ready-made models. A user's `step` may depend on that order, and `exact` keeps it.
         is_ready_made = self._hint is not None
         self._frozen = frozen if is_ready_made else exact
+        self._may_inspect = INSPECTED_AT_FIRST
         self._tokens: dict[int, Token | None] = {}
         self._is_read: Callable[[Any, Any], bool] | None = getattr(model, "is_read", None)
         self.start = self._number(start_of(model))
@@ -81,12 +86,14 @@ class CachedModel:
         operation = self._examples[kind]
         state = self.states[number]
         returned = operation.ret is not None
+        before = self._contents(state)
         try:
             answer = self.model.step(state, model_input(operation), operation.output if returned else None)
         except Exception as error:
             error.add_note(f"while {self._name()} checked {operation} in state {short_repr(state)}")
             raise
         if answer is IMPOSSIBLE:
+            self._check_unchanged(number, before, operation)
             return WRONG_OUTPUT if returned else number  # a call without an answer need not take effect
         if not (isinstance(answer, (tuple, list)) and len(answer) == 2):
             raise TypeError(f"{self._name()}.step returns (ok, state), not {short_repr(answer)}, for {operation}")
@@ -96,12 +103,7 @@ class CachedModel:
         if returned and type(ok) is not bool and _looks_swapped(state, ok, new_state):
             text = f"{self._name()}.step seems to return (state, ok): return (ok, state), with True or False first"
             warnings.warn(text, ModelWarning, stacklevel=1)
-        frozen_state = self._frozen_states[number]
-        if frozen_state is not None and self._frozen(state) != frozen_state:
-            raise ValueError(
-                f"{self._name()}.step changed the state it was given, for {operation}; "
-                "let it copy the state, change the copy and return that"
-            )
+        self._check_unchanged(number, before, operation)
         if returned and not ok:
             return WRONG_OUTPUT
         result = self._number(new_state)
@@ -109,6 +111,25 @@ class CachedModel:
         if self.reads[kind] and result != number and frozen(new_state) != frozen(state):
             raise ValueError(f"{self._name()}.is_read promises that nothing changes, but step does, for {operation}")
         return result
+
+    def _contents(self, state: Any) -> list[Any] | None:
+        """Returns what the state holds before a step, or None if this step is not inspected."""
+        self._may_inspect += INSPECTED_PER_STEP
+        if self._hint is not None or type(state) in SCALARS or self._may_inspect <= 0:
+            return None
+        found = contents(state, self.model)
+        self._may_inspect -= len(found)
+        return found
+
+    def _check_unchanged(self, number: int, before: list[Any] | None, operation: Operation) -> None:
+        """Raises `ValueError` if `step` has changed the state of this number. `before` is from `_contents`."""
+        state, frozen_state = self.states[number], self._frozen_states[number]
+        value_differs = frozen_state is not None and self._frozen(state) != frozen_state
+        if value_differs or (before is not None and contents(state, self.model) != before):
+            raise ValueError(
+                f"{self._name()}.step changed the state it was given, for {operation}; "
+                "let it copy the state, change the copy and return that"
+            )
 
     def _number(self, state: Any) -> int:
         """Returns the number of a state. A new state gets the next one."""

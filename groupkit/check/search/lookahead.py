@@ -87,7 +87,7 @@ class Lookahead:
         useful = dict.fromkeys(self._chained)
         for number in waiting:
             hint = self._model.hints[self._table.kinds[number]]
-            if hint.avoids is not None:  # any other state will do
+            if hint.needs is None and not hint.blind:  # a failed cas, or a read of a value that has no token
                 return self._table.pending_by_kind
             if hint.needs is not None:
                 useful |= dict.fromkeys(self._pending_writers.get(hint.needs, ()))

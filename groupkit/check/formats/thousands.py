@@ -1,0 +1,74 @@
+"""Refuses a table whose calls or results have a number such as 1,200, if that may be 1200 and the difference matters.
+
+It does not matter to a register or a store if the number is always spelled in this way, since they only compare values.
+A counter or a user's model computes with them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable
+from typing import Final, NamedTuple
+
+from groupkit.check.formats.cells import GROUPED_NUMBER, WORD, Call, value_of
+from groupkit.check.formats.reading import model_for
+
+THREE_DIGITS: Final = re.compile(r"\d[.,'\s]\d{3}")
+NUMBER: Final = re.compile(r"-?[0-9]{1,99}+(?:(?P<mark>[.,])[0-9]++)?")
+IP_ADDRESS: Final = re.compile(r"\d+(\.\d+){3}")
+
+
+class TableRow(NamedTuple):
+    """One row of a table: its place for errors, its parsed call, and the texts of two cells."""
+
+    where: str
+    call: Call
+    call_text: str
+    result: str
+
+    def arguments(self) -> list[str]:
+        """Returns the words after the name of the call; none for a call that is written as Python."""
+        return [] if self.call_text[0] in "([" else WORD.findall(self.call_text)[1:]
+
+
+def check_thousands(rows: Callable[[], Iterable[TableRow]], decimal_marks: set[str]) -> None:
+    """Raises `ValueError` for the first number with two readings. `decimal_marks` are known not to separate thousands.
+
+    `rows` is called for each pass, so that a large table is not copied.
+    """
+    if not any(THREE_DIGITS.search(row.call_text) or THREE_DIGITS.search(row.result) for row in rows()):
+        return
+    decimal_marks = set(decimal_marks)
+    in_calls: set[object] = set()  # the words and numbers of all calls
+    texts: set[str] = set()  # of all calls
+    in_results: set[object] = set()  # the numbers
+    doubtful = []
+    has_appends = False  # then a result may be any text
+    for row in rows():
+        arguments = row.arguments()
+        in_calls.update(arguments, [part for part in row.call if isinstance(part, int | float)])
+        texts.update([part for part in row.call if isinstance(part, str)])
+        has_appends = has_appends or row.call[0] == "append"
+        for word in (*arguments, row.result):
+            if grouped := GROUPED_NUMBER.fullmatch(word):
+                doubtful.append((row, word, grouped["mark"]))
+            elif number := NUMBER.fullmatch(word):
+                decimal_marks.add(number["mark"])
+                if word is row.result:
+                    in_results.add(value_of(word))
+    for row, word, mark in doubtful:
+        if mark in decimal_marks or IP_ADDRESS.fullmatch(word):
+            continue
+        model, as_read, as_thousands = model_for(row.call), value_of(word), value_of(word.replace(mark, ""))
+        is_computed = model == "counter" or (model is None and type(as_read) is float)
+        is_text = word not in row.arguments() and (has_appends or word in texts)
+        has_other_spelling = as_thousands in in_calls or as_thousands in in_results
+        is_unexplained = mark in ".," and word not in in_calls and as_read not in in_calls
+        if is_text:
+            continue
+        if has_other_spelling or is_computed or is_unexplained:
+            other = f" ({as_thousands} and {word} may be one number or two)" if has_other_spelling else ""
+            raise ValueError(
+                f"{row.where}: in {word!r}, {mark!r} may separate thousands{other}: write numbers as 1200 or 1.2, "
+                "and put text in quotes"
+            )

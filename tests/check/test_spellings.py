@@ -1,0 +1,235 @@
+"""A history gets its verdict by brute force, and keeps it with other types, models and formats of numbers."""
+
+import copy
+import csv
+import logging
+import threading
+from collections import deque
+from dataclasses import dataclass, field, replace
+from decimal import Decimal
+from fractions import Fraction
+from functools import cached_property
+from random import Random
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from groupkit import check
+from groupkit.check import CounterModel, KeyValueModel, Operation, RegisterModel, read_history
+from tests.check.histories import answered, by_permutation
+
+MODELS = [RegisterModel, KeyValueModel, CounterModel]
+COLUMNS = ["client", "call", "start", "end", "result"]
+SEEDS = [range(25), pytest.param(range(25, 400), marks=pytest.mark.slow)]
+
+
+def verdict(history, model):
+    return check.linearizable(history, model).linearizable
+
+
+def drawn(random, model, values=(1, 2, 3)):
+    """A history of whole numbers, in which some calls never return. Half of the histories have a changed answer."""
+    calls = []
+    for client in range(random.randint(2, 5)):
+        old, new = random.choices(values, k=2)
+        inputs = {
+            RegisterModel: [("read",), ("read",), ("write", new), ("write", new), ("cas", old, new)],
+            KeyValueModel: [("get", 7), ("get", 7), ("put", 7, new), ("put", 7, new), ("cas", 7, old, new)],
+            CounterModel: [("value",), ("inc", new), ("dec", new)],
+        }[type(model)]
+        start = random.randrange(0, 2000, 100)
+        calls.append((client, start, start + 200 if random.random() < 0.7 else None, random.choice(inputs), start))
+    history = answered(calls, model, updates=type(model) is CounterModel)
+    last = history[-1]
+    if random.random() < 0.5 and last.ret and last.input[0] not in ("write", "put"):
+        history[-1] = replace(last, output=not last.output if last.input[0] == "cas" else random.choice(values))
+    return history
+
+
+def respelled(history, argument, output):
+    return [
+        replace(one, input=(one.input[0], *map(argument, one.input[1:])), output=output(one.output)) for one in history
+    ]
+
+
+def typed(random, kinds, shape):
+    def spell(value):
+        if type(value) is bool:
+            return random.choice([bool, np.bool_])(value)
+        return shape(random.choice(kinds)(value)) if type(value) is int else value
+
+    return spell
+
+
+@pytest.mark.parametrize("seeds", SEEDS)
+@pytest.mark.parametrize("model", MODELS)
+def test_types_of_values_do_not_change_the_verdict(model, seeds):
+    numbers = [int, float, np.int64, np.float64, Decimal, Fraction]
+    shapes = [lambda x: x, lambda x: [x], lambda x: {"n": (x,)}]
+    for seed in seeds:
+        random = Random(seed)
+        history = drawn(random, model())
+        expected = by_permutation(history, model())
+        shape = shapes[0] if model is CounterModel else random.choice(shapes)
+        for kinds in ([int], [np.uint8] if model is CounterModel else numbers, [np.int64]):
+            other = respelled(history, typed(random, kinds, shape), typed(random, numbers, shape))
+            assert verdict(other, model) == expected, other
+        rows = [(one.client, one.input, one.call, one.ret, one.output) for one in other]
+        assert verdict(pd.DataFrame(rows, columns=COLUMNS, dtype=object), model) == expected, other
+
+
+@pytest.mark.parametrize("base, start", [*[(model, 2) for model in MODELS], (KeyValueModel, None)])
+def test_each_way_to_give_the_first_state_counts(base, start):
+    models = [type("Own", (base,), {"init": init}) for init in (start, lambda _: start, property(lambda _: start))]
+    for seed in range(15):
+        history = drawn(Random(seed), base(start))
+        expected = by_permutation(history, base(start))
+        assert [verdict(history, model) for model in models] == [expected] * 3, history
+    assert {repr(model()) for model in models} == {"Own()"}
+    assert (models[0](0).init, repr(models[0](0))) == (0, "Own(0)")
+
+
+class Box:
+    def __init__(self, items):
+        self._items = items
+
+
+class Slotted:
+    __slots__ = ("__items", "unset")
+
+    def __init__(self):
+        self.__items = [0]
+
+
+@dataclass(frozen=True)
+class Frozen:
+    items: list = field(hash=False)
+
+
+STATES = {  # a first state, and the way to the sequence in it
+    "list": (lambda: [0], lambda state: state),
+    "object": (lambda: Box([0]), lambda state: state._items),
+    "array": (lambda: Box(np.zeros(1)), lambda state: state._items),
+    "in a tuple": (lambda: (Box(deque([0])),), lambda state: state[0]._items),
+    "in a dict": (lambda: {"k": Box({0: 0})}, lambda state: state["k"]._items),
+    "slots": (Slotted, lambda state: state._Slotted__items),
+    "frozen": (lambda: Frozen([0]), lambda state: state.items),
+}
+
+
+class OwnRegister:
+    def __init__(self, kind, copier):
+        (self.init, self.items), self.copier = STATES[kind], copier
+
+    def step(self, state, input, output):
+        state = self.copier(state)
+        items = self.items(state)
+        ok, items[0] = RegisterModel().step(items[0], input, output)
+        return check.IMPOSSIBLE if output is not None and not ok else (True, state)
+
+
+@pytest.mark.parametrize("kind", STATES)
+def test_a_model_that_changes_its_state_gets_no_wrong_verdict(kind):
+    for seed in range(25):
+        history = drawn(Random(seed), RegisterModel(0))
+        expected = by_permutation(history, RegisterModel(0))
+        assert verdict(history, OwnRegister(kind, copy.deepcopy)) == expected
+        for copier in (copy.copy, lambda state: state):
+            try:
+                assert verdict(history, OwnRegister(kind, copier)) == expected, history
+            except ValueError as error:
+                assert "changed the state it was given" in str(error)
+    for call in [(("write", 1), None), (("cas", 0, 1), False)]:
+        with pytest.raises(ValueError, match="changed the state it was given"):
+            verdict([Operation("a", 0, 1, *call)], OwnRegister(kind, lambda state: state))
+
+
+def test_caches_and_tools_in_a_state_are_no_change():
+    @dataclass(unsafe_hash=True)
+    class Value:
+        _text: str = field(default="", compare=False)
+
+    class Link:
+        def __init__(self, model, before):
+            self.model, self.before, self.value, self.nan = model, before, Value(), float("nan")
+            self.lock, self.log = threading.Lock(), logging.getLogger("a model")
+
+        @cached_property
+        def length(self):
+            return self.before.length + 1 if self.before else 0
+
+    class Chain:
+        steps = 0
+
+        def init(self):
+            return Link(self, None)
+
+        def step(self, state, input, output):
+            self.steps += 1
+            state.log.debug("step")
+            state.value._text = "cached"
+            return state.length == output, Link(self, state)
+
+    assert verdict([Operation("a", n, n, "add", n) for n in range(1200)], Chain)
+
+
+def table(folder, rows, delimiter):
+    with open(folder / "calls.csv", "w", encoding="utf-8", newline="") as file:
+        csv.writer(file, delimiter=delimiter).writerows([COLUMNS, *rows])
+    return folder / "calls.csv"
+
+
+@pytest.mark.parametrize("seeds", SEEDS)
+@pytest.mark.parametrize("model", MODELS)
+def test_a_file_with_separators_of_thousands_keeps_its_verdict_or_is_refused(model, seeds, tmp_path):
+    def spell(value, mark):
+        return f"{value:,}".replace(",", mark) if type(value) is int else value
+
+    for seed in seeds:
+        random = Random(seed)
+        start = random.choice([0, 1200])
+        history = drawn(random, model(start), (5, 1000, 1200, 1_200_300))
+        expected = by_permutation(history, model(start))
+        delimiter, mark = random.choice([",,", ";.", ";,", "\t,", "\t.", ";'"])
+        for of_calls, of_times, of_results in [("", "", ""), (mark, "", ""), ("", mark, ""), ("", "", mark)]:
+            if start and (of_calls or mark == "'"):  # the reader cannot compare a spelling with the model's start
+                continue
+            rows = []
+            for one in history:
+                call = " ".join([spell(part, of_calls) for part in one.input])
+                times = spell(one.call, of_times), spell(one.ret, of_times)
+                rows.append([one.client, call, *times, spell(one.output, of_results)])
+            try:
+                assert verdict(read_history(table(tmp_path, rows, delimiter)), model(start)) == expected, rows
+            except ValueError as error:
+                assert of_calls or of_times or of_results
+                assert any(cause in str(error) for cause in ("thousands", "one number", "write a number")), rows
+
+
+@pytest.mark.parametrize(
+    "delimiter, rows, last",
+    [
+        (";", ["write 1|0,100|0,900|", "read|1,100|1,200|1"], (1.2, 1)),
+        (";", ["write 1|0|1,050|", "read|1,100|1,200|1"], (1.2, 1)),  # both readings have one order
+        (";", ["write 1|0|1|", "read|1,125|2|1"], (2, 1)),  # no call ends before its start
+        (";", ["write 1|2|5000|", "read|1|1,125|1"], (1.125, 1)),  # 5000 has no separator
+        (",", ["add 1|2|3|", "sum|1|1.125|1.125"], (1.125, 1.125)),
+        (";", ["write 1.125|0|1|", "read|2|3|1,125"], (3, 1.125)),
+        (";", ["add 0,5|0|1|", "sum|2|3|1,200"], (3, 1.2)),
+        (";", ["inc 1|0,5|1|", "value|2|3|1,000"], (3, 1)),
+        (",", ["put x '1,200'|0|1|", "get x|2|3|1,200"], (3, "1,200")),
+        (";", ["lease|0|1|192.168.100.200"], (1, "192.168.100.200")),
+        (",", ["paint 255,255,255|0|1|", "look|2|3|255,255,255"], (3, (255, 255, 255))),
+    ],
+)
+def test_a_file_with_one_reading_is_read(delimiter, rows, last, tmp_path):
+    operation = read_history(table(tmp_path, [["a", *row.split("|")] for row in rows], delimiter))[-1]
+    assert (operation.ret, operation.output) == last
+
+
+@pytest.mark.parametrize("raw", [False, True])
+@pytest.mark.parametrize("call, result", [("deposit 1,200", ""), ("balance", "1,200"), ("balance", "1,200.50")])
+def test_a_model_of_ones_own_gets_no_guessed_number(call, result, raw, tmp_path):
+    with pytest.raises(ValueError, match=r"line 2: in '1,200[.50]*', ',' may separate thousands: write numbers as"):
+        read_history(table(tmp_path, [["a", call, 0.5, 1, result]], ","), raw_results=raw)
