@@ -7,6 +7,7 @@ import re
 import subprocess
 import sys
 from pathlib import Path
+from random import Random
 
 import pytest
 
@@ -384,3 +385,68 @@ def test_seeds_and_failures_reach_tests_that_others_run(tmp_path: Path) -> None:
     assert "test_asyncio_run - groupkit.cluster.apps.AppFailed" in printed
     pytest_in(tmp_path, "-p", "anyio.pytest_plugin", "--groupkit-seed", "17", "-k", "test_anyio or isolated")
     assert [(tmp_path / name).read_text(encoding="utf-8") for name in ("anyio", "isolated")] == ["0 1 2 17 "] * 2
+
+
+PLANNED = """
+import pytest
+from groupkit import Cluster, run_sync
+
+def broken(name):
+    def invariant(nodes):
+        return False
+    invariant.__name__ = name
+    return invariant
+
+@pytest.mark.seeds(4)
+@pytest.mark.parametrize("number", range(len(PLANS)))
+def test_it(seed, number):
+    forgets, clusters = PLANS[number][seed]
+    for names in clusters:
+        run_sync(Cluster(1, invariants=[broken(f"rule_{number}_{name}") for name in names]).clock.advance(1))
+    if forgets:
+        Cluster(1).clock.advance(100 * (number + 1) + seed)
+"""
+
+
+@pytest.mark.slow
+def test_each_violated_property_is_named_once_with_its_first_seed(tmp_path: Path) -> None:
+    random, plans, first_seeds, forgotten = Random(1), [], {}, {}
+    for number in range(20):
+        plans.append([])
+        for seed in range(4):
+            forgets, clusters = random.random() < 0.5, [random.sample("1234", random.randrange(3)) for _ in range(2)]
+            plans[-1].append((forgets, clusters))
+            for name in [*clusters[0], *clusters[1]]:
+                first_seeds.setdefault(f"rule_{number}_{name}", seed)
+            if forgets:
+                forgotten.setdefault(number, str(100 * (number + 1) + seed))
+    (tmp_path / "test_own.py").write_text(f"PLANS = {plans}{PLANNED}", encoding="utf-8")
+    printed, named = pytest_in(tmp_path), []
+    for warning in printed.split("OversightWarning: seed ")[1:]:
+        named += [(name, int(warning[0])) for name in re.findall(r"(rule_\w+) violated", warning)]
+    assert sorted(named) == sorted(first_seeds.items())
+    assert re.findall(r"advance\((\d+)\) had not", printed) == list(forgotten.values())
+
+
+NAMESAKES = """
+import pytest
+from groupkit import Cluster
+
+class TestOne:
+    @pytest.mark.parametrize("case", ["a+b", "a-b", "A-b", "x" * 300])
+    def test_it(self, case):
+        cluster = Cluster(1)
+        assert False
+
+class TestTwo(TestOne):
+    pass
+"""
+
+
+@pytest.mark.slow
+def test_each_failed_test_has_a_page_of_its_own(tmp_path: Path) -> None:
+    (tmp_path / "test_a.py").write_text(NAMESAKES, encoding="utf-8")
+    (tmp_path / "test_b.py").write_text(f"{NAMESAKES}def test_only(): TestOne().test_it(1)", encoding="utf-8")
+    pages = re.findall(r"^watch: (.*)", pytest_in(tmp_path), re.MULTILINE)
+    assert len({page.lower() for page in pages}) == 17 and all((tmp_path / page).exists() for page in pages)
+    assert pages[-1].endswith("test-only.html")

@@ -4,7 +4,7 @@ The exception stops its peer. But that peer may have no open call, a task may ca
 errors, and the other peers go on. So:
 
 - It is logged, unless it is raised in the cell or in the main task itself.
-- A test gets a warning, unless its main task *holds* it (see below).
+- A test gets a warning, unless its main task *holds* it (see below), or it has ended an app, which fails the test.
 - With ``strict``, a run with apps raises it in place of the log line and the warning, unless code outside the apps has
   read it. Other runs do not: a test may break a machine on purpose.
 
@@ -51,7 +51,7 @@ _log = logging.getLogger("groupkit")
 class MachineErrors:
     """Knows whether a machine of one run has raised an exception, and who has received one."""
 
-    __slots__ = ("_first", "_handed", "_in_moment", "_moment", "_raised", "_reported", "_run")
+    __slots__ = ("_ended_app", "_first", "_handed", "_in_moment", "_moment", "_raised", "_reported", "_run")
 
     def __init__(self, run: Run) -> None:
         self._run: Run = weakref.proxy(run)  # without a cycle, a closed cluster is freed at once
@@ -60,6 +60,7 @@ class MachineErrors:
         self._moment, self._in_moment = 0.0, 0  # the last virtual time with errors handed out, and their count
         self._raised = False  # whether an error is certain to be raised in the cell or the main task
         self._reported = False  # whether ``_first`` was logged, or was raised and needs no log line
+        self._ended_app = False  # whether an error is the cause of an ``AppFailed``
 
     def check(self, peer: str) -> None:
         """Plan the report if ``peer`` is about to stop because of its machine."""
@@ -108,6 +109,15 @@ class MachineErrors:
             del self._handed[MOST_FOLLOWED:-MOST_FOLLOWED]
             self._handed.append(HandedError(error, wait, main))
 
+    def app_failed(self, error: BaseException) -> None:
+        """Call this when ``error`` becomes an ``AppFailed``. A test that passes nevertheless has caught that."""
+        errors = [error]
+        for one in errors:  # grows by the causes, and by the members of groups
+            inner = [one.__cause__, *(one.exceptions if isinstance(one, BaseExceptionGroup) else ())]
+            errors += [other for other in inner if other is not None and other not in errors]
+        if any(isinstance(one, ApplyFailed) for one in errors):
+            self._ended_app = True
+
     def _is_awaited_by_main(self, wait: Wait[Any] | None, main: Any) -> bool:
         tasks = [task for task in (main, *main_tasks) if asyncio_internals.is_task(task)]
         return any(asyncio_internals.awaited_by(task) is wait for task in tasks)
@@ -140,5 +150,5 @@ class MachineErrors:
         self._reported = True
 
     def _test_ends(self) -> Iterator[str]:
-        if not self._is_held():
+        if not (self._is_held() or self._ended_app):
             yield f"{self._first}. The test did not notice it"

@@ -118,7 +118,7 @@ class Oversights:
                 error.add_note("This failed in a task that the test did not await.")
                 raise error
             yield f"a task raised {error!r}. The test did not notice it: await the task"
-        for _, text in list(self._results.values())[:1]:  # the first is enough
+        for _, text in list(self._results.values()):
             yield text
         for wait, call in self._waits:
             if _is_dropped(wait):
@@ -137,12 +137,12 @@ oversights: Final = Oversights()
 
 
 class UnreadViolations:
-    """The first violation of each network that the running test has not read."""
+    """The first violation of each property in each network that the running test has not read."""
 
     def __init__(self) -> None:
-        # By the id of a network's list of violations: that list, which keeps the id unique, and the first unread one.
-        # None outside of tests.
-        self._first: dict[int, tuple[list[Any], Any]] | None = None
+        # By the id of a network's list of violations: that list, which keeps the id unique, and the first unread one
+        # of each property. None outside of tests.
+        self._first: dict[int, tuple[list[Any], dict[str, Any]]] | None = None
 
     def begin(self) -> None:
         """Begins to collect, for a new test."""
@@ -151,7 +151,8 @@ class UnreadViolations:
     def added(self, violations: list[Any]) -> None:
         """Notes that the last of a network's ``violations`` is new."""
         if self._first is not None:
-            self._first.setdefault(id(violations), (violations, violations[-1]))
+            _, by_property = self._first.setdefault(id(violations), (violations, {}))
+            by_property.setdefault(violations[-1].property, violations[-1])
 
     def read(self, violations: list[Any]) -> None:
         """Notes that all of a network's ``violations`` were read."""
@@ -161,7 +162,7 @@ class UnreadViolations:
     def end(self) -> list[Any]:
         """Stops collecting, and returns the violations that the test has not read."""
         first, self._first = self._first or {}, None
-        return [violation for _, violation in first.values()]
+        return [violation for _, by_property in first.values() for violation in by_property.values()]
 
 
 unread_violations: Final = UnreadViolations()

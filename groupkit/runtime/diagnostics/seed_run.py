@@ -18,7 +18,7 @@ class SeedRun:
     """The run of a marked test with one seed."""
 
     seed: int
-    warned: bool  # whether the test has got an ``OversightWarning``, with this seed or an earlier one
+    warned: set[str]  # the subjects of the test's ``OversightWarning``s, with this seed or an earlier one
     raised: bool = False  # whether the test or a fixture has raised an error, also an expected one (xfail)
     errors: list[PendingError] = field(default_factory=list)  # the first that is still pending fails the test
 
