@@ -16,7 +16,10 @@ task, or the only one that the file passes to ``check``. An untouched template g
 - the file has only a lesson's examples, or classes that inherit the answer from ``textbook.Raft`` (for ``raft``, any of
   its methods);
 - the peers of the solution change a global variable or an attribute of their class;
-- the solution cannot be loaded, or needs a missing module.
+- the solution cannot be loaded, or needs a missing module;
+- the solution fails, and depends on code that the grader leaves out: a magic such as ``%run``, a statement with
+  ``await`` or an experiment, or the block ``if __name__ == "__main__"``;
+- the class that ``--class`` names is still the template, and the file has another attempt.
 
 A solution may stand in a ``%%writefile`` cell. Magics, ``await`` and ``time.sleep`` in other cells do no harm. The
 grader skips up to four statements that take more than 3 seconds and define nothing, such as an endless loop. The grade

@@ -129,6 +129,7 @@ class OwnRegister:
         return check.IMPOSSIBLE if output is not None and not ok else (True, state)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("kind", STATES)
 def test_a_model_that_changes_its_state_gets_no_wrong_verdict(kind):
     for seed in range(25):

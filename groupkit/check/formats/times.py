@@ -106,7 +106,7 @@ class Times:
         """
         if self._decimal_marks or not self._doubtful:
             return
-        readings = set()  # of each time: with a decimal mark, and with a separator of thousands
+        readings: set[tuple[Time, Time]] = set()  # of each time: with a decimal mark, and with a separator of thousands
         for start, end in spans:
             times = [start] if end is None else [start, end]
             others = [time * 1000 if isinstance(time, _Doubtful) else time for time in times]

@@ -6,6 +6,7 @@ import os
 import re
 import sys
 from collections import Counter
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from fnmatch import fnmatchcase
 from itertools import permutations
@@ -61,7 +62,10 @@ def grade_all(options: GradingOptions, submissions: list[Submission]) -> list[Ma
 def grade_student(options: GradingOptions, submission: Submission, ended: Event | None = None) -> Mark:
     """Grades each file of a student that may have a solution, and returns the result that counts."""
     exercise, files = options.entry.exercise, submission.files
-    results = {name: result for name, path in files.items() if (result := _without_running(options, name, path))}
+    results = {}
+    for name in files:
+        if result := _without_running(options, name, files[name], submission.other_names.get(name, ())):
+            results[name] = result
     to_run = [name for name in files if name not in results]
     for name in to_run:
         if len(to_run) > MOST_FILES:
@@ -71,7 +75,7 @@ def grade_student(options: GradingOptions, submission: Submission, ended: Event 
             results[name] = grade_file(options.entry, path, options.names, options.seed, LIMIT_IN_CLASS, name, ended)
     fates = {name: result.grade.get("error") or f"not counted: {_summary(result)}" for name, result in results.items()}
     # A solution may be spread over files. If main.py imports base.py, then base.py is not a second solution.
-    for importer, name in permutations(to_run, 2):
+    for importer, name in permutations(to_run[:MOST_FILES], 2):
         if importer in results and name in results and _builds_on(results[importer], results[name], files[name]):
             del results[name]
             fates[name] = f"imported by {importer}"
@@ -86,10 +90,12 @@ def grade_student(options: GradingOptions, submission: Submission, ended: Event 
     return Mark(counted, submission.aside | fates)
 
 
-def _without_running(options: GradingOptions, name: str, path: Path) -> FileResult | None:
+def _without_running(
+    options: GradingOptions, name: str, path: Path, other_names: Sequence[str] = ()
+) -> FileResult | None:
     """Returns the result of a file that cannot have a solution, or None if the file has to be run."""
     exercise, exercise_file = options.entry.exercise, options.entry.file
-    if not fnmatchcase(path.name.lower(), options.file.lower()):
+    if not any(fnmatchcase(one.lower(), options.file.lower()) for one in (path.name, *other_names)):
         return ungraded(exercise, f"{name} does not match --file {options.file}", name, "nothing")
     try:
         text = "\n".join([block.text for block in read(path, name)])
@@ -128,15 +134,15 @@ def _builds_on(importer: FileResult, module: FileResult, path: Path) -> bool:
 def _result_that_counts(exercise: Exercise, results: list[FileResult]) -> FileResult:
     """Returns the result that counts. There are points only if no other file could give a different mark.
 
-    The ``content`` of a result is "solution" (a graded attempt), "unclear" (perhaps a solution, but it cannot be
-    graded), "unreadable", "template" (the class is not written yet) or "nothing" (no class for the exercise).
+    ``Content`` in ``grading/results.py`` explains the values of a result's ``content``.
     """
     solutions = [result for result in results if result.content == "solution"]
     if len({result.grade["score"] for result in solutions}) > 1:
         listing = "; ".join([f"{result.grade['file']}: {_summary(result)}" for result in solutions])
         return ungraded(exercise, f"several files have a solution ({listing}). Name one with --file")
     if not solutions:  # beside an untouched template, the work may be in a file that cannot be read
-        return min(results, key=lambda result: ("unclear", "unreadable", "template", "nothing").index(result.content))
+        order = "unclear", "other class", "unreadable", "template", "nothing"
+        return min(results, key=lambda result: order.index(result.content))
     first = solutions[0]
     doubts = [result for result in results if result.content in ("unclear", "unreadable") and _is_code(result)]
     if doubts and not first.grade["passed"]:  # without full marks, the ungraded file may have a better solution

@@ -46,6 +46,11 @@ ILIAS_FOLDERS: Final = frozenset({"Abgaben", "Submissions"})  # such a folder ho
 CLASS_LIST: Final = re.compile(r".*\.(xlsx?|ods|csv|tsv)|index\.html?|readme(\.\w+)?", re.IGNORECASE)
 STUDENT_WORK: Final = re.compile(r".*\.(py|ipynb|zip)", re.IGNORECASE)
 ASSIGNMENT_NAME: Final = re.compile(r"(ps|hw|homework|assignment|lab|week|sheet|exercise)[ _-]*\d{1,2}", re.IGNORECASE)
+# Words that name a file by its content, and not by its student.
+FILE_WORDS: Final = frozenset({
+    "answer", "assignment", "code", "config", "data", "exercise", "final", "helper", "homework", "main", "mine", "my",
+    "note", "notebook", "old", "report", "solution", "submission", "task", "test", "untitled", "util",
+})  # fmt: skip
 
 
 class UnclearLayout(ValueError, GroupkitError):
@@ -74,6 +79,8 @@ def owners(
         owner_of = _platform_owners(files, layout, stated, assignment)
     elif layout == "nbgrader" or (not stated and (assignment or _has_assignments(files))):
         layout, owner_of = "nbgrader", _nbgrader_owners(files, assignment)
+        if not stated and not assignment:
+            _check_work_in_assignment(owner_of)
     else:
         layout, owner_of = _plain_owners(files, layout, exercise)
     if not owner_of:
@@ -265,6 +272,22 @@ def _nbgrader_owners(files: Mapping[Name, Path], stated: str) -> dict[Name, Owne
     }
 
 
+def _check_work_in_assignment(owner_of: dict[Name, Owner]) -> None:
+    """Raises ``UnclearLayout`` if the guessed assignment seems to be a student's own folder, such as ``bob/data``."""
+    work = {name: owner for name, owner in owner_of.items() if STUDENT_WORK.fullmatch(name[-1])}
+    outside = {owner.student: "/".join(name) for name, owner in work.items() if owner.aside}
+    only_inside = {owner.student for owner in work.values()} - outside.keys()
+    assignments = {name[-len(owner.file) - 1] for name, owner in work.items() if not owner.aside}
+    if len(outside) > len(only_inside) and not any(map(ASSIGNMENT_NAME.fullmatch, assignments)):
+        raise _unclear(f"the folders look like those of nbgrader, but {_first_few(outside.values())} would not count")
+
+
+def _names_content(name: str, exercise: str) -> bool:
+    """Whether a name such as "my_solution" says only what is in a file."""
+    words = re.split(r"[ _-]+", name.lower().replace(exercise.lower(), "exercise"))
+    return all(word.removesuffix("s") in FILE_WORDS for word in words)
+
+
 def _plain_owners(files: Mapping[Name, Path], layout: str, exercise: str) -> tuple[str, dict[Name, Owner]]:
     """Returns the layout, "folders" or "files", and the owners if each folder or file has the name of a student."""
     top = _wrapper_depth(files, keep=2 if layout == "folders" else 1)
@@ -284,6 +307,10 @@ def _plain_owners(files: Mapping[Name, Path], layout: str, exercise: str) -> tup
     else:
         students = [*by_file.values(), *by_folder.values()]
         if unlikely := [student for student in students if student == exercise or ASSIGNMENT_NAME.fullmatch(student)]:
+            raise _unclear(f"{_first_few(unlikely)} would be the name of a student")
+        # The folder around all files may be that of the only student: ann/solution.py, ann/helper.py.
+        unlikely = [student for student in students if _names_content(student, exercise)]
+        if top and unlikely and 2 * len(unlikely) >= len(students):
             raise _unclear(f"{_first_few(unlikely)} would be the name of a student")
     owner_of = {name: Owner(student, "", name[top:]) for name, student in by_file.items()}
     owner_of |= {name: Owner(student, "", name[top + 1 :]) for name, student in by_folder.items()}

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import glob
 import re
 import zipfile
 from collections import Counter
@@ -34,6 +33,7 @@ class Submission:
     id: str  # on the learning platform, or ""
     files: dict[str, Path] = field(default_factory=dict)  # the copy of each file, by its name in the archive
     aside: dict[str, str] = field(default_factory=dict)  # the files that are not graded, with the reason
+    other_names: dict[str, list[str]] = field(default_factory=dict)  # that the student may have given to a file
 
     @property
     def name(self) -> str:
@@ -59,9 +59,11 @@ def find(source: Path, folder: Path, exercise: str, layout: str = "", assignment
     files = {name: path for name, path in everything.items() if not is_ignored(name)}
     if not files:
         raise UnclearLayout(f"there are no files in {str(source)!r}")
+    folders = {name[:depth] for name in files for depth in range(len(name) + 1)}
     for name in everything.keys() - files.keys():  # a student whose folder has only hidden files gets a row, too
         parent = next(name[:depth] for depth in range(len(name)) if is_ignored(name[depth : depth + 1]))
-        if parent and not any(other[: len(parent)] == parent for other in files):
+        if parent and parent not in folders:
+            folders.update([parent[:depth] for depth in range(len(parent) + 1)])
             files[(*parent, "")] = folder
     layout, owner_of = owners(files, exercise, layout, assignment)
     submissions = _copy_by_student(files, owner_of, folder)
@@ -115,8 +117,23 @@ def _add_file(submission: Submission, paths: UniquePaths, shown: str, name: Name
 
 
 def _restore_module_names(submission: Submission) -> None:
-    """Renames ``helper-1.py`` to ``helper.py``, so that it can be imported: Canvas numbers a second upload."""
+    """Gives ``helper-1.py`` the name ``helper.py``, too, so that it can be found: Canvas numbers a second upload.
+
+    The number may also be the student's, as in ``lab-2.ipynb``, so the file is kept under each name.
+    """
+    originals = {shown: _without_numbers(path) for shown, path in submission.files.items()}
+    counts = Counter([original for paths in originals.values() for original in paths])
     for shown, path in submission.files.items():
-        original = path.with_name(re.sub(r"(-\d+)+\.py$", ".py", path.name))
-        if not original.exists() and len(list(path.parent.glob(f"{glob.escape(original.stem)}-*.py"))) == 1:
-            submission.files[shown] = path.rename(original)
+        copies = [copy(path, one) for one in originals[shown] if counts[one] == 1 and not one.exists()]
+        submission.other_names[shown] = [one.name for one in (path, *copies)]
+        if copies:
+            submission.files[shown] = copies[-1]
+
+
+def _without_numbers(path: Path) -> list[Path]:
+    """Returns ``lab-2.py`` and ``lab.py`` for ``lab-2-1.py``."""
+    paths = []
+    while numbered := re.fullmatch(r"(.+)-\d+", path.stem):
+        path = path.with_stem(numbered[1])
+        paths.append(path)
+    return paths

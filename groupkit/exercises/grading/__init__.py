@@ -8,6 +8,7 @@ the student meant, the file gets no grade, which differs from 0 points.
 - ``file_formats.py``: reads the code from a file.
 - ``loading.py``: runs the code, and collects its classes.
 - ``find_solution.py``: chooses the class to grade.
+- ``left_out.py``: whether a solution depends on code that was not run. ``global_names.py`` reads that code.
 - ``handed_out.py``: recognises templates, and the examples of the lessons.
 - ``results.py``: the grade of a file, or why it has none.
 - ``catalogue.py``: finds the exercise that a command names.

@@ -21,12 +21,15 @@ class Unreadable(ValueError, GroupkitError):
 class Block(NamedTuple):
     """One cell of a notebook, or a whole file. ``name`` is shown in errors.
 
-    ``writes`` has the arguments of ``%%writefile``, if the cell begins with that.
+    ``writes`` has the arguments of ``%%writefile``, if the cell begins with that. ``magics`` has the number and the
+    text of each line that was replaced in ``text``. ``left_out`` is the body of a cell magic that is not run.
     """
 
     name: str
     text: str
     writes: str = ""
+    magics: tuple[tuple[int, str], ...] = ()
+    left_out: str = ""
 
 
 ADVICE: Final = "hand in the notebook (.ipynb) or a Python file (.py)"
@@ -109,7 +112,7 @@ def _code_cells(text: str, path: Path, shown: str) -> list[Block] | None:
             for number, cell in enumerate(cells, 1)
             if cell.get("cell_type") == "code"
         ]
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
         if path.suffix != ".ipynb":
             return None
         if text.strip() and not text.lstrip().startswith("{"):  # a Python file with another name
@@ -124,9 +127,11 @@ def _joined(source: str | list[str]) -> str:
 # -- what only a notebook understands
 
 RUNNING_MAGICS: Final = ("time", "timeit", "capture", "prun")  # cell magics that run the cell
+OTHER_LANGUAGES: Final = ("script", "bash", "sh", "html", "markdown", "latex", "writefile", "file")  # define no name
+# Data files pass these patterns, too. To take linear time, they stay within a line and do not backtrack.
 MAGICS: Final = (
-    (re.compile(r"^(\s*[\w.,\s]+=\s*)[%!].*$", re.MULTILINE), r"\1None"),  # files = !ls
-    (re.compile(r"^([ \t]*)([%!?].*|[\w.]+\?{1,2}[ \t]*)$", re.MULTILINE), r"\1pass"),  # %matplotlib inline, len?
+    (re.compile(r"^((?:[\w., \t]|\[[^\]\n]*+\])++=[ \t]*+)[%!].*$", re.MULTILINE), r"\1None"),  # files = !ls
+    (re.compile(r"^([ \t]*+)([%!?].*|[\w.]++\?{1,2}[ \t]*+)$", re.MULTILINE), r"\1pass"),  # %matplotlib inline, len?
 )
 
 
@@ -135,12 +140,20 @@ def as_code(name: str, text: str) -> Block:
     magic = re.match(r"\s*%%(?:writefile|file)[ \t]+(?P<arguments>.+)", text)
     if magic and re.search(r"\.py\b", magic["arguments"]):
         return Block(name, text[magic.end() :], magic["arguments"])
-    return Block(name, without_magics(text))
+    if re.fullmatch(r"(?:run|time) .++\s*+", text) and not parses(text):  # a cell of one line needs no %
+        text = f"%{text}"
+    code = without_magics(text)
+    if code == text:
+        return Block(name, code)
+    if not code and (magic := re.match(r"\s*%%(?P<name>\w+).*", text)):
+        return Block(name, "", left_out="" if magic["name"] in OTHER_LANGUAGES else text[magic.end() :])
+    lines = enumerate(zip(text.split("\n"), code.split("\n")), 1)
+    return Block(name, code, magics=tuple([(number, old) for number, (old, new) in lines if old != new]))
 
 
 def without_magics(text: str) -> str:
     """Returns the code without IPython's magics. Lines keep their numbers."""
-    if parses(text):
+    if not re.search("[%!?]", text) or parses(text):  # to parse a large data file takes much memory
         return text
     if cell_magic := re.match(r"\s*%%(?P<name>\w+).*", text):
         if cell_magic["name"] not in RUNNING_MAGICS:

@@ -32,6 +32,7 @@ from groupkit.exercises.empty_or_copied import owner
 from groupkit.exercises.exercise import Exercise
 from groupkit.exercises.grading.handed_out import SCAFFOLDS, classes_in, lesson_classes
 from groupkit.exercises.grading.loading import ClassDefinition, LoadedFile
+from groupkit.exercises.grading.results import Content
 from groupkit.internal.bases import GroupkitError
 from groupkit.nodes.node import Node
 from groupkit.textbook import Raft
@@ -42,9 +43,19 @@ Solution = tuple[ClassDefinition, ...]  # one class for each name in the ``takes
 class Unclear(GroupkitError):
     """A file may have a solution, but it cannot be graded. The text says why."""
 
+    content: Content = "unclear"
+
 
 class NoSolution(Unclear):
     """A file has no class for this exercise."""
+
+    content: Content = "nothing"
+
+
+class OtherClass(NoSolution):
+    """A file has an attempt, but not under the name that the lecturer has stated."""
+
+    content: Content = "other class"
 
 
 class Choice(NamedTuple):
@@ -84,14 +95,27 @@ class _Candidates:
         }
 
     def named(self, names: list[str]) -> Choice:
-        """Returns the last definitions of these names as the solution."""
+        """Returns the last written definitions of these names as the solution, unless they are no attempt."""
         self._check_loaded(names)
+        self.examples -= {  # an example that the student has changed counts if the lecturer asks for it
+            cls
+            for name, cls, _, fingerprint in self.loaded.defined
+            if name in names and (name, fingerprint) not in lesson_classes()
+        }
+        fitting = [definition for definition in reversed(self.loaded.defined) if not self._why_not(definition)]
+        attempts = [definition for definition in fitting if not self._unwritten(definition)]  # the newest first
         if len(names) != len(self.exercise.takes) or not set(names) <= set(self.latest):
             if not self.latest:
                 raise NoSolution("defines no class that inherits from Node")
-            raise NoSolution(self._request_for_name([*self.latest]))
-        solution = tuple([self.latest[name] for name in names])
-        return Choice(solution, (), self._unwritten(solution[0]))
+            raise (OtherClass if attempts else NoSolution)(self._request_for_name([*self.latest]))
+        first = next((attempt for attempt in attempts if attempt.name == names[0]), self.latest[names[0]])
+        if why := self._why_not_own(first):
+            raise (OtherClass if attempts else NoSolution)(f"has no solution of {self.exercise.name}: {why}")
+        if self._unwritten(first):
+            if attempts:
+                raise OtherClass(f"has not written {first.name}, but {attempts[0].name}: name that class")
+            self._check_loaded([name for name in self.loaded.broken if name not in dict(lesson_classes())])
+        return Choice((first, *[self._versions(name)[0] for name in names[1:]]), (), self._unwritten(first))
 
     def meant(self) -> Choice:
         """Returns the solution that the student has most likely meant."""
@@ -178,8 +202,8 @@ class _Candidates:
         from_scratch = cls.__bases__ == (Node,) and (name in self.expected or (cls,) in self._checked_in_file())
         return file_is_lesson and not from_scratch and name in dict(lesson_classes())
 
-    def _why_not(self, definition: ClassDefinition) -> str:
-        """Returns why this class is no attempt at the exercise, or "" if it is one."""
+    def _why_not_own(self, definition: ClassDefinition) -> str:
+        """Returns why this class has an answer that the student has not written, or else ""."""
         exercise, cls = self.exercise, definition.cls
         start = getattr(exercise, "Start", None)  # the base class that the exercise provides, if any
         if cls in self.examples:
@@ -191,6 +215,14 @@ class _Candidates:
                 return f"{definition.name} inherits from {base.__name__} of a lesson"
         if inherited := exercise.inherited(cls):
             return f"{definition.name} inherits {', '.join(inherited)} from groupkit.textbook.Raft"
+        return ""
+
+    def _why_not(self, definition: ClassDefinition) -> str:
+        """Returns why this class is no attempt at the exercise, or "" if it is one."""
+        if why := self._why_not_own(definition):
+            return why
+        exercise, cls = self.exercise, definition.cls
+        start = getattr(exercise, "Start", None)
         if start is not None:
             # If ``Start`` is a Raft, any subclass of ``textbook.Raft`` fits. ``unwritten`` names the missing base
             # class.

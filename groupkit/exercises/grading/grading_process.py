@@ -24,6 +24,7 @@ from groupkit.exercises.grade import Grade
 from groupkit.exercises.grading.catalogue import look_up
 from groupkit.exercises.grading.file_formats import read
 from groupkit.exercises.grading.find_solution import NoSolution, Solution, Unclear, choose
+from groupkit.exercises.grading.handed_out import lesson_classes
 from groupkit.exercises.grading.loading import LoadedFile, do_nothing
 from groupkit.exercises.grading.results import FileResult, as_result, ungraded
 
@@ -32,6 +33,7 @@ IDLE_SECONDS: Final = 10.0  # in which a solution only waits
 SCRATCH_SECONDS: Final = 3.0  # of work or of waiting, for a statement that has no class, function or import
 MEMORY: Final = 2**31  # bytes
 MOST_OTHERS: Final = 5  # other attempts in a file that are checked, too
+LEFT_OUT_ADVICE: Final = "Define it with plain statements, or run the file yourself"
 
 
 class Job(NamedTuple):
@@ -62,13 +64,21 @@ def judge(
     try:
         solution, others, why_unwritten = choose(exercise, loaded, names)  # ``others``: the student's other attempts
     except Unclear as why:
-        return ungraded(exercise, f"{file} {why}", file, "nothing" if isinstance(why, NoSolution) else "unclear")
+        if isinstance(why, NoSolution) and (left_out := _left_out_class(loaded, names)):
+            return ungraded(exercise, f"{file}: {left_out}", file)
+        return ungraded(exercise, f"{file} {why}", file, why.content)
     classes = tuple([definition.name for definition in solution])
+    left_out = _left_out_name(loaded, [solution, *others]) or _left_out_class(loaded, "" if why_unwritten else names)
+    if why_unwritten and left_out:
+        return ungraded(exercise, f"{file}: {left_out}", file)
     if why_unwritten:  # the class is still the template
         return as_result(replace(exercise.failed(why_unwritten), classes=classes), file, content="template")
-    report(classes=classes)
+    if not left_out:  # otherwise an endless loop may not be the student's fault
+        report(classes=classes)
     grade = replace(_check(exercise, solution, seed), classes=classes)
     report()  # an endless loop in another attempt must not count against the solution
+    if left_out and not grade:
+        return ungraded(exercise, f"{file}: {grade.doubt or left_out}", file)
     doubt = (
         grade.doubt or _missing_definition(grade, loaded) or _better_attempt(exercise, grade, solution, others, seed)
     )
@@ -83,12 +93,30 @@ def _check(exercise: Exercise, solution: Solution, seed: int) -> Grade:
     return exercise.check(*[definition.cls for definition in solution], seed=seed)
 
 
+def _left_out_name(loaded: LoadedFile, attempts: Sequence[Solution]) -> str:
+    """Returns a sentence if one of these attempts depends on code that the grader has left out, or else ""."""
+    for attempt in attempts:
+        if name := loaded.left_out.needed_by([definition.name for definition in attempt]):
+            return f"{name} may not be what the student had, since {loaded.left_out.doubtful[name]}. {LEFT_OUT_ADVICE}"
+    return ""
+
+
+def _left_out_class(loaded: LoadedFile, names: str) -> str:
+    """Returns a sentence if the grader has left out a class that may be the solution, or else ""."""
+    for name, why in loaded.left_out.classes.items():
+        is_example = name in dict(lesson_classes()) and not name.startswith("My")
+        if name in names.split(",") or not (names or is_example):
+            return f"{name} is not defined, since {why}. {LEFT_OUT_ADVICE}"
+    return ""
+
+
 def _missing_definition(grade: Grade, loaded: LoadedFile) -> str:
     """Returns a sentence if the solution has failed for a name whose definition could not be loaded, or else ""."""
     for part in grade.parts:
         if error := re.search(r"NameError.*name '(?P<name>\w+)' is not defined", part.text):
             name = error["name"]
-            if cause := loaded.undefined.get(name) or loaded.undefined.get("*"):  # "*": a failed ``import *``
+            causes = loaded.left_out.doubtful | loaded.undefined
+            if cause := causes.get(name) or causes.get("*"):  # "*": a failed ``import *``
                 return f"{grade.classes[0]} needs {name}, which could not be loaded: {cause}"
     return ""
 

@@ -5,7 +5,7 @@ A notebook is full of cells that have nothing to do with the solution. So:
 - Statements run one by one, and the next one runs even if one fails. The error is kept for the names that the statement
   should have defined. It matters only if the solution needs such a name.
 - Statements with ``await`` are left out. ``check`` only notes its arguments, experiments raise an error, and
-  ``time.sleep`` returns at once.
+  ``time.sleep`` returns at once. ``left_out.py`` notes which names may differ from the student's because of that.
 """
 
 from __future__ import annotations
@@ -34,11 +34,14 @@ from groupkit.exercises.exercise import Exercise
 from groupkit.exercises.grade import Grade
 from groupkit.exercises.grading.file_formats import Block, as_code
 from groupkit.exercises.grading.handed_out import classes_in, fingerprint
+from groupkit.exercises.grading.left_out import LeftOut
 from groupkit.nodes.node import Node
 
 MODULE: Final = "handed_in"
 DEFINES: Final = (ast.ClassDef, ast.FunctionDef, ast.Import, ast.ImportFrom)
 EXPERIMENTS: Final = ("explore", "storm", "sweep", "run", "run_sync")  # they take long, and define no class
+NO_EXPERIMENTS: Final = "experiments do not run while a file is graded"
+ENDLESS_SLEEP: Final = "a loop with time.sleep does not end"
 
 
 def do_nothing(*arguments: Any, **named: Any) -> None:
@@ -79,6 +82,7 @@ class LoadedFile:
         self._namespace = vars(self._module)
         self._namespace.update(__file__=str(path), get_ipython=lambda: _IPython(self), display=do_nothing)
         self._student_folders = str(folder), str(Path(path).resolve().parent)
+        self.left_out = LeftOut(self._namespace, *self._student_folders)
         sys.path[:0] = self._student_folders
 
     def load(self, blocks: list[Block]) -> Self:
@@ -116,12 +120,16 @@ class LoadedFile:
 
     def run(self, block: Block) -> None:
         """Runs the statements of one cell or file."""
+        if block.left_out:
+            self.left_out.note_text(block.left_out, f"{block.name} (a cell magic)")
         try:
             text = self._write_file(block) if block.writes else block.text
             tree = compile(text, block.name, "exec", ast.PyCF_ONLY_AST | self._flags, dont_inherit=True)
         except (SyntaxError, ValueError, RecursionError, OSError) as error:
-            self._note_error(error, re.findall(r"^\s*class\s+(\w+)\s*\(", block.text, re.MULTILINE), [])
+            self._note_error(error, re.findall(r"^[ \t]*+class\s+(\w+)\s*\(", block.text, re.MULTILINE), [])
+            self.left_out.note_text(block.text, f"{block.name} ({type(error).__name__})")
             return
+        magics = dict(block.magics)
         for statement in tree.body:
             self._flags |= _future_flags(statement)
             place = f"{block.name}, line {statement.lineno}"
@@ -131,14 +139,27 @@ class LoadedFile:
             has_definition = any(isinstance(node, DEFINES) for node in nodes)
             # ``grading_process.py`` gives a "scratch" statement, such as a loop that prints, only a few seconds.
             self._report(statement=place, scratch=not has_definition)
+            failed, why_left_out = False, ""
             try:
                 if place in self.skipped:
+                    why_left_out = "it takes too long"
                     raise TimeoutError(f"{place} does not end")
                 code = compile(ast.Module([statement], []), block.name, "exec", self._flags, dont_inherit=True)
-                if not code.co_flags & inspect.CO_COROUTINE:  # a statement that awaits defines no class
+                if code.co_flags & inspect.CO_COROUTINE:
+                    why_left_out = "await"
+                else:
                     exec(code, self._namespace)
             except BaseException as error:  # SystemExit, too
                 self._note_error(error, [*classes], nodes)
+                failed = True
+                if str(error) in (NO_EXPERIMENTS, ENDLESS_SLEEP):
+                    why_left_out = str(error)
+            if why_left_out:
+                self.left_out.note_code(statement, f"{place} ({why_left_out})")
+            else:
+                self.left_out.note_run(statement, place, failed)
+            lines = range(statement.lineno, statement.end_lineno + 1)
+            self.left_out.note_magics(statement, [magics[line] for line in lines if line in magics], place)
             self._collect_classes(place, classes)
 
     def _write_file(self, block: Block) -> str:
@@ -158,6 +179,8 @@ class LoadedFile:
         text = f"{type(error).__name__}: {error}{line_of(error)}"
         if isinstance(error, NameError):  # if an earlier error has caused this one, that says more
             text = self.undefined.get(str(error.name), text)
+            if error.name in self.left_out.doubtful and error.name not in self.undefined:
+                text += f", since {self.left_out.doubtful[error.name]}"
         self.error = self.error or text
         for name in classes:  # an earlier class of this name is not what the student means
             self.broken[name] = self.undefined[name] = text
@@ -191,7 +214,7 @@ def _fingerprint_of(imported: type) -> str:
 
 
 def _refuse_experiment(*arguments: Any, **named: Any) -> NoReturn:
-    raise RuntimeError("experiments do not run while a file is graded")
+    raise RuntimeError(NO_EXPERIMENTS)
 
 
 @contextmanager
@@ -203,7 +226,7 @@ def _without_pauses() -> Iterator[None]:
         if time.sleep is real:  # ``from time import sleep`` keeps this function
             real(seconds)
         elif next(calls) % 1000 == 0:
-            raise TimeoutError("a loop with time.sleep does not end")
+            raise TimeoutError(ENDLESS_SLEEP)
 
     with patch.object(time, "sleep", sleep):
         yield

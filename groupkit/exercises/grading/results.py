@@ -11,6 +11,7 @@ from groupkit.exercises.grade import Grade
 FAILED, NOT_GRADED = 1, 2  # exit statuses
 Content = Literal[
     "solution",  # an attempt that was graded
+    "other class",  # it has an attempt, but not under the name that the lecturer has stated
     "template",  # a class for the exercise that is not written yet
     "unclear",  # it may have a solution, but that cannot be graded
     "unreadable",  # it cannot be read as code

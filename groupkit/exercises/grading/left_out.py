@@ -1,0 +1,160 @@
+"""Finds out whether a solution depends on code that ran for the student, but that the grader has left out.
+
+After ``LOW = 0`` and ``LOW = await measure()``, the grader has another ``LOW`` than the student had. Such a name is
+*doubtful*, and so is each name that is computed from it. A solution that fails and uses a doubtful name is not graded.
+This is a guess from the source. It never gives or takes points.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from textwrap import dedent
+from typing import Any, Final
+
+from groupkit.exercises.grading.file_formats import RUNNING_MAGICS, parses, read, without_magics
+from groupkit.exercises.grading.global_names import FUNCTIONS, Changes, bound_names, read_names
+from groupkit.nodes.node import Node
+
+ANY_NAME: Final = "from unknown import *"  # stands for code that is not known
+OPTIONS: Final = re.compile(r"^(?:\s*+-\w++(?:\s++\d++)?)*+\s*+")  # of a magic: -q -n 10
+DEFINITIONS: Final = (*FUNCTIONS, ast.ClassDef, ast.Assign, ast.AnnAssign, ast.Import, ast.ImportFrom)
+
+
+class LeftOut:
+    """The doubtful names of one file.
+
+    ``namespace`` has its globals. The file is in ``folder``, and ``%%writefile`` writes into ``written``.
+    """
+
+    def __init__(self, namespace: dict[str, Any], written: str, folder: str) -> None:
+        self.doubtful: dict[str, str] = {}  # each name, with the reason. "*" stands for any name that is missing
+        self.classes: dict[str, str] = {}  # the ``Node`` classes that were left out, with the reason
+        self._namespace, self._written, self._folder = namespace, written, folder
+        self._changes = Changes()
+        # By name: the globals that its definition reads, and those that its functions change when they are called.
+        self._uses: defaultdict[str, set[str]] = defaultdict(set)
+        self._effects: defaultdict[str, set[str]] = defaultdict(set)
+
+    def needed_by(self, names: Iterable[str]) -> str:
+        """Returns a doubtful name that these names need, or "" if there is none."""
+        if not self.doubtful:
+            return ""
+        return next((name for name in self._with_used(names) if name in self.doubtful), "")
+
+    def note_run(self, statement: ast.stmt, place: str, failed: bool) -> None:
+        """Notes a statement that the grader has run, with or without an error."""
+        if isinstance(statement, ast.Assign) and ast.Name not in map(type, ast.walk(statement.value)):
+            statement = ast.Assign(statement.targets, ast.Constant(None))  # a large table of data would take long
+        self._changes.learn(statement)
+        bound, read_now = bound_names(statement), read_names(statement)
+        needed = self.needed_by(read_now)
+        if failed and not needed and read_now - self._namespace.keys():
+            needed = "*"
+        if needed in self.doubtful:
+            self._doubt(statement, self.doubtful[needed], failed)
+        elif not failed and isinstance(statement, DEFINITIONS):
+            for name in bound - {"*"}:
+                self.doubtful.pop(name, None)
+                self.classes.pop(name, None)
+                if isinstance(statement, ast.Assign) and name not in read_now:
+                    self._uses.pop(name, None)
+        changed = bound | self._changes.names(statement)
+        uses, effects = read_names(statement, bodies=True), self._all_changes(statement) - changed
+        for name in changed:
+            self._uses[name] |= uses
+            self._effects[name] |= effects
+        if isinstance(statement, ast.If) and "__name__" in read_names(statement.test):
+            self.note_code(statement, f"{place} (if __name__ ...)")
+        self.note_magics(statement, list(_exported_magics(statement)), place)
+
+    def note_code(self, tree: ast.AST, what: str) -> None:
+        """Notes code that the grader has left out. ``what`` names its place and its kind."""
+        self._changes.learn(tree)
+        self._doubt(tree, f"the grader has left out {what}", failed=True)
+
+    def note_text(self, text: str, what: str) -> None:
+        """Notes the text of code that the grader has left out. IPython takes it with prompts or indented, too."""
+        text = without_magics(dedent(re.sub(r"(?m)^(?:>>>|\.\.\.) ", "", text)))
+        if parses(text):
+            self.note_code(ast.parse(text), what)
+
+    def note_magics(self, statement: ast.stmt, magics: Sequence[str], place: str) -> None:
+        """Notes the lines with magics, such as ``%time x = f()``, that were part of this statement."""
+        for line in magics:
+            if magic := re.match(r"(?P<target>[^%!]*+)(?P<name>!|%\w*+)(?P<rest>.*)", line.strip()):
+                what, code = f"{place} ({magic['name']})", self._code_of(magic["name"][1:], magic["rest"])
+                self.note_text(code, what)
+                if magic["target"]:
+                    self.note_text(f"{magic['target']} None", what)
+                if (code or magic["target"]) and isinstance(statement, DEFINITIONS):
+                    self.note_code(statement, what)
+
+    def _code_of(self, magic: str, arguments: str) -> str:
+        """Returns Python code that binds the same names as a line magic."""
+        rest = OPTIONS.sub("", arguments)
+        if magic in RUNNING_MAGICS:
+            return rest
+        if magic in ("run", "load"):
+            return self._code_in_file(rest)
+        if magic == "store" and "-r" in arguments:
+            return "\n".join([f"{name} = None" for name in rest.split()]) or ANY_NAME
+        return ANY_NAME if magic in ("pylab", "aimport") else ""
+
+    def _code_in_file(self, arguments: str) -> str:
+        """Returns the code of the file that ``%run`` names."""
+        name, *_ = re.findall(r""""[^"]*"|'[^']*'|\S+""", arguments) or [""]
+        name = name.strip("\"'")
+        for file in (name, f"{name}.py"):
+            with suppress(OSError, ValueError):
+                if Path(f"{self._written}/{file}").is_file():  # the grader has run it with its cell
+                    return ""
+                blocks = read(Path(self._folder, file))
+                unknown = [ANY_NAME for block in blocks if block.magics]
+                return "\n".join([block.text for block in blocks if parses(block.text)] + unknown)
+        return ANY_NAME
+
+    def _doubt(self, tree: ast.AST, why: str, failed: bool) -> None:
+        """Makes all names doubtful that this code sets or changes. ``failed``: it has not run to its end."""
+        names = self._all_changes(tree)
+        for name in self._with_used(read_names(tree, bodies=True)):
+            if not self._is_node_class(name):  # what peers do in an experiment is no part of the solution
+                names |= self._effects[name]
+        for node in ast.walk(tree):
+            if isinstance(node, ast.alias):  # a second import gives the same again
+                names -= bound_names(node) & self._namespace.keys()
+            elif failed and isinstance(node, ast.ClassDef) and node.name in names:
+                bases = [getattr(base, "attr", getattr(base, "id", "")) for base in node.bases]
+                if any(base in ("Node", "Raft", "Start") or self._is_node_class(base) for base in bases):
+                    self.classes[node.name] = why
+        self.doubtful.update(dict.fromkeys(names, why))
+
+    def _all_changes(self, tree: ast.AST) -> set[str]:
+        return bound_names(tree, bodies=True) | self._changes.names(tree, bodies=True)
+
+    def _is_node_class(self, name: str) -> bool:
+        value = self._namespace.get(name)
+        return isinstance(value, type) and issubclass(value, Node)
+
+    def _with_used(self, names: Iterable[str]) -> list[str]:
+        """Returns these names, and all that their definitions use, directly or not."""
+        found = sorted(names)
+        seen = set(found)
+        for name in found:  # grows while it is read
+            found += sorted(self._uses[name] - seen)
+            seen |= self._uses[name]
+        return found
+
+
+def _exported_magics(statement: ast.stmt) -> Iterator[str]:
+    """Yields the magics in a statement of a script that was exported from a notebook, as the notebook had them."""
+    for node in ast.walk(statement):
+        match node:
+            case ast.Call(ast.Attribute(attr="run_line_magic"), [ast.Constant(str(name)), ast.Constant(str(rest))]):
+                yield f"%{name} {rest}"
+            case ast.Assign([target], ast.Call(ast.Attribute(ast.Call(ast.Name("get_ipython"))))):
+                yield f"{ast.unparse(target)} = !"

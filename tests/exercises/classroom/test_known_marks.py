@@ -1,0 +1,184 @@
+"""Students with known marks and the habits of notebooks: each gets that mark, or none with a reason."""
+
+import time
+from itertools import product
+from random import Random
+from textwrap import indent
+
+import pytest
+
+from groupkit import exercises
+from groupkit.exercises import __main__ as command
+from groupkit.exercises.classroom.layouts import UnclearLayout
+from groupkit.exercises.grade import Grade, Part
+from groupkit.exercises.grading import grading_process
+from groupkit.exercises.grading.file_formats import read
+from tests.exercises.classroom.test_submissions import DAY, found, packed, table
+from tests.exercises.grading.test_files import notebook
+from tests.exercises.grading.test_which_class import LESSONS, PARTS, TASKS, definitions
+from tests.repository import tree
+
+IMPORTS = "import asyncio, groupkit\nfrom groupkit import exercises\nasync def main(): return True"
+HABITS = {  # how a statement is run. helpers.py has it, too
+    "run": lambda code: "%run -i helpers.py",
+    "run without a sign": lambda code: "run -i helpers",
+    "time": lambda code: f"x = 1\n\n%time {code}",
+    "time in a loop": lambda code: f"%%capture\nfor _ in [1]:\n    %prun -q {code}",
+    "exported": lambda code: f"get_ipython().run_line_magic('time', {code!r})",
+    "await": lambda code: f"if await main():\n    {code}",
+    "after await": lambda code: f"ready = False\nready = await main()\nif ready:\n    {code}",
+    "after a shell": lambda code: f"files = !ls\nif files:\n    {code}",
+    "coroutine": lambda code: f"async def prepare():\n    global LOW, low\n    {code}\nawait prepare()",
+    "experiment": lambda code: f"if groupkit.run(main):\n    {code}",
+    "main block": lambda code: f"if __name__ == '__main__':\n    {code}",
+    "cell magic": lambda code: f"%%memit\n{code}",
+    "indented": lambda code: f"  {code}",
+    "prompt": lambda code: f">>> {code}",
+}
+WAYS = [  # what stands before the statement, the statement, and how the solution gets 1.5
+    ("", "LOW = 1.5", "LOW"),
+    ("LOW = 0", "LOW += 1.5", "LOW"),
+    ("", "def low(): return 1.5", "low()"),
+    ("", "from math import sqrt as low", "low(2.25)"),
+    ("LOW = 0\ndef get(): return LOW", "LOW, _ = 1.5, 0", "get()"),
+    ("CONFIG = {}", "CONFIG['low'] = 1.5", "CONFIG['low']"),
+    ("LOWS = [0]", "LOWS.append(1.5)", "max(low for low in LOWS)"),
+    ("LOWS = []\ndef fill(value, lows): lows.append(value)", "fill(1.5, LOWS)", "LOWS[0]"),
+    ("class Config:\n    def load(self): self.low = 1.5\nconfig = Config()", "config.load()", "config.low"),
+]
+
+
+def solution(low, name="Mine"):
+    body = "..." if low is None else f"return {low}, 4.0"
+    return f"class {name}(exercises.timeout.Start):\n    def election_timeout(self):\n        {body}\n"
+
+
+@pytest.fixture
+def graded(load, monkeypatch):
+    """Grades cells with a quick check: the shortest timeout must be 1.5."""
+
+    def check(exercise, classes, seed):
+        try:
+            return Grade("timeout", (Part("low", classes[0].cls.election_timeout(classes[0].cls)[0] == 1.5, "no"),))
+        except Exception as error:
+            return exercise.failed(repr(error))
+
+    def grade(*cells, names=""):
+        return grading_process.judge(exercises.timeout, load(notebook(IMPORTS, *cells)), "mine.ipynb", names).grade
+
+    monkeypatch.setattr(grading_process, "_check", check)
+    return grade
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("habit", HABITS)
+def test_what_is_left_out_costs_no_points_and_excuses_no_other_mistake(habit, graded, tmp_path):
+    for before, statement, low in WAYS:
+        (tmp_path / "helpers.py").write_text(statement, encoding="utf-8")
+        assert graded(before, statement, solution(low))["score"] == 1
+        cell = HABITS[habit](statement)
+        for cells in ([solution(low), cell], [cell, f"COPY = {low}", solution("COPY")]):
+            grade = graded(before, *cells)
+            assert grade["score"] is None and "the grader has left out mine.ipynb, cell " in grade["error"], cells
+        local = solution("LOW").replace("return", "LOW = 0; return")
+        for cells in ([local], ["LOW = 0", solution("LOW")], [solution("MISSPELLED")], [solution(None)]):
+            assert graded(before, cell, *cells, "await show(Mine)")["score"] == 0, (cell, cells)
+
+
+@pytest.mark.parametrize("name, low", list(product(["Mine", "Answer"], [None, 0])))
+def test_a_class_that_is_left_out_may_be_the_solution(name, low, graded, tmp_path):
+    (tmp_path / "answer.py").write_text(right := solution(1.5, name), encoding="utf-8")
+    for cell in (
+        "%run answer.py", f"if __name__ == '__main__':\n{indent(right, '  ')}",
+        "%time Mine.election_timeout = lambda self: (1.5, 4)",
+    ):  # fmt: skip
+        assert "the grader has left out" in graded(solution(low), cell)["error"]
+    assert graded(solution(low), f"%%script false\n{right}")["score"] == 0
+    assert graded(f"%%writefile own.py\n{solution(low, name)}", "%run own.py")["score"] == 0
+
+
+@pytest.mark.parametrize("cell", ["%run absent.py", "%pylab inline", "%store -r LOW", "LOW = %time float(1.5)"])
+def test_a_magic_may_define_a_name(cell, graded):
+    assert "the grader has left out" in graded(cell, solution("LOW"))["error"]
+    assert graded(cell, solution(0))["score"] == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("path", [path for path in LESSONS if path.stem in TASKS and path.suffix == ".ipynb"])
+def test_the_experiments_of_a_lesson_leave_its_templates_their_mark(path, load):
+    loaded = load(path.read_bytes())
+    for name in TASKS[path.stem]:
+        assert grading_process.judge(getattr(exercises, name), loaded, path.name).grade["score"] == 0
+
+
+def test_a_named_class_that_is_the_template_does_not_hide_the_work(graded):
+    assert "has not written Mine, but Answer" in graded(solution(None), solution(1.5, "Answer"), names="Mine")["error"]
+    assert graded(solution(1.5), solution(None), names="Mine")["score"] == 1
+    assert graded(solution(None), names="Mine")["score"] == 0
+    assert graded("class Mine(groupkit.Node): pass", names="Mine")["score"] == 0
+    assert graded(solution(0), solution(1.5, "Answer"), names="Mine")["score"] == 0
+
+
+@pytest.mark.parametrize("lesson, names", [("17_paxos", ["acceptor", "paxos"]), ("11_write_raft", PARTS)])
+def test_no_class_of_an_untouched_lesson_gets_points_by_its_name(lesson, names, load):
+    loaded = load(notebook(*definitions(tree.ROOT / "notebooks" / f"{lesson}.ipynb"), "class Mine(Paxos): pass"))
+    for name, definition in product(names, loaded.defined):
+        grade = grading_process.judge(getattr(exercises, name), loaded, "mine.ipynb", definition.name).grade
+        assert not grade["score"], (name, definition.name)
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("piece", ["1\ta\t0.5\n", "\n", " ", "a ", "a[", "a", "a,\n", "= ", "%"])
+def test_a_data_file_is_read_in_linear_time(piece, tmp_path, load):
+    began = time.process_time()
+    load(f"no Python\n%time\n{piece * 40_000}.", "data.txt")
+    assert read(tmp_path / "data.txt") and time.process_time() - began < 2  # quadratic time takes 10 s and more
+
+
+def test_a_guessed_layout_gives_each_student_their_work(tmp_path):
+    for seed in range(40):
+        random, folder = Random(seed), tmp_path / str(seed)
+        top, students = random.choice(["", "all/", "submitted/"]), ["ann", "bob", "cy"][: random.randint(1, 3)]
+        work = {name: f"{top}{name}/{random.choice(['solution.py', 'my_vote.ipynb'])}" for name in students}
+        more = [f"{top}{name}/{random.choice(['helper.py', 'data/runs.txt', 'old/main.py'])}" for name in students[-1:]]
+        folder.mkdir()
+        try:
+            course = found(folder, [*work.values(), *more])
+        except UnclearLayout:
+            assert len(students) == 1 or top == "submitted/"
+            continue
+        assert [one.student for one in course.submissions] == students, work
+        assert all(work[one.student] in one.files for one in course.submissions), work
+
+
+NAMES = {
+    "moodle": "{student}_{id}_assignsubmission_file/{stem}.{suffix}",
+    "canvas": "{student}_{id}_4567_{stem}-1.{suffix}",  # a second upload
+    "blackboard": "HW_{student}_" + DAY + "_{stem}.{suffix}",
+    "ilias": "Submissions/{student}_x_y_{id}/{stem}.{suffix}",
+    "nbgrader": "submitted/{student}/ps1/{stem}.{suffix}",
+    "folders": "{student}/{stem}.{suffix}",
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("layout", NAMES)
+def test_a_class_gets_its_known_marks(layout, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    random, files = Random(layout), {}
+    before, statement, low = random.choice(WAYS)
+    cells = IMPORTS, before, HABITS[random.choice(list(HABITS))](statement)
+    students = {
+        "ann": {"lab-2.ipynb": notebook(*cells, solution(low))},
+        "bob": {"lab-2.ipynb": notebook(*cells, "READ = float(open('low.txt').read())", solution("READ"))},
+        "cy": {"lab-2.ipynb": notebook(*cells, solution(None))},
+        "dee": {"lab-2.ipynb": notebook(*cells, solution(None)), "lab-2.py": f"{IMPORTS}\n{solution(1.5, 'Own')}"},
+    }
+    for id, (student, own) in enumerate(students.items(), 100):
+        for name, text in {**own, "helpers.py": statement, "low.txt": "1.5", "lab-2.txt": "1\ta\n" * 50_000}.items():
+            stem, suffix = name.split(".")
+            files[NAMES[layout].format(student=student, id=id, stem=stem, suffix=suffix)] = text
+    (tmp_path / "all.zip").write_bytes(packed(files))
+    assert command.main(["class", "timeout", "all.zip", "--file", "lab-2.*", "--class", "Mine"]) == 0
+    _, points, reasons, *_ = zip(*table("grades.csv")[1:])
+    assert points == ("", "10", "0", "") and "has left out" in reasons[0] and "defines Own" in reasons[3]
