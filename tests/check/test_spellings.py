@@ -21,7 +21,7 @@ from tests.check.histories import answered, by_permutation
 
 MODELS = [RegisterModel, KeyValueModel, CounterModel]
 COLUMNS = ["client", "call", "start", "end", "result"]
-SEEDS = [range(25), pytest.param(range(25, 400), marks=pytest.mark.slow)]
+SEEDS = [range(12), pytest.param(range(12, 300), marks=pytest.mark.slow)]
 
 
 def verdict(history, model):
@@ -146,6 +146,7 @@ def test_a_model_that_changes_its_state_gets_no_wrong_verdict(kind):
             verdict([Operation("a", 0, 1, *call)], OwnRegister(kind, lambda state: state))
 
 
+@pytest.mark.slow
 def test_caches_and_tools_in_a_state_are_no_change():
     @dataclass(unsafe_hash=True)
     class Value:

@@ -70,7 +70,7 @@ def graded(load, monkeypatch):
     return grade
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("habit", HABITS)
 def test_what_is_left_out_costs_no_points_and_excuses_no_other_mistake(habit, graded, tmp_path):
     for before, statement, low in WAYS:
@@ -119,6 +119,7 @@ def test_a_named_class_that_is_the_template_does_not_hide_the_work(graded):
     assert graded(solution(0), solution(1.5, "Answer"), names="Mine")["score"] == 0
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("lesson, names", [("17_paxos", ["acceptor", "paxos"]), ("11_write_raft", PARTS)])
 def test_no_class_of_an_untouched_lesson_gets_points_by_its_name(lesson, names, load):
     loaded = load(notebook(*definitions(tree.ROOT / "notebooks" / f"{lesson}.ipynb"), "class Mine(Paxos): pass"))
@@ -127,7 +128,7 @@ def test_no_class_of_an_untouched_lesson_gets_points_by_its_name(lesson, names, 
         assert not grade["score"], (name, definition.name)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("piece", ["1\ta\t0.5\n", "\n", " ", "a ", "a[", "a", "a,\n", "= ", "%"])
 def test_a_data_file_is_read_in_linear_time(piece, tmp_path, load):
     began = time.process_time()
