@@ -4,7 +4,7 @@ Replays, storms and the dashboard use them. An action is a verb with its argumen
 (docs/contributing/file-format.md):
 
 - ``("submit", peer, method, commands, [timeout])``: ``method`` is "execute", "feed", "execute_many" or "feed_many";
-- ``("query", peer, query, [consistency])``;
+- ``("query", peer, query, [consistency, [timeout]])``;
 - ``("request", peer, value, [key, [timeout]])``: requests with the same ``key`` are tries of one operation. For a
   timeout without a key, ``key`` is None;
 - ``("administer", peer, add, remove, target, [timeout])``: other voters, or ``target`` as the new leader;
@@ -39,7 +39,7 @@ class Someone(Enum):
 LEADER: Final = Someone.LEADER
 EVERYBODY: Final = Someone.EVERYBODY
 # For each verb that may end with a timeout: the number of arguments between the peer and that timeout.
-ARGUMENTS_BEFORE_TIMEOUT: Final = {"submit": 2, "request": 2, "administer": 3}
+ARGUMENTS_BEFORE_TIMEOUT: Final = {"submit": 2, "query": 2, "request": 2, "administer": 3}
 
 
 class PeerCall(NamedTuple):

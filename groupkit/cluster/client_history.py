@@ -158,7 +158,7 @@ def _queries_without_rows(recorder: Recorder, *, weak: bool) -> Iterator[_Failur
     """Yields each ``group.query`` at a peer that was down. Only ``inputs``, the calls kept for replays, has these."""
     for call in recorder.inputs:
         match call:
-            case (_, time, "offline", "query", peer, query, consistency) if weak or consistency != "weak":
+            case (_, time, "offline", "query", peer, query, consistency, *_) if weak or consistency != "weak":
                 yield _Failure(peer, time, time, [query], "offline")
 
 

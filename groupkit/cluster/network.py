@@ -320,7 +320,9 @@ class Network(HelpfulHandle):
         self._run.do("mend_disk", peer)
 
     def cut(self, a: Any, b: Any, one_way: bool = False) -> None:
-        """Cut the link between two peers, until ``heal``. Messages that are on the link are lost.
+        """Cut the link between two peers, until ``heal``.
+
+        A message is lost if it is sent, or would arrive, while the link is cut.
 
         Parameters
         ----------
@@ -334,6 +336,8 @@ class Network(HelpfulHandle):
     def partition(self, *sides: Iterable[Any]) -> None:
         """Split the network: cut all links between the sides, until ``heal``. It replaces an earlier partition.
 
+        The links of ``cut`` and ``isolate`` stay cut.
+
         Parameters
         ----------
         *sides : set or list of str
@@ -342,7 +346,7 @@ class Network(HelpfulHandle):
         self._run.do("partition", *sides)
 
     def isolate(self, peer: Any = NO_PEER, *more: Never) -> None:
-        """Cut all links of one peer, until ``heal``."""
+        """Cut all links of one peer, until ``heal``. A peer that is added later has a whole link to it."""
         self._do_each("isolate", peer, *more)
 
     def heal(self, a: Any = None, b: Any = None) -> None:
@@ -377,6 +381,9 @@ class Network(HelpfulHandle):
 
     def drift(self, peer: Any, rate: float) -> None:
         """Let the clock of a peer run faster or slower than the others.
+
+        In groupkit's own Raft, a timer that is already set keeps its deadline. So a drift begins and ends with the
+        next timer.
 
         Parameters
         ----------
@@ -488,7 +495,7 @@ class Network(HelpfulHandle):
     def random_faults(self, seed: int = FAULT_SEED) -> None:
         """Kill, freeze, isolate and cut peers at random, until ``end_random_faults()``.
 
-        Each fault is repaired after 1 to 4 virtual seconds.
+        Each fault is repaired after 1 to 4 virtual seconds. Your own faults stay until you end them.
 
         Parameters
         ----------
@@ -597,7 +604,8 @@ class Network(HelpfulHandle):
         """Cause a fault or call a function on the network's own event loop. Any thread or callback may call this.
 
         The effect is that of calling ``verb`` at once. An exception in a function fails a script. In a notebook it
-        appears below the cell that made the network.
+        appears below the cell that made the network. If the function returns a future, as ``group.execute`` does, its
+        failure is only logged.
 
         Parameters
         ----------

@@ -36,12 +36,20 @@ def call(pump: Pump, function: Callable[..., object], arguments: tuple[Any, ...]
     if inspect.iscoroutine(result):
         asyncio.ensure_future(result).add_done_callback(partial(_report_if_failed, pump, name))
     elif asyncio.isfuture(result) and not in_script():
-        # For example, ``post(group.execute, command)`` in a notebook. In a script the future is ignored, like any
-        # future that nobody awaits. With ``_report``, one command to a peer that is down would fail the whole script.
+        # For example, ``post(group.execute, command)`` in a notebook.
         # A ``Wait`` is a future of groupkit. Its ``add_done_callback`` counts as awaiting it, which can make virtual
         # time pass. Its ``when_done`` only adds the callback.
         when_done = result.when_done if isinstance(result, Wait) else result.add_done_callback
         when_done(partial(_report_if_failed, pump, name))
+    elif isinstance(result, Wait):  # one command to a peer that is down must not fail a whole script
+        Wait.when_done(result, partial(_log_if_failed, name))
+
+
+def _log_if_failed(name: str, wait: Wait[Any]) -> None:
+    """Log the error of a future. That does not count as seeing it, so a test still warns of a machine's exception."""
+    error = None if wait.cancelled() else Wait.exception(wait)
+    if error is not None and not isinstance(error, GroupTerminated):
+        _log.error("post(%s) has failed: %s", name, error)
 
 
 def _report_if_failed(pump: Pump, name: str, future: asyncio.Future[Any]) -> None:

@@ -18,9 +18,11 @@ requests go one at a time.
 from __future__ import annotations
 
 import math
+from bisect import insort
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from itertools import repeat
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from groupkit.raft.messages import ChangeVoters, Forward, Message, Read, Transfer
@@ -97,18 +99,22 @@ class AdminRequest:
 
 
 class ClientRequests:
-    """The open requests of one peer's clients. ``client`` is the peer's name in the identities of commands."""
+    """The open requests of one peer's clients. ``client`` is the peer's name in the identities of commands.
+
+    ``corrected`` is false in the replay of a run of 0.10.0 or earlier, see ``World.corrected``."""
 
     __slots__ = (
-        "admin", "admin_serial", "astray", "busy", "client", "held_reads", "leaderless_reads", "leaderless_retries",
-        "node", "pending", "reads", "serial", "tries", "tries_of_reads", "waiting",
+        "admin", "admin_serial", "astray", "busy", "client", "corrected", "held_reads", "leaderless_reads",
+        "leaderless_retries", "node", "pending", "proposed", "reads", "serial", "tries", "tries_of_reads", "waiting",
     )  # fmt: skip
 
-    def __init__(self, node: Raft, client: str) -> None:
+    def __init__(self, node: Raft, client: str, corrected: bool = True) -> None:
         self.node = node
+        self.corrected = corrected
         self.client = client
         self.serial = 0  # of the last command
-        self.pending: list[ClientSubmission] = []
+        self.proposed = 0  # the serial of the last submission that this peer has appended without identities
+        self.pending: list[ClientSubmission] = []  # in order of serial
         self.waiting: list[ClientSubmission] = []  # of the present term, in order of index
         self.astray: list[ClientSubmission] = []  # of former terms: their entries may have been replaced
         self.reads: dict[int, ReadRequest] = {}
@@ -123,10 +129,18 @@ class ClientRequests:
         self.tries_of_reads = 1 + math.ceil(election / config.query_timeout)
         self.leaderless_retries = self.leaderless_reads = 0  # such timeouts so far, of commands and of reads
 
+    def rename(self, client: str) -> None:
+        """Take another name, unless a leader may know an open request under the present one."""
+        requests: list[ClientSubmission | AdminRequest] = [*self.pending, *self.waiting, *self.astray, *self.admin]
+        if not any(request.sent for request in requests):
+            self.client = client
+
     # -- from clients ------------------------------------------------------------------------------------------
 
     def submit(self, submission: ClientSubmission, *, hold: bool = False) -> None:
         """Queue commands after all earlier ones, and send them unless ``hold`` is set."""
+        if self.leaderless_retries:
+            self._forget_old_timeouts()
         submission.serial = self.serial + 1
         self.serial += len(submission.commands)
         self.pending.append(submission)
@@ -135,6 +149,8 @@ class ClientRequests:
 
     def read(self, read: ReadRequest, *, hold: bool = False) -> None:
         """Request the read index of a strong query, unless ``hold`` is set."""
+        if self.corrected and not self.reads:
+            self.leaderless_reads = 0
         self.reads[read.number] = read
         if read.after_commands:
             read.behind = self.serial
@@ -143,32 +159,46 @@ class ClientRequests:
 
     def administer(self, request: AdminRequest, *, hold: bool = False) -> None:
         """Ask the leader for other voters or another leader, after the requests before."""
+        self._forget_old_timeouts()
         self.admin_serial += 1
         request.serial = self.admin_serial
         self.admin.append(request)
         if not hold and self.admin[0] is request:
             self._send_admin()
 
-    def withdraw(self, submission: ClientSubmission | AdminRequest) -> None:
-        """Forget a request whose client has given up. It is not sent again, and nothing more is reported."""
+    def _forget_old_timeouts(self) -> None:
+        """Begin to count the timeouts without a leader again, if all requests that met them have ended."""
+        if self.corrected and not self.pending and not self.admin:
+            self.leaderless_retries = 0
+
+    def withdraw(self, submission: ClientSubmission | AdminRequest, *, hold: bool = False) -> None:
+        """Forget a request whose client has given up. It is not sent again, and nothing more is reported.
+
+        The requests that waited behind it are sent, unless ``hold`` is set."""
         if isinstance(submission, AdminRequest):
             if submission in self.admin:
                 self.admin.remove(submission)
-                self._send_admin()
+                if not hold:
+                    self._send_admin()
         elif submission in self.pending:
             self.pending.remove(submission)
-            self._send_held_reads()
+            if self._ends_forward() and not hold:
+                self.flush()
+            if not hold:
+                self._send_held_reads()
         elif submission in self.waiting:
             self.waiting.remove(submission)
         elif submission in self.astray:
             self.astray.remove(submission)
 
-    def withdraw_number(self, number: int) -> None:
-        """Withdraw the submission or request with this number."""
+    def withdraw_number(self, number: int, *, hold: bool = False) -> None:
+        """Withdraw the submission, strong read or admin request with this number."""
+        if (read := self.reads.pop(number, None)) in self.held_reads:
+            self.held_reads.remove(read)
         requests: list[ClientSubmission | AdminRequest] = [*self.pending, *self.waiting, *self.astray, *self.admin]
         for submission in requests:
             if submission.number == number:
-                self.withdraw(submission)
+                self.withdraw(submission, hold=hold)
 
     # -- to the leader -----------------------------------------------------------------------------------------
 
@@ -209,6 +239,7 @@ class ClientRequests:
         if len(fresh) > 1:  # they are appended at once; ``steps`` shows the host where each of them ends
             node.steps += [submission.last for submission in fresh]
         self.waiting += fresh
+        self.proposed = fresh[-1].serial
 
     def _forward(self) -> None:
         node = self.node
@@ -216,6 +247,16 @@ class ClientRequests:
             entries = [entry for submission in self.pending for entry in self._hand_out(submission)]
             self.busy = True
             node.out.append((str(node.leader), Forward(node.term, entries)))
+
+    def _ends_forward(self) -> bool:
+        """Stop waiting for the answer to a forward if none of its commands is pending. Returns whether it has stopped.
+
+        A late or doubled answer must not end the wait for a newer forward. Each such answer would start one more
+        forward, and their number would grow without a limit."""
+        if not self.corrected or not self.busy:
+            return False
+        self.busy = any(submission.last_sent == self.node.term for submission in self.pending)
+        return not self.busy
 
     def _place(self, submission: ClientSubmission) -> None:
         """Append a submission that a former leader may have received, unless the log already holds it."""
@@ -348,13 +389,16 @@ class ClientRequests:
 
     def placed(self, places: Sequence[tuple[int, int, int]]) -> None:
         """Take the leader's answer: (serial, term, index) of forwarded commands."""
-        self.busy = False
         where = {serial: (term, index) for serial, term, index in places}
         for submission in list(self.pending):
             place = where.get(submission.serial)
             if place is not None:
                 self.pending.remove(submission)
                 self._placed_at(submission, *place)
+        if self.corrected:
+            self._ends_forward()
+        else:
+            self.busy = False
         self.flush()
         self._send_held_reads()
 
@@ -382,6 +426,8 @@ class ClientRequests:
                         self.pending.remove(submission)
                         self._placed_at(submission, term, index)
                         break
+        if self._ends_forward():
+            self.flush()
         self._send_held_reads()
 
     def cut(self) -> None:
@@ -414,7 +460,7 @@ class ClientRequests:
                     submission.results = results[start:end]
                 elif start < 0 < end:  # its first commands were applied earlier
                     submission.results[-start:] = results[:end]
-        done = 0
+        done, pending_before = 0, len(self.pending)
         while done < len(waiting) and waiting[done].last <= index:
             done += 1
         reached, waiting[:done] = waiting[:done], []
@@ -429,6 +475,8 @@ class ClientRequests:
             astray, self.astray = self.astray, []
             for submission in astray:
                 self._judge(submission, index)
+        if self.corrected and len(self.pending) > pending_before:  # all that were overwritten go in one forward
+            self.flush()
         if self.reads:
             for read in [read for read in self.reads.values() if 0 <= read.index <= index]:
                 del self.reads[read.number]
@@ -462,14 +510,19 @@ class ClientRequests:
         while log.known_term_at(index) == submission.term:
             index += 1
         submission.kept = index - submission.index
+        # No leader can see that an entry without an identity is a later command, and must not be followed by this one.
+        overtaken = self.corrected and submission.serial < self.proposed
         if submission.index <= log.base and log.known_term_at(submission.index) < 0:
             submission.report(submission, "unknown", ("snapshot_installed",))
-        elif submission.sent > 1 and not submission.kept:
+        elif submission.sent > 1 and not submission.kept and not overtaken:
             # Another leader may have appended it at another index, so it need not be lost. It is sent again: the
             # present leader finds that copy by its identity, or appends it.
             submission.index, submission.results = 0, []  # the results were those of the entries that replaced it
-            self.pending.insert(0, submission)
-            self.flush()
+            if self.corrected:
+                insort(self.pending, submission, key=attrgetter("serial"))
+            else:
+                self.pending.insert(0, submission)
+                self.flush()
         else:
             # "lost" is certain only if no copy can be committed. A second leader may have one. And under bonded quorum
             # (a majority of the connected peers only), the log of the other side of a partition can still win.

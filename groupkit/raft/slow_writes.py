@@ -56,7 +56,7 @@ class SlowWrites:
 
     def write_snapshot(self, snapshot: Snapshot) -> None:
         """Begin to write a snapshot of the host's own machine."""
-        self._snapshot = self._host.node.term, self._host.node.vote, snapshot
+        self._snapshot = self._host.node.term, self._host.vote_beside_snapshot, snapshot
         self._start_delay()
 
     def clear(self) -> None:

@@ -71,7 +71,7 @@ class Errors:
         if not self._waiters.awaited and self.undelivered is None:
             self.undelivered = error
         for wait in list(self._waiters.awaited):
-            wait.fail(error)
+            wait._interrupt(error)
 
     def _keep_pending(self, error: BaseException) -> None:
         """Makes ``error`` the pending error, unless there is one: the first is enough to fail the run."""
@@ -94,7 +94,7 @@ class Errors:
         error, self.undelivered = self.undelivered, None
         if error is not None:
             self._track_delivery(error)
-            wait.fail(error)
+            wait._interrupt(error)
 
     def forget(self) -> None:
         """Drops the undelivered error and the pending error, so that neither is raised later."""

@@ -14,7 +14,7 @@ arrival is None if it was lost at once. ``recorder.fates`` maps the number of a 
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from heapq import heapify, heappush
 from typing import TYPE_CHECKING, Any, Final
@@ -36,7 +36,9 @@ Receive = Callable[[Any, Any, "SimLink", int], None]  # (to, message, link, numb
 class SimLink:
     """One direction between two processes. Messages on it keep their order, unless ``reorder`` is set."""
 
-    __slots__ = ("closed", "cut", "dst", "duplicate", "faulty", "last", "loss", "low", "reorder", "span", "src")
+    __slots__ = (
+        "closed", "cut", "dst", "duplicate", "faulty", "last", "loss", "low", "reasons", "reorder", "span", "src",
+    )  # fmt: skip
 
     def __init__(self, src: str, dst: str, low: float, high: float) -> None:
         self.src = src
@@ -48,13 +50,22 @@ class SimLink:
         self.loss = 0.0
         self.duplicate = 0.0
         self.reorder = 0.0
-        # Why nothing passes: "cut" or "partition". They differ because a new partition replaces only the old partition.
-        self.cut: str | None = None
+        # Why nothing passes: any of "cut", "partition" and "random". A new partition ends only the old partition, and
+        # random faults repair only their own cuts. The link is whole again when no reason is left.
+        self.reasons: tuple[str, ...] = ()
+        self.cut: str | None = None  # the reason that pictures show: "partition", "cut" (also for "random"), or None
         self.last = 0.0  # when the newest message on it arrives: no later one overtakes it
         # These two follow from the rest and from the receiver, and save time for each message: see
         # ``World.update_link``.
         self.faulty = False  # it is cut or has a fraction set, so ``World.send`` cannot take its fast path
         self.closed = False  # a message that arrives now is not received, see ``World.miss``
+
+    def set_reasons(self, reasons: Iterable[str]) -> None:
+        """Set why this link is cut. The reason that pictures show stays as long as it holds."""
+        self.reasons = tuple(reasons)
+        shown = ["partition" if reason == "partition" else "cut" for reason in self.reasons]
+        if self.cut not in shown:
+            self.cut = shown[0] if shown else None
 
 
 class DropRule:

@@ -9,6 +9,7 @@ from typing import Any
 from groupkit.internal.arguments import latency_range
 from groupkit.plain import short_repr
 from groupkit.sim.links import USUAL
+from groupkit.sim.recorder import CORRECTED
 
 Range = tuple[float, float]  # lowest and highest latency, in seconds
 Latency = float | Range | Mapping[tuple[str, str], float | Range]  # what ``Cluster`` takes
@@ -17,7 +18,7 @@ Latency = float | Range | Mapping[tuple[str, str], float | Range]  # what ``Clus
 class Latencies:
     """The latency of each link of a cluster, by its two peers or their places."""
 
-    __slots__ = ("default", "named", "places")
+    __slots__ = ("default", "named", "one_reason", "places")
 
     def __init__(
         self, default: Range, named: Mapping[tuple[str, str], Range] | None = None, places: dict[str, str] | None = None
@@ -25,6 +26,7 @@ class Latencies:
         self.default = default  # of the links that are not named
         self.named = named or {}  # two places or two peers, sorted -> the latency between them, in both directions
         self.places = places or {}  # peer -> its place
+        self.one_reason = False  # in a run of 0.10.0 or earlier, a link kept only its first reason for being cut
 
     @classmethod
     def of_run(cls, meta: Mapping[str, Any]) -> Latencies:
@@ -32,7 +34,9 @@ class Latencies:
         low, high = meta.get("latency") or USUAL
         named = {(a, b): (low, high) for a, b, low, high in meta.get("latencies", ())}
         places = {str(peer): place for place, peers in meta.get("places", {}).items() for peer in peers}
-        return cls((low, high), named, places)
+        built = cls((low, high), named, places)
+        built.one_reason = CORRECTED not in meta
+        return built
 
     def as_meta(self) -> dict[str, Any]:
         """Returns these latencies as JSON data for a recorder's ``meta``."""

@@ -23,9 +23,9 @@ End = Callable[[], Ended | None]  # ends a fault; returns None if another call h
 class RandomFaults:
     """Causes faults drawn from ``seed``, while it is the world's ``random_faults``.
 
-    ``cause(world, verb, *arguments)`` is ``faults.cause``, which this module cannot import."""
+    ``cause(world, verb, *arguments)`` comes from ``faults.py``, which this module cannot import."""
 
-    __slots__ = ("_cause", "_lasting", "_numbers", "_random", "_world", "seed")
+    __slots__ = ("_cause", "_lasting", "_numbers", "_random", "_world", "seed", "stopped")
 
     def __init__(self, world: World, seed: int, cause: Callable[..., None]) -> None:
         self.seed = seed
@@ -34,6 +34,7 @@ class RandomFaults:
         self._random = Seeds(seed).stream("weather")  # the name is part of the seed: another one, other faults
         self._numbers = count()
         self._lasting: dict[int, End] = {}  # the faults that last now, by their number
+        self.stopped: set[tuple[str, str]] = set()  # (verb, peer) where the last kill or freeze was a random one
         world.at(world.now + FIRST_FAULT_DELAY, self._next)
 
     def end(self) -> list[Ended]:
@@ -82,9 +83,10 @@ class RandomFaults:
         if process.frozen or not process.alive:
             return None
         self._cause(self._world, verb, peer)
+        self.stopped.add((verb, peer))
 
         def end() -> Ended | None:
-            if ended():
+            if ended() or (verb, peer) not in self.stopped:
                 return None
             self._cause(self._world, repair, peer)
             return repair, (peer,)
@@ -106,15 +108,21 @@ class RandomFaults:
         intact = [pair for pair in directions if self._world.link(*pair).cut is None]
         if not intact:
             return None
+        own, since = intact, self._world.now
+        if self._world.corrected:  # a direction belongs to the first random fault that cuts it
+            own = [pair for pair in directions if "random" not in self._world.link(*pair).reasons]
         self._cause(self._world, verb, *peers)
-        return lambda: self._heal(intact, peers)
+        return lambda: self._heal(own, peers, since)
 
-    def _heal(self, pairs: list[Pair], peers: tuple[str, ...]) -> Ended | None:
-        """Heal only the links that this fault has cut. Other cuts and partitions stay."""
-        links = self._world.links
-        cut = [pair for pair in pairs if links[pair].cut == "cut"]
+    def _heal(self, pairs: list[Pair], peers: tuple[str, ...], since: float) -> Ended | None:
+        """Heal only the links that the fault of the time ``since`` has cut. Other cuts and partitions stay."""
+        links, reason = self._world.links, "random" if self._world.corrected else "cut"
+        cut = [pair for pair in pairs if reason in links[pair].reasons]
         if not cut:
             return None
+        if any(len(links[pair].reasons) > 1 for pair in cut):  # "heal" would end the user's faults, too
+            self._cause(self._world, "end_cut", since, peers, cut)
+            return None if all(links[pair].cut for pair in cut) else ("heal", peers)
         if all(link.cut is None or pair in cut for pair, link in links.items()):
             self._cause(self._world, "heal")
         else:

@@ -167,6 +167,8 @@ class World:
         self.processes: dict[str, Process] = {}  # By name. A killed process stays here.
         self.writing: set[str] = set()  # The processes that wait for a slow disk.
         self.lost_writes: set[str] = set()  # The processes whose disk has lost acknowledged writes.
+        # By peer: the number of its last start that has left a command on any disk with which this run began.
+        self.stored_lives: dict[str, int] = {}
         self.links: dict[tuple[str, str], SimLink] = {}  # By source and destination. Each is created at its first use.
         self.rules: list[DropRule] = []
         self.random_faults: RandomFaults | None = None  # While they last.

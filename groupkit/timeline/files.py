@@ -24,6 +24,7 @@ the number of events until then. The last two say how much the recorder had drop
 ``factor`` is the factor of the peer's ``reluctant(factor)``. Values are written by ``plain.encode``. A reason is a
 list of a code and plain values, see ``REASONS`` in ``sentences.py``. The same run gives the same bytes.
 
+Version 10 adds the timeouts of queries, and the fault "end_cut". A run without these is saved as version 9.
 In version 8 a strong read also waited for later writes, see ``cluster/replays/old_calls.py``.
 Version 7 also has no rows of the kinds ``caller`` and ``unanswered``, and its clients have no rate and no reads.
 Version 6 also has no ``upcoming`` lines, no rows of the kind ``call``, no ``cluster.client()``, and no ``wake``.
@@ -72,6 +73,7 @@ from groupkit.timeline.verbs import LINK_SETTINGS
 
 FORMAT = "groupkit timeline"
 VERSION = 9
+NEWEST_VERSION = 10  # only for a run that needs it, see ``_version_for``
 GZIP = b"\x1f"  # the first byte of a packed file
 LARGEST, DENSEST = 1 << 30, 100  # a text of more bytes, and of more times the size of the file, is refused
 LONGEST_HEADER, LONGEST_LINE = 1 << 24, 1 << 28  # bytes
@@ -94,7 +96,7 @@ def _lines(recorder: Recorder) -> Iterator[str]:
     """Yields all lines of the file but the checksum."""
     header = {
         "format": FORMAT,
-        "version": VERSION,
+        "version": _version_for(recorder),
         "groupkit": _version(),
         "meta": recorder.meta,
         "end": recorder.now(),
@@ -114,6 +116,18 @@ def _lines(recorder: Recorder) -> Iterator[str]:
     for peer, (factor, times) in recorder.waits.items():
         yield json_line(["waits", peer, factor, times.tolist()])
     yield json_line(["end", len(recorder.rows), len(recorder.sent), len(recorder.fates), _count_waits(recorder)])
+
+
+def _version_for(recorder: Recorder) -> int:
+    """Returns 10 for a run with something that version 9 lacks. All other runs stay readable for groupkit 0.10.0."""
+    calls = [call for _, _, *call in recorder.inputs] + [[verb, *values] for _, _, verb, values in recorder.upcoming]
+    for call in calls:
+        match call:
+            case ("query", _, _, _, _) | ("offline", "query", _, _, _, _):  # the last value is a timeout
+                return NEWEST_VERSION
+    if any(verb == "end_cut" for _, _, _, verb, _ in schema.rows_of_kind(recorder.rows, "fault")):
+        return NEWEST_VERSION
+    return VERSION
 
 
 def _version() -> str:
@@ -334,10 +348,11 @@ class _FileReader:
         if not isinstance(data, dict) or data.get("format") != FORMAT:
             self.refuse('this is no groupkit timeline: its first line has no "format": "groupkit timeline"')
         version = data.get("version")
-        if type(version) is not int or not 1 <= version <= VERSION:
+        if type(version) is not int or not 1 <= version <= NEWEST_VERSION:
             self.refuse(
                 f"the file has version {version!r} of the format, written by groupkit "
-                f"{data.get('groupkit')}; this groupkit reads version 1 to {VERSION}: use that groupkit, or a newer one"
+                f"{data.get('groupkit')}; this groupkit reads version 1 to {NEWEST_VERSION}: "
+                "use that groupkit, or a newer one"
             )
         self.version = version
         try:

@@ -28,7 +28,7 @@ EXAMPLES = {
     "peer": "a", "a": "a", "b": "b", "sides": ["a"], "rate": 2.0, "seconds": 0.25, "name": "loss", "value": 0.5,
     "latency": 0.02, "predicate": lambda message: False,
 }  # fmt: skip
-ONLY_ROWS = {"undrop", "add_peer", "lose_writes"}
+ONLY_ROWS = {"undrop", "add_peer", "lose_writes", "end_cut"}
 CASES = [pytest.param(verb, {}, id=verb) for verb in VERBS]
 CASES += [pytest.param(verb, {"node": textbook.Raft}, id=f"{verb}-nodes") for verb in VERBS if verb in WORLD_VERBS]
 LASTING = [verb for verb in VERBS if undo(verb, "a")]  # tests/browser/test_stand_ins.py has their live pictures

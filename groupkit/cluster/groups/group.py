@@ -175,7 +175,8 @@ class Group(HelpfulHandle):
         """Submit a command now, and return a future that is done when it is committed and applied on this peer.
 
         A follower forwards the command to the leader. The future needs no ``create_task``: to wait for several
-        commands, use ``asyncio.gather(...)``.
+        commands, use ``asyncio.gather(...)``. To cancel the future does not take the command back: the peer goes on
+        with it until its ``timeout``.
 
         Parameters
         ----------
@@ -379,7 +380,8 @@ class Group(HelpfulHandle):
         Raises
         ------
         TransferFailed
-            If ``peer`` has not won after an election timeout. The old leader continues, and the text says why.
+            If ``peer`` has not won after an election timeout. The old leader continues, and the text says why. Also
+            if ``peer`` is the last leader that this peer knows, and no longer leads.
         """
         return voters.administer(self._member, (), (), self._member.name(peer), timeout)
 

@@ -126,9 +126,9 @@ class Member:
         For commands, their status (here ``outcome``, such as "unknown") and ``why`` are recorded.
         """
         self.run.journal("withdraw", self.host.id, number, outcome, why)
-        self.host.requests.withdraw_number(number)
         if outcome:
             self.host.record("command", number, outcome, why)
+        self.host.withdraw(number)
 
     def describe(self) -> str:
         """Returns the state of this peer in words, for a timeout's error and for ``repr``."""

@@ -79,7 +79,7 @@ def ask(member: Member, query: Any, consistency: Consistency | str, timeout: flo
     host, run, text = member.host, member.run, short_repr(query)
     member.check_call(f"query({text})")
     wait = member.wait(f"query({text}) on {host.id}", NO_ANSWER)
-    run.journal_request("query", host.id, query, level.value)
+    run.journal_request("query", host.id, query, level.value, timeout=None if level is Consistency.WEAK else after)
     if not host.process.alive:
         wait.fail(QueryError(f"{host.id} is down, it cannot answer {text}: restart it or ask another peer"))
         return wait
@@ -99,6 +99,7 @@ def ask(member: Member, query: Any, consistency: Consistency | str, timeout: flo
 
     def time_out() -> QueryTimeout:
         host.record("unanswered", number, ("no_answer", after))
+        member.withdraw(number)
         late = f"the strong query {text} on {host.id} was not answered within {after:g} virtual seconds"
         return QueryTimeout(f"{late}; {member.describe()}")
 

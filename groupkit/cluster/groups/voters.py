@@ -12,6 +12,7 @@ from groupkit.cluster.errors import ChangeFailed, admin_error, admin_text, as_ti
 from groupkit.internal.arguments import seconds
 from groupkit.plain import Names, PeerId, Reason, short_repr
 from groupkit.raft.membership import refusal
+from groupkit.raft.protocol import LEADER
 from groupkit.raft.requests import AdminRequest
 from groupkit.runtime.futures import Wait, set_timeout
 from groupkit.runtime.stop_button import indivisible
@@ -56,11 +57,19 @@ def administer(
     def report(outcome: str, why: Reason) -> None:
         if outcome != "done":
             member.fail(wait, admin_error(outcome, reason_text(why), request, host))
-        elif target is not None and run.changes is not None:  # a transfer in a ``Cluster``, not in a plain ``Network``
-            # Wait until a majority follows a leader, so that ``cluster.leader()`` is not None after the await.
-            run.changes.when_followed(PeerId(target), wait)
+        elif target is None:
+            wait.resolve(None)
+        # "done" says only that the target is the last leader that this peer has heard of.
+        elif run.changes is not None:  # in a ``Cluster``, the target is ``cluster.leader()`` after the await
+            run.changes.when_followed(PeerId(target), wait, refuse)
+        elif any(one.id == target and one.process.alive and one.node.role == LEADER for one in member.group_hosts()):
+            wait.resolve(PeerId(target))
         else:
-            wait.resolve(None if target is None else PeerId(target))
+            refuse()
+
+    def refuse() -> None:
+        why = "no longer leads" if run.world.processes[str(target)].alive else "is down"
+        member.fail(wait, admin_error("refused", f"{target} {why}", request, host))
 
     request = AdminRequest(0, add, remove, target, report)  # it gets a number only if the peer is up
     run.journal_request("administer", host.id, add, remove, target, timeout=after)

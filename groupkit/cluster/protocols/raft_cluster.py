@@ -231,8 +231,8 @@ class RaftCluster(RaftProtocol):
                 self.run.pump.errors.raise_in_waiters(error)
 
         def give_up(after: float) -> None:
-            host.requests.withdraw(submission)
             record_step(host, submission, "unknown" if submission.sent else "offline", ("no_answer", after))
+            host.withdraw(submission)
 
         if host.left or not host.process.alive:
             host.record("caller", 0, client)  # 0 is the number of a call that no peer has taken

@@ -32,7 +32,7 @@ For each kind of change alone::
     the same, planned before start   False      True              time of the fault  True
     other rules or config            False      True              0                  True
     rules or config given, but equal False      True              inf                not set
-    other machine or node            True       False             start              True
+    other machine or node            True       True              start              True
     none, but continues_change       True       True              inf                True
 """
 
@@ -117,6 +117,7 @@ def fork(
     The fork repeats the recorded calls, not the code that made them. So your own loops and apps do not react, but
     a ``cluster.client()`` does. A fault that hit the leader hits the same peer, whether it leads or not.
     ``timeline.origin`` of the fork says what was changed, and where the recorded calls no longer fit.
+    A fork is never ``strict``: read its ``violations``.
 
     Parameters
     ----------
@@ -143,7 +144,7 @@ def fork(
         Your protocol, if the recording comes from a file: the class, function or dict that ``Cluster`` was given.
     invariants : list of functions, optional
         Functions of the nodes that must always hold, see ``Cluster``. The default is those of the recording; a file has
-        none.
+        none. A function shares its closure and its global variables with the original run.
     pace : float, optional
         Virtual seconds per second of wall time, once the clock is resumed. The default is as for ``Cluster``.
 
@@ -221,7 +222,7 @@ def fork(
     playback.extend(calls[past_count:])
     # ``timeline`` may itself be a changed fork. Then its upcoming calls were recorded in a run that differs from it.
     continues_change = past_count < len(calls) and bool(timeline.meta.get("changed"))
-    playback.changed |= seed is not None or bool(left_out.text) or continues_change
+    playback.changed |= seed is not None or bool(left_out.text or other_code) or continues_change
     _write_origin(timeline, cluster.recorder, start, left_out, seed, other_code)
     _note_calls(timeline, cluster.recorder, calls)
     note_unchecked_past(timeline, cluster, start)

@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.run import VERBS
 from groupkit.plain import short_repr
+from groupkit.sim.places import Latencies
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.faults import Fault, faults
 from groupkit.timeline.verbs import CUTTING, DESCRIPTIONS
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
     from groupkit.cluster.replays.playback import Call
     from groupkit.timeline.timeline import Timeline
 
-RANDOM_VERBS: Final = frozenset({"kill", "restart", "freeze", "thaw", "isolate", "cut", "heal"})  # of random faults
+RANDOM_VERBS: Final = frozenset({"kill", "restart", "freeze", "thaw", "isolate", "cut", "heal", "end_cut"})
 COLUMNS: Final = ("time", "verb", "peer", "args")  # those that identify a row of ``timeline.faults()``
 MOST_LISTED: Final = 3  # the most faults that a sentence names
 HOW_TO_PICK_A_ROW: Final = """run.faults().query("verb == 'kill'").iloc[0]"""
@@ -64,7 +65,7 @@ def all_faults(calls: Sequence[Call], since: float) -> Omissions:
 
 def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissions:
     """Returns the omissions for ``rows`` of ``timeline.faults()``: one row, a frame, or a list of rows."""
-    recorded = faults(timeline.recorder.rows, timeline.peers, timeline.end)
+    recorded = faults(timeline.recorder.rows, timeline.peers, timeline.end, Latencies.of_run(timeline.meta))
     selected = _faults_in(timeline, recorded, rows)
     given = [fault for fault in selected if fault.verb != "stall"]
     if selected and not given:

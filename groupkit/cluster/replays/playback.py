@@ -149,6 +149,17 @@ class Playback:
         self._reactions.found.update(reactions_of(recording, last_request(self._calls)))
         self._reacted_until = max(self._reactions.found.values()) if "reactions" in recording.meta else math.inf
         self.notes = self._run.notes = ForkNotes(recording, self._recorder, self._reactions)
+        if not self._world.corrected:
+            self._timeouts = {call.time for call in self._calls if call.verb in TIMEOUT_VERBS}
+            self._run.pump.skips_timeout = self._was_cancelled
+
+    def _was_cancelled(self) -> bool:
+        """Whether a timeout that is due now is missing in the recording. Up to 0.10.0, a cancelled future had none."""
+        now = self._world.now
+        as_recorded = not self.changed and len(self._recorder.inputs) == self._input_count
+        if not as_recorded or self._run.notes is None or now >= self._recording.now() - SAME:
+            return False  # ``notes`` is None once a replay has returned, and goes its own way
+        return now not in self._timeouts
 
     def extend(self, calls: Iterable[Call]) -> None:
         """Add calls after those that are still to make."""

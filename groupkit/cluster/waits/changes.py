@@ -14,6 +14,7 @@ To keep a run fast, a host has a listener only if it needs one:
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.invariants import InvariantMonitor
@@ -21,7 +22,7 @@ from groupkit.cluster.waits.obstacles import NO_LEADER, NOT_YET_FOLLOWED, networ
 from groupkit.cluster.waits.outlook import Outlook, Writes
 from groupkit.plain import Names, PeerId
 from groupkit.raft.host import Listener, RaftHost
-from groupkit.raft.types import Cursor, Index
+from groupkit.raft.types import Cursor, Index, Quorum
 from groupkit.runtime.futures import Wait
 from groupkit.runtime.subscriptions import NOT_YET, Check, PositionTopic, Topic
 from groupkit.timeline.analysis.state import leads
@@ -149,12 +150,25 @@ class ClusterChanges(Listener):
             self.leaders.notify(self.leader())
         self._changed()
 
-    def when_followed(self, leader: PeerId, wait: Wait[PeerId]) -> None:
-        """Resolve ``wait`` with ``leader`` once a majority follows a leader, see ``cluster.leader()``."""
-        if self.leader() is not None:
-            wait.resolve(leader)
+    def when_followed(self, leader: PeerId, wait: Wait[PeerId], refuse: Callable[[], None]) -> None:
+        """Resolve ``wait`` with ``leader`` once a majority follows it. Call ``refuse`` if it is replaced first."""
+
+        def check() -> Any:
+            followed = self.leader()
+            if followed == leader:
+                return leader
+            leading = any(host.id == leader and _leads(host) for host in self.live())
+            if leading and followed is not None and self.protocol.quorum is Quorum.BONDED:
+                return leader  # each side of a partition has a leader of its own
+            terms = {host.id: host.node.term for host in self.live()}
+            if not leading or (followed is not None and terms[followed] > terms[leader]):
+                refuse()
+            return NOT_YET
+
+        if check() is NOT_YET:
+            self.subscribe(self.any_change, wait, check)
         else:
-            self.subscribe(self.leaders, wait, lambda followed: NOT_YET if followed is None else leader)
+            wait.resolve(leader)
 
     def fail(self, error: BaseException) -> None:
         """Let all futures of the cluster raise ``error``, since it was closed."""

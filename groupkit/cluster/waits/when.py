@@ -35,6 +35,7 @@ from groupkit.cluster.waits.obstacles import NO_COMMIT, NO_LEADER
 from groupkit.cluster.waits.outlook import Outlook, Writes
 from groupkit.internal.arguments import whole
 from groupkit.plain import Names, PeerId
+from groupkit.raft.host import RaftHost
 from groupkit.raft.protocol import FOLLOWER, LEADER
 from groupkit.raft.types import Cursor, Index, IndexRange
 from groupkit.runtime.futures import Wait
@@ -256,7 +257,10 @@ class CursorWatcher(Conditions, Generic[ValueT]):
         return wait
 
     def changed(self, *, timeout: float | None = None) -> Wait[ValueT]:
-        """Waits until the position differs from that at the call. The result is the new position."""
+        """Waits until the position differs from that at the call. The result is the new position.
+
+        A kill is no change of the committed index. The restart is one, since the index begins at 0 again.
+        """
         wait, before = self._future("changed()", timeout, forwards=True, backwards=True), self._value()
         self._topic().add(wait, lambda value, went_back: value if value != before else NOT_YET)
         return wait
@@ -380,7 +384,11 @@ class ClusterWhen(Conditions, HelpfulHandle):
         return wait
 
     def converged(self, *, timeout: float | None = None) -> Wait[None]:
-        """Waits until all live, linked peers follow one leader and have the same committed index."""
+        """Waits until all live, linked peers follow one leader and have the same committed index.
+
+        In groupkit's own Raft, a new leader first has to commit the entries of earlier leaders. So these peers then
+        have every acknowledged write.
+        """
         self._changes.protocol.require_attributes("converged()", *ELECTION_ATTRIBUTES, "committed")
         wait = self._future("converged()", timeout, writes=Writes.UNKNOWN)
         changes = self._changes
@@ -456,6 +464,9 @@ def _converged(changes: ClusterChanges) -> bool:
         return False
     if len({(host.node.leader, host.node.term, host.committed) for host in linked}) > 1:
         return False
+    for host in linked:  # a new leader does not know at first how much its predecessor has committed (Raft 8)
+        if isinstance(host, RaftHost) and host.node.role == LEADER and host.committed < host.node.read_floor:
+            return False
     # Until their timers run out, the peers still follow a leader that is down or cut off.
     absent = world.processes.keys() - {host.id for host in linked}
     return linked[0].node.leader not in absent

@@ -92,10 +92,8 @@ class Clocks:
         # Rounded up, so that ``int(time.time())`` changes at the same moments in each run.
         real_time = math.ceil(time.time() - now - FRACTION) + FRACTION
         real_monotonic = math.ceil((time.monotonic() - now) * 1000) / 1000
-        self.start = {
-            "time": real_time if given.time is None else given.time,
-            "monotonic": real_monotonic if given.monotonic is None else given.monotonic,
-        }
+        self.start["time"] = real_time if given.time is None else float(given.time)
+        self.start["monotonic"] = real_monotonic if given.monotonic is None else float(given.monotonic)
 
     def outside_apps(self, peer: str = TRUE_CLOCK) -> TimeAndRandom:
         """Returns ``time`` and ``random`` for the queries of ``peer``, or without a peer for invariants and checks."""

@@ -13,15 +13,15 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_right
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
-from groupkit.sim.verbs import Pair
+from groupkit.sim.verbs import Pair, both_ways
 from groupkit.timeline.analysis.links import UNKNOWN, Links
-from groupkit.timeline.schema import KIND
+from groupkit.timeline.schema import KIND, rows_of_kind
 from groupkit.timeline.verbs import CUTTING, DESCRIPTIONS, LINK_VERBS, pairs_cut
 
 if TYPE_CHECKING:
@@ -58,6 +58,9 @@ class Fault:
 
     def ends(self, other: Fault) -> bool:
         """Whether this verb undoes ``other``, or replaces it by another value."""
+        if self.verb == "end_cut":
+            since, peers, _ = self.args
+            return other.verb in CUTTING and (other.peer, *other.args) == tuple(peers) and other.start >= since
         ended_by = DESCRIPTIONS[other.verb].ended_by
         # ``ended_by`` has the verbs that repair ``other``. Such a fault also ends if its verb comes again for the same
         # peer. Faults of the whole network add up instead: a second "drop" leaves the first in effect.
@@ -70,11 +73,13 @@ class Fault:
 
 
 class Faults:
-    """Tracks the faults in effect (``lasting``) and the ``links``. ``built`` has the network's initial latencies."""
+    """Tracks the faults in effect (``lasting``) and the ``links``. ``built`` has the network's initial latencies.
 
-    def __init__(self, peers: Iterable[str], built: Latencies = UNKNOWN) -> None:
-        self._peers = list(peers)
-        self.links = Links(self._peers, built)
+    ``later`` names those of the ``peers`` that are added later. An isolation before that does not cut their links."""
+
+    def __init__(self, peers: Collection[str], built: Latencies = UNKNOWN, later: Collection[str] = ()) -> None:
+        self._peers = [peer for peer in peers if peer not in later]
+        self.links = Links(peers, built)
         self.lasting: list[Fault] = []
         self.newest: Fault | None = None  # of the last row, even if that is a repair or is over at once
 
@@ -86,13 +91,17 @@ class Faults:
         for other in self.lasting:
             if fault.ends(other):
                 other.finish(time)
-                if peer is None:  # end only one: "undrop" removes one of two equal drop rules
+                if peer is None or verb == "end_cut":  # end only one of two equal drop rules, or of two equal cuts
                     break
         if verb in LINK_VERBS:
             self.links.take(row)
+            if verb == "add_peer" and peer not in self._peers:
+                self._peers.append(peer)
             for other in self.lasting:
                 if other.verb in CUTTING:
-                    other.pairs.intersection_update(self.links.cut)
+                    if (verb, other.verb) == ("add_peer", "partition"):
+                        other.pairs.update(both_ways(peer, args))
+                    other.pairs.intersection_update(self._still_cut(other.verb))
                     if not other.pairs or verb == other.verb == "partition":  # a partition replaces the one before
                         other.finish(time)
         self.lasting = [other for other in self.lasting if other.open]
@@ -102,6 +111,12 @@ class Faults:
                 fault.all_pairs = frozenset(fault.pairs)
             self.lasting.append(fault)
         return fault
+
+    def _still_cut(self, verb: str) -> Iterable[Pair]:
+        """Returns the directions that are cut for the reason which a fault with this verb gives them."""
+        if self.links.built.one_reason:
+            return self.links.cut
+        return self.links.cut_by["partition" if verb == "partition" else "cut"]
 
 
 class FaultMark(NamedTuple):
@@ -190,14 +205,16 @@ def _sets_same_value(new: Fault, old: Fault) -> bool:
     return new.verb == "set_latency" or bool(DESCRIPTIONS[new.verb].normal)
 
 
-def faults(rows: Iterable[Row], peers: Sequence[str], end: float) -> list[Fault]:
+def faults(rows: Iterable[Row], peers: Sequence[str], end: float, built: Latencies = UNKNOWN) -> list[Fault]:
     """Returns every fault, repair and stall, in order. A fault that is still open ends at ``end``."""
-    reader = Faults(peers)
+    rows = [row for row in rows if row[KIND] in ("fault", "stall")]
+    added = {peer for _, _, peer, verb, _ in rows_of_kind(rows, "fault") if verb == "add_peer"}
+    reader = Faults(peers, built, added)
     all_faults = []
     for row in rows:
         if row[KIND] == "fault":
             all_faults.append(reader.take(row))
-        elif row[KIND] == "stall":
+        else:
             time, _, _, seconds = row
             all_faults.append(Fault("stall", None, (seconds,), time, time, open=False))
     for fault in all_faults:

@@ -24,13 +24,15 @@ UNKNOWN = Latencies((0.0, 0.0))  # for readers that need only the changes, and n
 class Links:
     """A reader for the links that differ from how the network was built. ``built`` has the latencies at first."""
 
-    __slots__ = ("_latency", "_peers", "built", "cut", "tuned")
+    __slots__ = ("_latency", "_peers", "_sides", "built", "cut", "cut_by", "tuned")
 
     def __init__(self, peers: Iterable[str], built: Latencies = UNKNOWN) -> None:
         self._peers = list(peers)
         self.built = built
         self._latency: tuple[float, float] | None = None  # of all links, if it was set since
-        self.cut: dict[Pair, str] = {}  # direction -> why it is cut: "cut" or "partition"
+        self._sides: tuple[Any, ...] = ()  # of the last partition
+        self.cut_by: dict[str, set[Pair]] = {"cut": set(), "partition": set()}  # a direction may have both reasons
+        self.cut: dict[Pair, str] = {}  # direction -> the older of its reasons
         self.tuned: dict[Pair, dict[str, Any]] = {}  # direction -> all its settings, if any of them was changed
 
     def built_settings(self, pair: Pair) -> dict[str, Any]:
@@ -40,12 +42,6 @@ class Links:
     def carries(self, pair: Pair) -> bool:
         """Whether a message can get through in one direction."""
         return pair not in self.cut and (pair not in self.tuned or self.tuned[pair]["loss"] < 1)
-
-    def copy(self) -> Links:
-        """Returns a copy that takes further rows independently."""
-        other = Links(self._peers, self.built)
-        other.cut, other.tuned = dict(self.cut), {pair: dict(tuned) for pair, tuned in self.tuned.items()}
-        return other
 
     def take(self, row: Row) -> bool:
         """Applies the next row. Returns whether a link may have changed."""
@@ -64,17 +60,32 @@ class Links:
         elif verb == "partition":
             self._partition(args)
         elif verb == "add_peer":  # its links are whole, except those to ``args``, the other side of a partition
-            self.cut = {pair: why for pair, why in self.cut.items() if peer not in pair}
-            self.cut |= dict.fromkeys(both_ways(peer, args), "partition")
-        elif verb == "heal" and peer is None:
-            self.cut.clear()
+            self._heal([pair for pair in self.cut if peer in pair])
+            self._cut(both_ways(peer, args), "partition")
         elif verb == "heal":
-            for pair in both_ways(peer, args):
-                self.cut.pop(pair, None)
+            self._heal(list(self.cut) if peer is None else both_ways(peer, args))
+        elif verb == "end_cut":
+            _, _, pairs = args
+            self._heal(pairs, ["cut"])
         else:  # such as "cut" and "isolate"
-            for pair in pairs_cut(verb, peer, args, self._peers):
-                self.cut.setdefault(pair, "cut")
+            self._cut(pairs_cut(verb, peer, args, self._peers), "cut")
         return True
+
+    def _cut(self, pairs: Iterable[Pair], why: str) -> None:
+        for pair in pairs:
+            if not (self.built.one_reason and pair in self.cut):
+                self.cut_by[why].add(pair)
+                self.cut.setdefault(pair, why)
+
+    def _heal(self, pairs: Iterable[Pair], reasons: Sequence[str] = ("cut", "partition")) -> None:
+        """Takes these reasons from the directions. One that has another reason stays cut."""
+        for pair in pairs:
+            self.cut.pop(pair, None)
+            for why, directions in self.cut_by.items():
+                if why in reasons:
+                    directions.discard(pair)
+                elif pair in directions:
+                    self.cut[pair] = why
 
     def _tune(self, pair: Pair, name: str, value: Any) -> None:
         built = self.built_settings(pair)
@@ -86,11 +97,10 @@ class Links:
     def _partition(self, sides: Sequence[Sequence[str]]) -> None:
         """Replaces an earlier partition by this one. Links that were cut one by one stay cut."""
         side_of = {peer: number for number, side in enumerate(sides) for peer in side}
-        for a, b in permutations(self._peers, 2):
-            if side_of.get(a) != side_of.get(b):
-                self.cut.setdefault((a, b), "partition")
-            elif self.cut.get((a, b)) == "partition":
-                del self.cut[a, b]
+        across = [(a, b) for a, b in permutations(self._peers, 2) if side_of.get(a) != side_of.get(b)]
+        self._sides = tuple(sides)
+        self._heal(self.cut_by["partition"].difference(across), ["partition"])
+        self._cut(across, "partition")
 
     def verbs_after(self, rows: Iterable[Row]) -> Iterator[tuple[str | None, str, tuple[Any, ...]]]:
         """Yields the faults and repairs (peer, verb, arguments) that must follow ``rows`` to lead to these links.
@@ -100,10 +110,9 @@ class Links:
         before = Links(self._peers, self.built)
         for row in rows:
             before.take(row)
-        healed = before.cut.keys() - self.cut.keys()
-        for a, b in sorted({(min(pair), max(pair)) for pair in healed}):
-            yield a, "heal", (b,)  # this heals both directions, so one that is still cut has to be cut again
-            yield from ((src, "cut", (dst, "one way")) for src, dst in ((a, b), (b, a)) if (src, dst) in self.cut)
+        for peer, verb, args in self._repairs_of(before):
+            before.take((0.0, "fault", peer, verb, args))
+            yield peer, verb, args
         if self._latency is not None:  # it overwrites the latency of every link, so single links come after it
             before.take((0.0, "fault", None, "set_latency", self._latency))
             yield None, "set_latency", self._latency
@@ -112,6 +121,17 @@ class Links:
             for name in LINK_SETTINGS:
                 if tuned[name] != was[name]:
                     yield src, "link", (dst, name, tuple(tuned[name]) if name == "latency" else tuned[name])
+
+    def _repairs_of(self, before: Links) -> Iterator[tuple[str | None, str, tuple[Any, ...]]]:
+        """Yields the verbs that take the surplus reasons from ``before``. The caller applies each to it at once."""
+        for why in ("cut", "partition"):
+            if why == "partition" and self.cut_by[why] - before.cut_by[why]:  # the heals of cuts have made holes in it
+                yield None, "partition", self._sides
+            for a, b in sorted({(min(pair), max(pair)) for pair in before.cut_by[why] - self.cut_by[why]}):
+                yield a, "heal", (b,)  # this heals both directions, so one that is still cut has to be cut again
+                for src, dst in both_ways(a, [b]):
+                    if (src, dst) in self.cut_by["cut"]:
+                        yield src, "cut", (dst, "one way")
 
     def as_lists(self) -> list[list[Any]]:
         """Returns ``[source, destination, why it is cut]`` for the browser, and the settings if one was changed."""

@@ -1,0 +1,241 @@
+"""Bursts of distinct commands and queries under forced elections and bad links, against the test's own ledger.
+
+A storm hardly has several open commands of one peer through two changes of leader, and it checks linearizability,
+which allows any order among open commands. It neither replaces disks nor counts messages.
+"""
+
+import asyncio
+from random import Random
+
+import pytest
+
+from groupkit import (
+    Cluster,
+    CommandLost,
+    ConsensusConfig,
+    GroupKey,
+    MemoryLog,
+    Network,
+    Offline,
+    QueryError,
+    Rules,
+    SqliteLog,
+    StateMachine,
+    replay,
+)
+from tests.helpers import led, others, virtual
+
+
+class Items(StateMachine):
+    def __init__(self):
+        self.items = []
+
+    def apply(self, command, ctx):
+        self.items.append(command)
+        return command
+
+    def query(self, query):
+        return len(self.items)
+
+
+def disturb(cluster, random):
+    names = others(cluster)
+    a, b = random.sample(names, 2)
+    match random.choices(["split", "heal", "elect", "crash", "link", "disk", "none"], [12, 6, 18, 3, 8, 1, 40])[0]:
+        case "split":
+            cluster.partition(random.sample(names, random.randint(1, len(names) // 2)))
+        case "heal":
+            cluster.heal()
+        case "elect":
+            cluster.timeout_now(a)
+        case "crash":
+            cluster.kill(a)
+            cluster.restart(a)
+        case "link":
+            setattr(cluster.link(a, b), random.choice(["loss", "duplicate", "reorder"]), random.choice([0.1, 0.4]))
+        case "disk":
+            cluster.slow_disk(a, 0.02)
+
+
+async def check_ledger(seed, **settings):
+    random = Random(seed)
+    config = ConsensusConfig(snapshot_every=random.choice([None, None, 10]), **settings)
+    cluster = Cluster(random.choice([3, 5, 5]), machine=Items, seed=seed, config=config)
+    writes, reads = {}, {}
+    for step in range(100):
+        disturb(cluster, random)
+        peer = random.choice(list(cluster))
+        for number in range(random.randint(0, 4)):
+            value, timeout = (str(peer.id), step, number), random.choice([None, None, None, 0.03, 1])
+            if random.random() < 0.2:
+                future = reads[value] = peer.group.query(value, timeout=timeout)
+            else:
+                future = writes[value] = peer.group.execute(value, timeout=timeout)
+            if random.random() < 0.1:
+                future.cancel()
+        await cluster.clock.sleep(random.choice([0.005, 0.02, 0.05, 0.3, 1]))
+        assert len(cluster.in_flight()) < 200
+    cluster.recover()
+    await cluster.clock.sleep(20)
+
+    applied = cluster["a"].node.machine.items
+    assert len(set(applied)) == len(applied)
+    for name in others(cluster):
+        own = [value for value in applied if value[0] == name]
+        assert own == sorted(own)
+    recorded = {operation.input: operation for operation in cluster.history(failed=True)}
+    for value, future in writes.items():
+        if future.cancelled():
+            continue
+        if future.exception() is None:
+            assert value in applied
+            assert list(future.result().results) in ([value], [])  # a snapshot has no results
+        elif isinstance(future.exception(), Offline | CommandLost):
+            assert value not in applied
+            assert recorded[value].output in ("offline", "lost")
+        else:
+            assert recorded[value].ret is None
+    for value, future in reads.items():
+        if not future.cancelled():
+            assert recorded[value].output == ("unanswered" if future.exception() else future.result().result)
+    assert not cluster.violations
+    return cluster
+
+
+@pytest.mark.sampled(6)
+@pytest.mark.parametrize("seed", range(40))
+@virtual
+async def test_diss_6_3_each_acknowledged_command_is_applied_once_and_in_its_peers_order(seed):
+    cluster = await check_ledger(seed)
+    assert replay(cluster.timeline).timeline.digest() == cluster.timeline.digest()
+
+
+@pytest.mark.long
+@virtual
+async def test_diss_6_3_the_ledger_holds_for_many_seeds():
+    for seed in range(40, 340):
+        await (await check_ledger(seed)).close()
+
+
+@pytest.mark.parametrize("last_leader", ["c", "e"])
+@pytest.mark.parametrize("duplicate", [0, 1])
+@virtual
+async def test_diss_6_3_overwritten_commands_are_sent_again_in_their_order(duplicate, last_leader):
+    cluster = Cluster(5, machine=Items, seed=1)
+    group = cluster["e"].group
+    writes = [group.execute(number) for number in (1, 2, 3)]
+    cluster.timeout_now("a")
+    await group.when().leader_is("a")
+    cluster.kill("a")  # with the first forward
+    cluster.restart("a")
+    await cluster.clock.sleep(1)
+    cluster.timeout_now("b")
+    await group.when().leader_is("b")
+    cluster.partition({"b", "e"})  # b appends the second, and cannot commit it
+    await cluster.clock.sleep(0.2)
+    cluster.timeout_now("c")
+    await cluster["c"].group.when().is_leader()
+    cluster.link("e", "c").duplicate = duplicate
+    if last_leader == "e":  # it gets c's entry but no commit, and then appends a command of its own
+        cluster.drop(lambda message: message.dst == "c" and message.payload.get("ok"))
+    cluster["c"].group.execute(0)
+    cluster.heal()
+    if last_leader == "e":
+        await group.when().log().reverted()
+        cluster.timeout_now("e")
+        await group.when().is_leader()
+        writes.append(group.execute(4))
+    await asyncio.gather(*writes, return_exceptions=True)
+    await cluster.clock.sleep(1)
+    assert cluster["e"].node.machine.items == ([0, 1, 2, 3] if last_leader == "c" else [0, 4])
+
+
+@pytest.mark.parametrize("duplicate", [0, 0.1, 1])
+@virtual
+async def test_forwards_do_not_multiply(duplicate):
+    cluster, leader = await led(latency=0.05)
+    follower = others(cluster, leader)[0]
+    cluster.link(leader, follower).duplicate = cluster.link(follower, leader).duplicate = duplicate
+    cluster.client(rate=100, peer=follower)
+    for _ in range(20):
+        await cluster.clock.sleep(0.5)
+        under_way = sum(message.kind.startswith("forward") for message in cluster.in_flight())
+        assert under_way <= (8 if duplicate else 2)  # a forward and its retry; each may double twice
+
+
+@pytest.mark.parametrize("method", ["execute", "query"])
+@pytest.mark.parametrize("earlier_timeout", [1, 3, 5])
+@virtual
+async def test_a_request_that_has_ended_does_not_shorten_the_search_for_a_leader(method, earlier_timeout):
+    cluster = Cluster(3, machine=Items)
+    cluster.isolate("a")
+    request = getattr(cluster["a"].group, method)
+    with pytest.raises(TimeoutError):
+        await request(1, timeout=earlier_timeout)
+    with pytest.raises((Offline, QueryError)):
+        await request(2)
+    assert cluster.clock.now - earlier_timeout >= 4
+
+
+@pytest.mark.parametrize("method", ["execute", "query"])
+@pytest.mark.parametrize("lost", ["forward", "forward_reply"])
+@virtual
+async def test_a_request_that_has_ended_does_not_hold_back_the_next(method, lost):
+    cluster, leader = await led(machine=Items, latency=0.01)
+    group = cluster[others(cluster, leader)[0]].group
+    rule = cluster.drop(lambda message: message.kind == lost)
+    group.execute(1, timeout=0.1)
+    await cluster.clock.sleep(0.015)
+    rule.remove()
+    await getattr(group, method)(2, timeout=0.13)
+
+
+@pytest.mark.parametrize("kind", ["cluster", "network"])
+@pytest.mark.parametrize("seed", range(3))
+@virtual
+async def test_diss_6_3_commands_are_applied_after_a_disk_was_replaced(seed, kind, tmp_path):
+    random, ledger = Random(seed), []
+    config = ConsensusConfig(voters=list("abc"), snapshot_every=[None, 2][seed % 2])
+
+    def disk(name):
+        return SqliteLog(tmp_path / name)
+
+    for day in range(4):
+        network = Cluster(3, machine=Items, config=config, storage=disk) if kind == "cluster" else Network()
+        writes = []
+        for name in random.sample("abc", 3):
+            if kind == "network":
+                builder = network.peer(name).groups().with_key(GroupKey.from_secret("x")).with_state_machine(Items())
+                builder.with_log_storage(disk(name)).with_consensus_config(config).join()
+            ledger.append((day, name))
+            writes.append(network.peer(name).group.execute(ledger[-1]))
+        await asyncio.gather(*writes)
+        await network.clock.sleep(1)
+        assert sorted(network.peer("a").node.machine.items) == sorted(ledger)
+        await network.close()
+        (tmp_path / random.choice("abc")).unlink()
+
+
+@pytest.mark.parametrize("fault", [("heal",), ("slow_disk", "b", 0.01), ("isolate", "b")])
+@virtual
+async def test_7_a_snapshot_writes_no_vote_that_the_rules_keep_off_the_disk(fault):
+    disks = {name: MemoryLog() for name in "abc"}
+    config, rules = ConsensusConfig(snapshot_every=1), Rules(votes_persisted=False)
+    cluster = Cluster(3, machine=Items, config=config, rules=rules, storage=disks.get)
+    cluster.timeout_now("a")
+    await cluster.when().converged()
+    cluster.at(0, *fault)
+    await cluster["a"].group.execute(1)
+    cluster.heal()
+    await cluster.clock.sleep(1)
+    assert [disk.read()[1:3] for disk in disks.values()] == [(None, 1)] * 3
+
+
+@virtual
+async def test_a_posted_command_that_fails_is_logged_and_the_script_goes_on(caplog):
+    cluster = Cluster(3, machine=Items)
+    cluster.kill("a")
+    cluster.post(cluster["a"].group.execute, 1)
+    await cluster.clock.sleep(1)
+    assert "post(execute) has failed" in caplog.text
+    assert "a is down" in caplog.text
