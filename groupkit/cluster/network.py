@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from enum import Enum
 from functools import partial
+from itertools import permutations
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Never, Self
 
@@ -26,7 +27,7 @@ from groupkit.cluster.protocols.raft import RaftProtocol
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
 from groupkit.cluster.run import VERBS, Run
 from groupkit.cluster.waits.standstill import standstill
-from groupkit.internal.arguments import check_function, check_switch, latency_range, seconds
+from groupkit.internal.arguments import check_function, check_switch, fraction, latency_range, seconds
 from groupkit.internal.interruptible import interruptible
 from groupkit.plain import PeerId
 from groupkit.runtime.clock import Clock, checked_pace
@@ -68,7 +69,9 @@ SUGGESTED_CALLS: Final = {
     **dict.fromkeys(("run", "run_for"), "await cluster.clock.advance(seconds)"),
     **dict.fromkeys(("reset", "clear"), "cluster.recover(), which ends all faults. A new Cluster(...) begins at 0 s"),
     "groups": "network.peer(name).groups()",
-    "loss": "cluster.link(a, b).loss",
+    "loss": "cluster.set_loss(fraction), or cluster.link(a, b).loss for one link",
+    "network": "the cluster itself, as in cluster.set_loss(fraction) or cluster.partition({a, b})",
+    "slow": "cluster.set_latency(seconds, peer=...) for a peer's links, or cluster.slow_disk(peer, seconds)",
     "speed": "cluster.clock.pace",
     "links": "cluster.link(a, b)",
     "remove_peer": "group.remove_voter(peer), and then cluster[peer].group.leave()",
@@ -482,15 +485,48 @@ class Network(HelpfulHandle):
         """
         self._run.do("spread_timers")
 
-    def set_latency(self, latency: float | tuple[float, float] | None) -> None:
-        """Set the latency of all links. Messages that are on their way keep their time of arrival.
+    def set_latency(self, latency: float | tuple[float, float] | None, peer: Any = None) -> None:
+        """Set the latency of all links, or of one peer's. Messages that are on their way keep their time of arrival.
 
         Parameters
         ----------
         latency : float, (float, float) or None
             Seconds, or a range (low, high) to draw from. None restores the latencies with which the links were built.
+        peer : str or Peer, optional
+            Makes only this peer slow: it sets both directions of each link that the peer has now.
         """
-        self._run.do("set_latency", latency)
+        if peer is None:
+            self._run.do("set_latency", latency)
+            return
+        bounds = None if latency is None else latency_range(latency)
+        for link in self._links_of(peer, "set_latency"):
+            low, high = bounds or self._world.built.between(link.src, link.dst)
+            if (link.low, link.span) != (low, high - low):
+                self._run.do("link", link.src, link.dst, "latency", (low, high))
+
+    def set_loss(self, loss: float, peer: Any = None) -> None:
+        """Set the packet loss of all links, or of one peer's, until ``recover()`` or ``set_loss(0)``.
+
+        ``timeline.faults()`` gets a row "link" for each direction. A peer that is added later has links without loss.
+
+        Parameters
+        ----------
+        loss : float
+            The fraction of the messages that is lost, from 0 to 1.
+        peer : str or Peer, optional
+            Sets only the links of this peer, in both directions.
+        """
+        loss = fraction(loss, "loss")
+        for link in self._links_of(peer, "set_loss"):
+            if link.loss != loss:
+                self._run.do("link", link.src, link.dst, "loss", loss)
+
+    def _links_of(self, peer: Any, call: str) -> list[links.SimLink]:
+        """Returns both directions of each link of ``peer``, or of all links for None. ``call`` is for errors."""
+        self._pump.check_caller(call)
+        name = None if peer is None else faults.name_of(self._world, peer)
+        pairs = permutations(sorted(self._world.processes), 2)
+        return [self._world.link(*pair) for pair in pairs if name is None or name in pair]
 
     def random_faults(self, seed: int = FAULT_SEED) -> None:
         """Kill, freeze, isolate and cut peers at random, until ``end_random_faults()``.
@@ -550,7 +586,7 @@ class Network(HelpfulHandle):
             The arguments of the fault or of the function.
         """
         after = seconds(seconds_from_now, "at(seconds, ...)", zero=True)
-        verb = self._verb_or_function(verb)
+        verb = self._verb_or_function(verb, arguments)
         if callable(verb):
             self._call_at(after, verb, arguments)
             return
@@ -561,10 +597,12 @@ class Network(HelpfulHandle):
         for checked in calls:
             self._run.plan(verb, checked, after)
 
-    def _verb_or_function(self, verb: Any) -> Any:
+    def _verb_or_function(self, verb: Any, arguments: tuple[Any, ...]) -> Any:
         """Returns the name of a fault, or else a function: ``self.kill`` gives "kill", "recover" gives the method."""
         if getattr(verb, "__self__", None) is self and verb.__name__ in VERBS:
-            return verb.__name__
+            verb = verb.__name__
+        if verb == "set_loss" or (verb == "set_latency" and len(arguments) > 1):  # these set the links one by one
+            return getattr(self, verb)
         if verb in ("recover", "add_peer") and hasattr(self, verb):  # not in ``VERBS``; only a cluster adds peers
             return getattr(self, verb)
         return verb
@@ -579,6 +617,13 @@ class Network(HelpfulHandle):
             )
         if isinstance(owner, Handle):  # a method of groupkit, such as ``group.execute``
             check_function(function, f"at(seconds, {name}, ...) calls {name}(...)", *arguments)
+            if owner is self and name in ("set_loss", "set_latency"):  # refused now, as for any other fault
+                value, *peer = arguments
+                self._links_of(peer[0] if peer else None, name)
+                if name == "set_loss":
+                    fraction(value, "loss")
+                else:
+                    faults.check_latency(self._world, value)
             # Every function gets the network first. For a method of this network, that is its ``self``.
             if owner is self:
                 function = getattr(type(self), name)
@@ -615,7 +660,7 @@ class Network(HelpfulHandle):
             The arguments of the fault or of the function.
         """
         loop = self._pump.loop_for_threads()
-        verb = verb if callable(verb) else self._verb_or_function(verb)
+        verb = verb if callable(verb) else self._verb_or_function(verb, arguments)
         if callable(verb):
             check_function(verb, "post(function, ...) calls it with the arguments that follow", *arguments)
             loop.call_soon_threadsafe(posted_calls.call, self._pump, verb, arguments)
@@ -784,7 +829,7 @@ class Network(HelpfulHandle):
         if name == "committed":
             return "cluster[peer].group.committed(), or cluster.timeline.committed() for all peers over time"
         for place, kind in (("cluster[peer].group", Group), ("cluster.clock", Clock), ("cluster.timeline", Timeline)):
-            if hasattr(kind, name):
+            if hasattr(kind, name) and name != "network":  # ``group.network`` is this object
                 return f"{place}.{name}"
         return SUGGESTED_CALLS.get(name, "")
 

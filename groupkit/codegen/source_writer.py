@@ -197,8 +197,12 @@ def _record_arguments(value: Any) -> Arguments | None:
             return None
     else:
         return None
-    is_ours = package_of(kind) == "groupkit"  # ``KeyValue.Put('x', 1)`` is clear without names
-    return [("" if is_ours else name, getattr(value, name)) for name in names]
+    if package_of(kind) != "groupkit":
+        return [(name, getattr(value, name)) for name in names]
+    # ``KeyValue.Put('x', 1)`` is clear without names. A field that needs its name is left out if it has its default.
+    by_name = {field.name: field.default for field in fields(kind) if field.kw_only} if is_dataclass(kind) else {}
+    arguments = [("", getattr(value, name)) for name in names if name not in by_name]
+    return arguments + [(name, getattr(value, name)) for name in by_name if getattr(value, name) != by_name[name]]
 
 
 def _remakes(arguments: Arguments, record: Any) -> bool:

@@ -55,6 +55,9 @@ class ConsensusConfig:
         The names of the voters. A peer that is not among them is an observer.
     snapshot_every : int, optional
         A peer replaces its log by a snapshot after this many applied commands (Raft 7). By default it never does.
+    pipelining : bool, default False
+        Whether appends, the committed index and forwarded commands are sent without waiting for earlier answers, as in
+        etcd (diss. 10.2.2). Switch it on to measure the latency of writes. A run then has more messages.
 
     Raises
     ------
@@ -74,6 +77,7 @@ class ConsensusConfig:
     quorum: Quorum | str | None = None
     voters: tuple[str, ...] | None = None
     snapshot_every: int | None = None
+    pipelining: bool = field(default=False, kw_only=True, repr=False)
     quorum_named: bool = field(init=False, repr=False, compare=False, default=False)  # whether ``quorum`` was given
 
     _unlisted = ("delay_named", "quorum_named")  # for ``Cluster``, not for users
@@ -86,6 +90,12 @@ class ConsensusConfig:
             del names[names.index("_unnamed") :]
         vars(self)["_unnamed"] = settings.get("_unnamed", OF_THE_CLUSTER).difference(names)
         return self
+
+    def __repr__(self) -> str:
+        shown = [f"{setting.name}={getattr(self, setting.name)!r}" for setting in fields(self) if setting.repr]
+        if self.pipelining:
+            shown.append("pipelining=True")
+        return f"{type(self).__qualname__}({', '.join(shown)})"
 
     def __dir__(self) -> list[str]:
         return [name for name in super().__dir__() if name not in self._unlisted]
@@ -111,6 +121,7 @@ class ConsensusConfig:
         put(self, "max_missed_heartbeats", _at_least_one(self.max_missed_heartbeats, "max_missed_heartbeats"))
         if self.snapshot_every is not None:
             put(self, "snapshot_every", _at_least_one(self.snapshot_every, "snapshot_every"))
+        check_switch(self.pipelining, "pipelining")
         if self.election_timeout <= self.heartbeat_interval:
             raise ValueError(
                 f"election_timeout ({self.election_timeout} s) must be above heartbeat_interval "
@@ -166,10 +177,12 @@ class ConsensusConfig:
         return self.heartbeat_interval - jitter, self.heartbeat_interval
 
     def as_dict(self) -> dict[str, Any]:
-        """Returns the configuration as plain data, for files and for the ``GroupId``."""
+        """Returns the configuration as plain data, for files and the ``GroupId``. ``pipelining`` is in it if on."""
         plain = {setting.name: getattr(self, setting.name) for setting in fields(self) if setting.init}
         plain["quorum"] = self.quorum.value if isinstance(self.quorum, Quorum) else self.quorum
         plain["voters"] = None if self.voters is None else [str(voter) for voter in self.voters]
+        if not self.pipelining:
+            del plain["pipelining"]
         return plain
 
     def identity(self) -> str:
@@ -177,7 +190,7 @@ class ConsensusConfig:
 
         A field that a later version adds is part of it only if it differs from its default, so that disks of earlier
         versions still belong to their group."""
-        default, settings = ConsensusConfig().as_dict(), self.as_dict().items()
+        default, settings = {"pipelining": False, **ConsensusConfig().as_dict()}, self.as_dict().items()
         return repr(sorted((name, value) for name, value in settings if name in _IN_EVERY_ID or value != default[name]))
 
 

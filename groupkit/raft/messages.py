@@ -185,6 +185,23 @@ class ForwardReply(Message):
 
 
 @dataclass(slots=True, eq=False, repr=False)
+class PipelinedForward(Forward):
+    """A forward that follows unanswered ones. The leader takes it only if it has the earlier command ``after``."""
+
+    after: Ident
+
+
+@dataclass(slots=True, eq=False, repr=False)
+class ForwardGap(ForwardReply):
+    """The leader has refused the ``PipelinedForward`` that ends with the command ``serial``. ``places`` is empty."""
+
+    serial: int
+
+    def brief(self) -> str:
+        return f"refused, since an earlier command is missing, term {self.term}"
+
+
+@dataclass(slots=True, eq=False, repr=False)
 class Read(Message):
     """A follower asks for a read index: how far it has to apply before it answers a strong query (diss. 6.4)."""
 

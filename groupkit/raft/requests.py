@@ -13,24 +13,32 @@ one that several leaders may have received becomes pending again.
 Commands keep their order. A strong read is held while a command that was submitted before it is pending, so that
 it does not overtake that command. It waits for no later one: beside a busy client some command is always pending. Admin
 requests go one at a time.
+
+A forward has all pending commands, and the next one waits for its answer. With pipelining, new commands follow at once,
+and name the command before them. A leader that lacks that one refuses them, and then gets all pending commands again.
 """
 
 from __future__ import annotations
 
 import math
-from bisect import insort
+from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from itertools import repeat
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
-from groupkit.raft.messages import ChangeVoters, Forward, Message, Read, Transfer
+from groupkit.raft.messages import ChangeVoters, Forward, Message, PipelinedForward, Read, Transfer
 from groupkit.raft.protocol import LEADER, Raft
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason
     from groupkit.raft.log import Entry, Ident
+
+# A pipelined forward repeats up to so many unanswered commands, so that one lost message delays no later command.
+REPEATED_COMMANDS: Final = 3
+_serial_of: Final = attrgetter("serial")
+_index_of: Final = attrgetter("index")
 
 
 @dataclass(slots=True, eq=False)
@@ -106,6 +114,7 @@ class ClientRequests:
     __slots__ = (
         "admin", "admin_serial", "astray", "busy", "client", "corrected", "held_reads", "leaderless_reads",
         "leaderless_retries", "node", "pending", "proposed", "reads", "serial", "tries", "tries_of_reads", "waiting",
+        "forwarded", "forwarded_together",
     )  # fmt: skip
 
     def __init__(self, node: Raft, client: str, corrected: bool = True) -> None:
@@ -122,6 +131,8 @@ class ClientRequests:
         self.admin: list[AdminRequest] = []  # one after another: only the first one is sent
         self.admin_serial = 0
         self.busy = False  # a forward is on its way and not answered
+        self.forwarded = 0  # the newest serial at the last forward
+        self.forwarded_together = 0  # the same at the last forward of all pending commands
         # after so many timeouts in a row without a leader, requests fail; that is longer than an election takes
         config = node.config
         election = config.election_timeout + config.election_timeout_jitter
@@ -243,10 +254,34 @@ class ClientRequests:
 
     def _forward(self) -> None:
         node = self.node
-        if self.pending and not self.busy and node.leader in node.peers:
-            entries = [entry for submission in self.pending for entry in self._hand_out(submission)]
-            self.busy = True
-            node.out.append((str(node.leader), Forward(node.term, entries)))
+        if not self.pending or node.leader not in node.peers:
+            return
+        if not self.busy:
+            first = 0
+        elif node.config.pipelining and self.pending[-1].serial > self.forwarded:
+            first = bisect_left(self.pending, self.forwarded + 1 - REPEATED_COMMANDS, key=_serial_of)
+        else:
+            return
+        entries = [entry for submission in self.pending[first:] for entry in self._hand_out(submission)]
+        self.busy, self.forwarded = True, self.serial
+        if first == 0:
+            self.forwarded_together = self.serial
+            message = Forward(node.term, entries)
+        else:
+            message = PipelinedForward(node.term, entries, (self.client, self.pending[first - 1].serial))
+        node.out.append((str(node.leader), message))
+
+    def mend_gap(self, serial: int) -> None:
+        """Forward all pending commands, unless that was done after the refused forward, which ended with ``serial``."""
+        if serial > self.forwarded_together:
+            self.busy = False
+            self.flush()
+
+    def _pending_up_to(self, serial: int) -> list[ClientSubmission]:
+        """Returns the pending submissions that can have this serial or a lower one. Hundreds may follow them."""
+        if not self.corrected:  # they may be out of order
+            return list(self.pending)
+        return self.pending[: bisect_right(self.pending, serial, key=_serial_of)]
 
     def _ends_forward(self) -> bool:
         """Stop waiting for the answer to a forward if none of its commands is pending. Returns whether it has stopped.
@@ -390,7 +425,7 @@ class ClientRequests:
     def placed(self, places: Sequence[tuple[int, int, int]]) -> None:
         """Take the leader's answer: (serial, term, index) of forwarded commands."""
         where = {serial: (term, index) for serial, term, index in places}
-        for submission in list(self.pending):
+        for submission in self._pending_up_to(max(where, default=0)):
             place = where.get(submission.serial)
             if place is not None:
                 self.pending.remove(submission)
@@ -421,7 +456,7 @@ class ClientRequests:
                 continue
             client, serial = ident
             if client == self.client:
-                for submission in self.pending:
+                for submission in self._pending_up_to(serial):
                     if submission.serial == serial:
                         self.pending.remove(submission)
                         self._placed_at(submission, term, index)
@@ -454,7 +489,7 @@ class ClientRequests:
         waiting, log = self.waiting, self.node.log
         if results:
             first = index + 1 - len(results)
-            for submission in (*waiting, *self.astray):
+            for submission in (*waiting[: bisect_right(waiting, index, key=_index_of)], *self.astray):
                 start, end = submission.index - first, submission.last + 1 - first  # its place in ``results``
                 if 0 <= start < len(results):
                     submission.results = results[start:end]
@@ -519,7 +554,9 @@ class ClientRequests:
             # present leader finds that copy by its identity, or appends it.
             submission.index, submission.results = 0, []  # the results were those of the entries that replaced it
             if self.corrected:
-                insort(self.pending, submission, key=attrgetter("serial"))
+                insort(self.pending, submission, key=_serial_of)
+                if self.node.config.pipelining:  # only a forward of all pending commands has this one
+                    self.busy = False
             else:
                 self.pending.insert(0, submission)
                 self.flush()

@@ -98,6 +98,8 @@ def _pair(a: str, b: str) -> tuple[str, str]:
 def checked_latencies(latency: Any, places: Any, peers: Sequence[str]) -> Latencies:
     """Checks the arguments ``latency`` and ``places`` of a ``Cluster`` with these ``peers``, and combines them."""
     place_of = _checked_places(places, peers)
+    if hasattr(latency, "columns"):  # a DataFrame, without importing pandas
+        latency = _pairs_of_frame(latency, peers)
     if not isinstance(latency, Mapping):
         return Latencies(latency_range(latency), {}, place_of)
     place_names = set(place_of.values())
@@ -114,6 +116,30 @@ def checked_latencies(latency: Any, places: Any, peers: Sequence[str]) -> Latenc
                 "holds in both directions, so give it once. For one direction set cluster.link(a, b).latency"
             )
     return Latencies(USUAL, named, place_of)
+
+
+def _pairs_of_frame(frame: Any, peers: Sequence[str]) -> dict[tuple[str, str], Any]:
+    """Returns the latencies in a square ``DataFrame`` by row and column, without its diagonal and its empty cells."""
+    rows, columns = list(frame.index), list(frame.columns)
+    if rows == columns == list(range(len(peers))):  # it has no labels
+        rows = columns = list(peers)
+    if set(rows) != set(columns) or not len(rows) == len(columns) == len(set(rows)):
+        raise ValueError(
+            f"latency has the rows {short_repr(rows)} and the columns {short_repr(columns)}: name each peer or place "
+            "once in both. For a file, write pd.read_csv(path, index_col=0)"
+        )
+    pairs = {}
+    for a, values, filled in zip(rows, frame.to_numpy().tolist(), frame.notna().to_numpy()):
+        for b, value, is_filled in zip(columns, values, filled):
+            if a != b and is_filled:
+                pairs[a, b] = value
+    for (a, b), value in pairs.items():
+        if pairs.get((b, a), value) != value:
+            raise ValueError(
+                f"latency has {value!r} from {a!r} to {b!r}, but {pairs[b, a]!r} back: give (frame + frame.T) / 2. "
+                "For one direction set cluster.link(a, b).latency"
+            )
+    return pairs
 
 
 def _checked_places(places: Any, peers: Sequence[str]) -> dict[str, str]:

@@ -24,7 +24,7 @@ the number of events until then. The last two say how much the recorder had drop
 ``factor`` is the factor of the peer's ``reluctant(factor)``. Values are written by ``plain.encode``. A reason is a
 list of a code and plain values, see ``REASONS`` in ``sentences.py``. The same run gives the same bytes.
 
-Version 10 adds the timeouts of queries, and the fault "end_cut". A run without these is saved as version 9.
+Version 10 adds pipelining, timeouts of queries, and the fault "end_cut". A run without these is saved as version 9.
 In version 8 a strong read also waited for later writes, see ``cluster/replays/old_calls.py``.
 Version 7 also has no rows of the kinds ``caller`` and ``unanswered``, and its clients have no rate and no reads.
 Version 6 also has no ``upcoming`` lines, no rows of the kind ``call``, no ``cluster.client()``, and no ``wake``.
@@ -127,7 +127,7 @@ def _version_for(recorder: Recorder) -> int:
                 return NEWEST_VERSION
     if any(verb == "end_cut" for _, _, _, verb, _ in schema.rows_of_kind(recorder.rows, "fault")):
         return NEWEST_VERSION
-    return VERSION
+    return NEWEST_VERSION if "pipelining" in recorder.meta.get("config", {}) else VERSION
 
 
 def _version() -> str:

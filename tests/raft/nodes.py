@@ -17,6 +17,8 @@ Sent = tuple[str, str, Message]
 class Nodes(dict[str, Raft]):
     """``nodes["a"]`` is a node; ``nodes.wire`` holds what was sent and not delivered yet, in order."""
 
+    pipelining = False  # conftest.py runs each test with both values
+
     def __init__(
         self,
         names: str,
@@ -28,7 +30,9 @@ class Nodes(dict[str, Raft]):
         **config: Any,
     ) -> None:
         super().__init__()
-        settled = ConsensusConfig(voters=None if bonded else tuple(voters or names), **config)
+        settled = ConsensusConfig(
+            voters=None if bonded else tuple(voters or names), pipelining=self.pipelining, **config
+        )
         for name in names:
             self[name] = (BondedRaft if bonded else Raft)(name, settled, rules, observer=name in observers)
         self.wire: list[Sent] = []

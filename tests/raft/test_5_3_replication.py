@@ -203,17 +203,17 @@ def test_5_3_a_long_log_travels_in_slices() -> None:
     assert [n.commit for n in nodes.values()] == [2 * MOST_ENTRIES + 10] * 3
 
 
-def test_5_3_one_append_is_in_flight_and_the_next_takes_all_that_came_meanwhile() -> None:
+def test_5_3_one_append_is_in_flight_and_the_next_takes_all_that_came_meanwhile(pipelined) -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     nodes.propose("a", 0)
     assert [len(m.entries) for m in nodes.of("append", "a", "b")] == [1]  # type: ignore[attr-defined]
     for n in range(1, 5):
         nodes.propose("a", n)
-    assert len(nodes.of("append", "a", "b")) == 1
+    assert [len(m.entries) for m in nodes.of("append", "a", "b")] == ([1, 4] if pipelined else [1])
     nodes.deliver("append", dst="b")
     nodes.deliver("append_reply", src="b")
-    assert [len(m.entries) for m in nodes.of("append", "a", "b")] == [4]  # type: ignore[attr-defined]
+    assert [len(m.entries) for m in nodes.of("append", "a", "b")] == ([] if pipelined else [4])
 
 
 def test_5_3_a_leader_never_changes_its_own_log_but_at_the_end() -> None:
@@ -305,7 +305,7 @@ def test_5_3_an_old_append_never_lowers_what_is_known_to_match_or_to_be_committe
     assert nodes["b"].commit == 3, "only index 1 is known to match c, but more was committed before"
 
 
-def test_5_3_while_an_append_is_on_its_way_the_answer_to_an_earlier_one_sends_nothing() -> None:
+def test_5_3_while_an_append_is_on_its_way_the_answer_to_an_earlier_one_sends_nothing(pipelined) -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     nodes["a"].send_heartbeats()
@@ -315,7 +315,7 @@ def test_5_3_while_an_append_is_on_its_way_the_answer_to_an_earlier_one_sends_no
     nodes.deliver("append_reply", src="b")
     nodes.propose("a", "y")
     sent = [len(m.payload["entries"]) for m in nodes.of("append", "a", "b")]
-    assert sent == [1], "y follows when x is answered"
+    assert sent == ([1, 1] if pipelined else [1]), "without pipelining, y follows when x is answered"
     nodes.settle()
     assert [n.commit for n in nodes.values()] == [2, 2, 2]
 

@@ -63,6 +63,7 @@ class Desks(Nodes):
         if node.placed:
             places, node.placed = node.placed, []
             desk.placed(places)
+        desk.mend_gap(node.refused_forward)
         for ticket, index in node.reads:
             desk.confirmed(ticket, index, node.commit)
         node.reads.clear()
@@ -247,8 +248,7 @@ def test_a_long_batch_of_which_a_part_survived_says_how_much() -> None:
     desks.elect("a")
     client = Client(1, *range(1500))
     desks.desks["a"].submit(client)
-    desks.deliver("append")  # the first 1024 of them
-    desks.lose()
+    desks.settle(drop=lambda src, dst, message: src != "a" or message.prev_index > 0)  # the first 1024 arrive
     desks.elect("b", "bc")
     desks.desks["b"].submit(Client(1, "y"))
     desks.settle()

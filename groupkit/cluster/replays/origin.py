@@ -75,8 +75,8 @@ def other_settings(before: dict[str, Any], after: dict[str, Any]) -> list[str]:
     texts = [f"{name}=True" for name in old_rules.off() if name not in rules.off()]
     if turned_off := [name for name in rules.off() if name not in old_rules.off()]:
         texts.append(written(Rules().without(*turned_off)))
-    old_config = ConsensusConfig(**before["config"]).as_dict()
-    config = ConsensusConfig(**after["config"]).as_dict()
+    old_config = {"pipelining": False, **ConsensusConfig(**before["config"]).as_dict()}
+    config = {"pipelining": False, **ConsensusConfig(**after["config"]).as_dict()}
     return texts + [f"{name}={value!r}" for name, value in config.items() if value != old_config[name]]
 
 

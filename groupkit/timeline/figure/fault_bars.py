@@ -113,7 +113,7 @@ class FaultBars:
 
     def _show(self, bar: _Shared, trouble: Trouble, start: float, end: float | None, peers: int) -> None:
         members = [""] if _is_everywhere(trouble, bar.members, peers) else sorted(bar.members)
-        labels = _labels(trouble, members)
+        labels = _labels(trouble, members, peers)
         # If the recording lacks the beginning of the run, a fault of its first moment may be older. Its duration is
         # unknown then. Its bar begins just before the picture, which draws such a bar with a pointed end.
         if self._start != 0 and start == self._start:
@@ -189,7 +189,7 @@ def _is_everywhere(trouble: Trouble, members: set[str], peers: int) -> bool:
     return all_links and trouble.subject in LINK_SETTINGS
 
 
-def _labels(trouble: Trouble, members: Sequence[str]) -> list[str]:
+def _labels(trouble: Trouble, members: Sequence[str], peers: int = 0) -> list[str]:
     """Returns the labels of a bar: first such as ``a, b down 200 s``, last its kind."""
     subject, text = trouble
     if subject == "split":  # its sides say more than its duration
@@ -202,6 +202,9 @@ def _labels(trouble: Trouble, members: Sequence[str]) -> list[str]:
         names = [", ".join(members)] if len(members) <= MAX_NAMES_IN_LABEL else []
         names += [] if of_links else [short_names([short_name(name) for name in members])]
         names += [counted(len(members), "link" if of_links else "peer")] if len(members) > 1 else []
+        if subject in LINK_SETTINGS and len(members) == peers - 1 > 1:  # perhaps all links of one peer
+            shared = set.intersection(*[set(link.split("–")) for link in members])
+            names = [f"links of {peer}" for peer in sorted(shared)] + names
         phrases = [f"{name}: {text}" if has_value else f"{name} {text}" for name in names]
         if has_value and not of_links:
             phrases.append(f"{names[-1]}: {subject}")

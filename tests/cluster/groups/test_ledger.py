@@ -103,25 +103,28 @@ async def check_ledger(seed, **settings):
 
 
 @pytest.mark.sampled(6)
+@pytest.mark.parametrize("pipelining", [False, True])
 @pytest.mark.parametrize("seed", range(40))
 @virtual
-async def test_diss_6_3_each_acknowledged_command_is_applied_once_and_in_its_peers_order(seed):
-    cluster = await check_ledger(seed)
+async def test_diss_6_3_each_acknowledged_command_is_applied_once_and_in_its_peers_order(seed, pipelining):
+    cluster = await check_ledger(seed, pipelining=pipelining)
     assert replay(cluster.timeline).timeline.digest() == cluster.timeline.digest()
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("pipelining", [False, True])
 @virtual
-async def test_diss_6_3_the_ledger_holds_for_many_seeds():
+async def test_diss_6_3_the_ledger_holds_for_many_seeds(pipelining):
     for seed in range(40, 340):
-        await (await check_ledger(seed)).close()
+        await (await check_ledger(seed, pipelining=pipelining)).close()
 
 
+@pytest.mark.parametrize("pipelining", [False, True])
 @pytest.mark.parametrize("last_leader", ["c", "e"])
 @pytest.mark.parametrize("duplicate", [0, 1])
 @virtual
-async def test_diss_6_3_overwritten_commands_are_sent_again_in_their_order(duplicate, last_leader):
-    cluster = Cluster(5, machine=Items, seed=1)
+async def test_diss_6_3_overwritten_commands_are_sent_again_in_their_order(duplicate, last_leader, pipelining):
+    cluster = Cluster(5, machine=Items, seed=1, config=ConsensusConfig(pipelining=pipelining))
     group = cluster["e"].group
     writes = [group.execute(number) for number in (1, 2, 3)]
     cluster.timeout_now("a")

@@ -38,6 +38,7 @@ ARGUMENTS = [
     {"seed": 5, "strict": True, "invariants": [lambda nodes: len(nodes) > 0]},
     {"config": ConsensusConfig(voters=["a", "b"], bootstrap_delay=3, snapshot_every=2)},
     {"quorum": "bonded"},
+    {"config": ConsensusConfig(pipelining=True)},
     {"rules": Rules(pre_vote=False)},
     {"places": {"east": ["a", "c"], "west": ["b"]}, "latency": {("east", "west"): 0.04}},
     {"storage": lambda name: MemoryLog()},
@@ -49,6 +50,8 @@ CHANGES = [  # the arguments of the original, and those of the fork
     ({"quorum": "bonded"}, {"config": ConsensusConfig(voters=["a", "b"])}),
     ({}, {"config": ConsensusConfig(quorum="bonded")}),
     ({}, {"config": ConsensusConfig(election_timeout=1)}),
+    ({}, {"config": ConsensusConfig(pipelining=True)}),
+    ({"config": ConsensusConfig(pipelining=True)}, {"config": ConsensusConfig()}),
     ({}, {"rules": Rules(check_quorum=False)}),
     ({"node": textbook.Raft}, {"node": Patient}),
 ]
@@ -80,7 +83,7 @@ def outcome(cluster):
 
 def test_each_argument_is_tried():
     tried = {name for arguments in ARGUMENTS for name in arguments}
-    assert inspect.signature(Cluster).parameters.keys() - tried == {"more", "pace", "record"}
+    assert inspect.signature(Cluster).parameters.keys() - tried == {"more", "misplaced", "pace", "record"}
 
 
 @pytest.mark.parametrize("script", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 6))])

@@ -1,0 +1,96 @@
+"""The calls and arguments that set many links at once."""
+
+import re
+from itertools import permutations
+from random import Random
+
+import pandas as pd
+import pytest
+from matplotlib.text import Text
+
+from groupkit import Cluster, UnknownPeer, fork, replay
+from tests.helpers import led, virtual
+
+PAIRS = list(permutations("abcd", 2))
+
+
+def settings(cluster):
+    return {pair: {"loss": cluster.link(*pair).loss, "latency": cluster.link(*pair).latency[0]} for pair in PAIRS}
+
+
+@pytest.mark.parametrize("seed", range(4))
+@virtual
+async def test_loss_and_latency_of_all_links_or_one_peers_against_a_dict(seed):
+    random, cluster = Random(seed), Cluster(4, latency={("a", "b"): 0.03})
+    built, expected = settings(cluster), settings(cluster)
+    for _ in range(12):
+        name, value = random.choice([("loss", 0), ("loss", 0.1), ("latency", 0.2), ("latency", None)])
+        peer = random.choice([None, "a", "c"])
+        if random.random() < 0.5:
+            getattr(cluster, f"set_{name}")(value, peer=peer)
+        else:
+            cluster.at(0.1, f"set_{name}", value, peer)
+        await cluster.clock.sleep(0.25)
+        for pair in PAIRS:
+            if peer in (None, *pair):
+                expected[pair][name] = built[pair][name] if value is None else value
+        assert settings(cluster) == expected
+    assert settings(replay(cluster.timeline)) == expected
+    other = fork(cluster.timeline, without=cluster.timeline.faults())
+    await other.clock.advance(3)
+    cluster.recover()
+    assert settings(other) == settings(cluster) == built
+
+
+@pytest.mark.slow
+@virtual
+async def test_the_figure_has_one_bar_for_each_call():
+    cluster, _ = await led(5)
+    cluster.set_loss(0.1)
+    cluster.set_latency(0.2, peer="c")
+    await cluster.clock.sleep(10)
+    cluster.recover()
+    figure = cluster.timeline.plot().figure
+    figure.canvas.draw()
+    labels = [text.get_text() for text in figure.findobj(Text) if re.search("loss|latency", text.get_text())]
+    assert sorted(labels) == ["links of c: latency 200 ms for 10 s", "loss 10 % for 10 s"]
+
+
+@pytest.mark.parametrize("verb", ["set_loss", "set_latency"])
+@pytest.mark.parametrize("arguments, error", [((-1, "a"), ValueError), ((0.1, "x"), UnknownPeer)])
+@virtual
+async def test_a_wrong_value_is_refused_at_the_call(verb, arguments, error):
+    cluster = Cluster(3)
+    with pytest.raises(error):
+        getattr(cluster, verb)(*arguments)
+    with pytest.raises(error):
+        cluster.at(1, verb, *arguments)
+    assert cluster.recorder.inputs == []
+
+
+@virtual
+async def test_a_square_frame_gives_the_latencies():
+    plain = pd.DataFrame([[-1 if a == b else a * b / 100 for a in range(1, 5)] for b in range(1, 5)])
+    frame = plain.set_axis(list("abcd")).set_axis(list("abcd"), axis=1)
+    expected = settings(Cluster(4, latency={pair: frame.loc[pair] for pair in PAIRS}))
+    triangle = frame.where([[a < b for a in range(4)] for b in range(4)])
+    for given in (plain, frame, frame[list("dcab")], triangle, triangle.astype("Float64")):
+        assert settings(replay(Cluster(4, latency=given).timeline)) == expected
+    places = {name.upper(): [name] for name in "abcd"}
+    assert settings(Cluster(4, places=places, latency=frame.rename(index=str.upper, columns=str.upper))) == expected
+    with pytest.raises(ValueError, match="index_col=0"):
+        Cluster(4, latency=frame.reset_index())
+    with pytest.raises(ValueError, match=r"1.0 from 'a' to 'b', but 0.02 back"):
+        Cluster(4, latency=triangle.fillna(1))
+
+
+@virtual
+async def test_errors_of_first_experiments_show_the_right_call():
+    right = "Cluster(..., config=ConsensusConfig(election_timeout=1.0), rules=Rules(pre_vote=False))"
+    with pytest.raises(TypeError, match=re.escape(right)):
+        Cluster(5, pre_vote=False, election_timeout=1.0)
+    with pytest.raises(TypeError, match=r"unexpected keyword argument 'colour'$"):
+        Cluster(5, colour="red")
+    for name, hint in [("network", "the cluster itself"), ("slow", "set_latency")]:
+        with pytest.raises(AttributeError, match=hint):
+            getattr(Cluster(3), name)

@@ -1,0 +1,115 @@
+"""With pipelining, a write takes what arithmetic says, and a gap is mended at once and only once."""
+
+from itertools import combinations, permutations
+from random import Random
+
+import pytest
+
+from groupkit import Cluster, ConsensusConfig, Counter, Timeline, replay
+from groupkit.codegen.source_writer import written
+from tests.cluster.groups.test_ledger import Items, disturb
+from tests.helpers import INC, others, virtual
+
+ON = ConsensusConfig(pipelining=True)
+
+
+async def led_by_a(peers=3, latency=0.05, machine=Counter, config=ON, **options):
+    cluster = Cluster(peers, machine=machine, config=config, latency=latency, **options)
+    cluster.timeout_now("a")
+    await cluster.clock.sleep(1)
+    return cluster
+
+
+async def write_for(cluster, seconds, **options):
+    client = cluster.client(timeout=30, **options)
+    await cluster.clock.sleep(seconds)
+    client.stop()
+    await cluster.clock.sleep(3)
+    return cluster.timeline.commands()
+
+
+@pytest.mark.sampled(6)
+@pytest.mark.parametrize("seed", range(30))
+@virtual
+async def test_diss_10_2_each_write_takes_what_arithmetic_says(seed):
+    random = Random(seed)
+    names = "abcdefg"[: random.randint(2, 7)]
+    latency = {pair: random.uniform(0.001, 0.15) for pair in combinations(names, 2)}
+    peer = random.choice(names)
+    to_majority = sorted(latency["a", other] for other in names[1:])[len(names) // 2 - 1]
+    cluster = await led_by_a(list(names), latency)
+    writes = await write_for(cluster, 1, peer=peer, rate=random.choice([3, 100, 300]))
+    assert list(writes.latency) == pytest.approx([2 * to_majority + 2 * latency.get(("a", peer), 0)] * len(writes))
+
+
+@pytest.mark.parametrize("peer, seconds", [("a", 0.1), ("c", 0.2)])
+@virtual
+async def test_diss_10_2_a_long_batch_needs_no_more_round_trips(peer, seconds):
+    cluster = await led_by_a()
+    await cluster[peer].group.execute_many([INC(1)] * 3000)
+    assert cluster.clock.now == pytest.approx(1 + seconds)
+
+
+@pytest.mark.parametrize("src, dst, kind", [("a", "c", "append"), ("c", "a", "forward")])
+@virtual
+async def test_diss_10_2_a_gap_costs_one_round_trip_and_one_message(src, dst, kind, tmp_path):
+    cluster = await led_by_a(config=ConsensusConfig(pipelining=True, heartbeat_interval=1.9, heartbeat_jitter=0))
+    cluster.at(0.205, "link", src, dst, "loss", 1)
+    cluster.at(0.265, "link", src, dst, "loss", 0)
+    writes = await write_for(cluster, 0.6, peer="c", rate=100)
+    assert set(writes.outcome) == {"committed"}
+    assert writes.latency.max() <= 0.2 + 0.06 + 0.1 + 1e-6
+    messages = cluster.timeline.messages()
+    assert ((messages.kind == kind) & (messages.dst == dst)).sum() <= len(writes) + 1
+    cluster.timeline.save(tmp_path / "run")
+    assert replay(Timeline.load(tmp_path / "run")).timeline.digest() == cluster.timeline.digest()
+
+
+@pytest.mark.parametrize("isolated", [False, True])
+@virtual
+async def test_forwards_carry_each_command_only_a_few_times(isolated):
+    cluster, carried = await led_by_a(), []
+    cluster.drop(
+        lambda message: carried.extend(message.payload.get("commands", ())) or (isolated and message.src == "c")
+    )
+    writes = await write_for(cluster, 0.5, peer="c", rate=1000)
+    assert len(carried) <= 6 * len(writes)
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("pipelining", [True, False])
+@pytest.mark.parametrize("seed", range(30))
+@virtual
+async def test_diss_10_2_storms_with_bursts_of_writes_over_bad_links(seed, pipelining):
+    random, quorum = Random(seed), "bonded" if seed % 5 == 4 else "members"
+    config = ConsensusConfig(pipelining=pipelining, snapshot_every=random.choice([None, 50]))
+    cluster = await led_by_a(random.choice([3, 5]), (0.02, 0.05), Items, config, quorum=quorum, seed=seed)
+    for pair in permutations(others(cluster), 2):
+        link = cluster.link(*pair)
+        link.loss, link.reorder, link.duplicate = (random.choice([0, 0.1, 0.4]) for _ in range(3))
+    writes = {}
+    for _ in range(12):
+        disturb(cluster, random)
+        peer = random.choice(list(cluster))
+        for _ in range(30):
+            value = str(peer.id), len(writes)
+            writes[value] = peer.group.execute(value, timeout=random.choice([None, None, 0.1]))
+            await cluster.clock.sleep(0.005)
+        assert len(cluster.in_flight()) < 1000
+        await cluster.clock.sleep(random.choice([0, 1]))
+    cluster.recover()
+    await cluster.clock.sleep(15)
+    applied, *same = [peer.node.machine.items for peer in cluster]
+    assert all(items == applied for items in same)
+    assert sorted(applied, key=lambda value: value[0]) == sorted(set(applied))
+    acknowledged = {value for value, future in writes.items() if future.exception() is None}
+    assert acknowledged <= set(applied) or quorum == "bonded"
+    assert not cluster.violations
+
+
+def test_the_setting_shows_only_if_it_is_on():
+    for show in (repr, written, ConsensusConfig.as_dict, ConsensusConfig.identity):
+        assert "pipelining" in show(ON)
+        assert "pipelining" not in show(ConsensusConfig())
+    with pytest.raises(TypeError, match="pipelining"):
+        ConsensusConfig(pipelining="yes")

@@ -1,0 +1,36 @@
+"""Stored runs that met a mistake of 0.10.0 replay and fork as they were. ``tests/data/write_corrected.py`` wrote them."""
+
+import gzip
+import json
+from pathlib import Path
+
+import pytest
+
+from groupkit import Timeline, replay
+from groupkit.timeline.pictures.json_data import whole_run
+from tests.data.write_corrected import SCRIPTS, facts_of, played
+from tests.helpers import virtual
+
+DATA = Path(__file__).parents[1] / "data"
+
+
+@pytest.mark.parametrize(
+    "path", sorted(DATA.glob("corrected-*/*.gz")), ids=lambda path: f"{path.parent.name}-{path.name}"
+)
+@virtual
+async def test_a_stored_run_replays_forks_and_shows_its_links_as_it_did(path):
+    timeline = Timeline.load(path)
+    facts = json.loads((path.parent / "facts.json").read_text(encoding="utf-8"))[path.name.split(".")[0]]
+    assert replay(replay(timeline).timeline).timeline.digest() == timeline.digest()
+    cut = [[a, b] for a, b, why, *_ in whole_run(timeline.last(1))["wires"] if why]
+    assert {**await facts_of(timeline), "cut": cut} == facts
+
+
+@pytest.mark.parametrize("script", SCRIPTS)
+@virtual
+async def test_the_same_script_has_another_run_now_and_a_new_format_only_if_it_needs_one(script, tmp_path):
+    timeline = (await played(script)).timeline
+    assert timeline.diff(Timeline.load(DATA / "corrected-0.10.0" / f"{script.__name__}.jsonl.gz"))
+    timeline.save(tmp_path / "run")
+    header = json.loads(gzip.decompress((tmp_path / "run").read_bytes()).splitlines()[0])
+    assert header["version"] == (10 if script.__name__ in ("late_query", "random_cuts") else 9)
