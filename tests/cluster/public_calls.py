@@ -138,7 +138,7 @@ WELCOME: dict[str, Callable[[Bench], Any]] = {
     "input": lambda b: ("read",), "history": lambda b: [check.Operation("c", 1.0, 2.0, ("read",), None)],
     "model": lambda b: check.RegisterModel, "factor": lambda b: 2.0, "main": lambda b: nothing,
     "awaitable": lambda b: nothing(), "scenario": lambda b: scenario, "over": lambda b: {}, "seeds": lambda b: 1,
-    "message": lambda b: b.cluster.in_flight()[0], "latency": lambda b: 0.01,
+    "message": lambda b: b.cluster.in_flight()[0], "latency": lambda b: 0.01, "loss": lambda b: 0.1,
     "frame": lambda b: pd.DataFrame({"x": [1, 2], "y": [1, 2], "z": [3.0, 4.0]}),
     "condition": lambda b: len, "node": lambda b: groupkit.textbook.Raft,
     "more": lambda b: (), "add": lambda b: ["d"], "remove": lambda b: ["b"], "x": lambda b: "x", "y": lambda b: "y",

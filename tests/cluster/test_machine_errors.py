@@ -5,7 +5,7 @@ from contextlib import suppress
 
 import pytest
 
-from groupkit import ApplyFailed, CommandError, Counter, fork, replay, run, storm
+from groupkit import AppFailed, ApplyFailed, CommandError, Counter, fork, replay, run, storm
 from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
 from tests.front_end import front_end
 from tests.helpers import INC, led, others
@@ -318,3 +318,35 @@ def test_a_replay_and_a_fork_do_not_report_it_again(caplog):
 def test_a_storm_has_it_only_in_its_result(caplog):
     assert "unlucky" in storm(0, peers=3, seconds=2, machine=Fragile, commands=lambda _: INC(13), shrink=False).harm
     assert not caplog.messages and not overlooked()
+
+
+@pytest.mark.parametrize("way", ["itself", "as a cause", "in a group", "in a task", "another error"])
+def test_a_test_that_catches_the_failure_of_an_app_has_noticed_its_cause(way):
+    async def main():
+        cluster, leader = await led(machine=Fragile)
+
+        async def write():
+            try:
+                await cluster[leader].group.execute(INC(13))
+            except ApplyFailed as error:
+                if way == "as a cause":
+                    raise ValueError("no write") from error
+                if way == "another error":
+                    raise ValueError("unrelated") from None
+                raise
+
+        @cluster.on_each_peer
+        async def writer(group):
+            if group.peer_id() != others(cluster, leader)[0]:
+                return
+            if way == "in a group":
+                async with asyncio.TaskGroup() as tasks:
+                    tasks.create_task(write())
+            else:
+                await (asyncio.create_task(write()) if way == "in a task" else write())
+
+        await cluster.clock.advance(1)
+
+    with pytest.raises(AppFailed):
+        run(main)
+    assert len(overlooked()) == (way == "another error")

@@ -41,7 +41,7 @@ def test_events_and_the_feed_say_what_the_live_logs_have_lost(kind, seed):
         assert (int(first), int(last or first)) == (indexes[0], indexes[-1])
     feed = [(time, text) for time, kind, _, text, *_ in whole_run(timeline)["says"] if kind == "log"]
     assert [text for _, text in feed if " discarded " in text] == [
-        re.sub(r"; \d+ ackn.*", "", one) for one in events.text
+        re.sub(r"; \d+ (ackn|lost ).*", "", one) for one in events.text
     ]
     assert len(set(feed)) == len(feed)
     for event in events.itertuples():  # a snapshot gets no second line

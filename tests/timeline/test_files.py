@@ -212,8 +212,8 @@ def test_another_version_is_refused_with_the_way_out(story: Make, tmp_path: Path
     path = tmp_path / "run"
     full(story).timeline.save(path)
     first, *rest = lines_of(path)
-    write(path, [first.replace('"version":9', '"version":10'), *rest])
-    with pytest.raises(TimelineFileError, match=r"version 10 of the format.*reads version 1 to 9"):
+    write(path, [first.replace('"version":9', '"version":11'), *rest])
+    with pytest.raises(TimelineFileError, match=r"version 11 of the format.*reads version 1 to 10"):
         Timeline.load(path)
     header = json.loads(first)
     del header["end"]

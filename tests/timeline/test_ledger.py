@@ -205,3 +205,11 @@ async def test_the_only_voter_wins_its_election():
     cluster = Cluster(1)
     await cluster.clock.advance(5)
     assert cluster.timeline.elections()[["outcome", "duration"]].values.tolist() == [["won", 0], ["won", 0]]
+
+
+@virtual
+async def test_a_repeated_election_does_not_deny_that_another_peer_has_won():
+    cluster = Cluster(3, seed=1)
+    cluster.isolate("b")
+    await cluster.clock.advance(6)
+    assert cluster.leader() and cluster.timeline.elections()["why"].iloc[-1] == "its own last attempt timed out"

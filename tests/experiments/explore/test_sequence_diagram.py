@@ -425,6 +425,8 @@ def test_a_property_that_raises_is_drawn_and_areas_need_no_transparency():
         shows = ("lowest",)
         lowest = property(lambda self: min(self.votes))
 
+    result = explore(Last, requests={"a": 1}, invariants=[lambda nodes: not nodes["a"].asked], progress=False)
+    assert result.verdict == "gave up" and "The property lowest of a raises ValueError" in result.why
     play = Stepping(Last, requests={"a": 1})
     play.take("a client")
     ax = play.plot()

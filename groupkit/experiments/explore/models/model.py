@@ -297,6 +297,9 @@ class ProtocolModel(Protocol):
         """
         return why
 
+    def timer_name(self, action: Action) -> str:
+        """Returns the name of the timer that runs out in ``action``."""
+
     def describe(self, action: Action) -> str:
         """Returns the message or the request of ``action`` in words; for a timer, the whole sentence."""
 

@@ -503,14 +503,17 @@ class NodeModel(ProtocolModel):
             if len(values) >= MIN_GROWING_VALUES and 2 * len(values) > counts[kind]:
                 yield f"the field {name!r} of {kind!r} has {len(values):,} different values: a run may never end"
 
+    def timer_name(self, action: Action) -> str:
+        """Returns the name of the timer that runs out in ``action``."""
+        _, timer = self._timers.values[action.number]
+        given = [short_repr(value) for value in timer.arguments]
+        given += [f"{name}={short_repr(value)}" for name, value in timer.named.items()]
+        return f"{timer.method}({', '.join(given)})" if given else str(timer.method)
+
     def describe(self, action: Action) -> str:
         """Returns the message or the request of ``action`` in words; for a timer, the whole sentence."""
         if action.kind == "timer":
-            _, timer = self._timers.values[action.number]
-            given = [short_repr(value) for value in timer.arguments]
-            given += [f"{name}={short_repr(value)}" for name, value in timer.named.items()]
-            call = f"{timer.method}({', '.join(given)})" if given else timer.method
-            return f"the timer {call} of {action.peer} runs out"
+            return f"the timer {self.timer_name(action)} of {action.peer} runs out"
         if action.kind == "request":
             return short_repr(self._requests[action.number])
         return repr(self._messages.values[action.number])

@@ -190,11 +190,14 @@ class RaftModel(ProtocolModel):
         """Returns what the search takes for granted about heartbeats."""
         return ["a leader sends heartbeats only when it is elected, and sends nothing again"]
 
+    def timer_name(self, action: Action) -> str:
+        """Returns the name of the timer that runs out in ``action``."""
+        return "the election timeout" if action.number == ELECTION_TIMEOUT else "the lease of the leader"
+
     def describe(self, action: Action) -> str:
         """Returns the message or the request of ``action`` in words; for a timer, the whole sentence."""
         if action.kind == "timer":
-            timer = "the election timeout" if action.number == ELECTION_TIMEOUT else "the lease of the leader"
-            return f"{timer} runs out at {action.peer}"
+            return f"{self.timer_name(action)} runs out at {action.peer}"
         if action.kind == "request":
             command = self._commands[action.number]
             if isinstance(command, Wanted):

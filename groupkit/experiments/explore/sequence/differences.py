@@ -32,6 +32,7 @@ class Value(str):
     """The whole text of a value, together with that ``value``."""
 
     value: Any = None
+    error = ""  # what a property has raised in place of a value
 
     @classmethod
     def of(cls, value: Any) -> Self:

@@ -77,6 +77,19 @@ def diagram_of(model: ProtocolModel, actions: Sequence[Action], ignore: Collecti
     return Diagram(model.peers, first, rows, last, violation)
 
 
+def failing_property(model: ProtocolModel, actions: Sequence[Action]) -> str:
+    """Returns a sentence about a shown property that raises an exception during these steps; "" if there is none."""
+    for peer, along in _Run(model, actions, ()).values.items():
+        for values in along:
+            for name, value in values.items():
+                if value.error:
+                    return (
+                        f"The property {name} of {peer} raises {value.error}. A live cluster reads it after each "
+                        "event, so let it return a value in every state"
+                    )
+    return ""
+
+
 class _Run:
     """The steps, followed through the model. Steps count from 1, and index 0 of a list is the beginning."""
 
@@ -134,19 +147,16 @@ class _Run:
 
     def _event(self, action: Action) -> Words:
         """Returns the words for a step that is no message."""
-        peer, described = action.peer, ""
-        if action.kind in ("request", "timer"):
-            described = self._model.describe(action.event)
+        peer, model = action.peer, self._model
         match action.kind:
+            case "request" if isinstance(model, NodeModel):
+                return Words(peer, [f"request {cut(Value.of(model.asked(action)), MOST)}"], "client")
             case "request":
-                if isinstance(self._model, NodeModel):
-                    described = cut(Value.of(self._model.asked(action)), MOST)
-                return Words(peer, [f"request {described}"], "client")
+                return Words(peer, [f"request {model.describe(action.event)}"], "client")
+            case "timer" if isinstance(model, NodeModel):  # its name is often a verb, as in "the timer suspect"
+                return Words(peer, [f'the timer "{model.timer_name(action)}" runs out'], "event")
             case "timer":
-                timer = described.removesuffix(f" of {peer} runs out").removesuffix(f" runs out at {peer}")
-                if timer.startswith("the timer "):  # its name is often a verb, as in "the timer suspect"
-                    timer = f'the timer "{timer.removeprefix("the timer ")}"'
-                return Words(peer, [f"{timer} runs out"], "event")
+                return Words(peer, [f"{model.timer_name(action)} runs out"], "event")
             case "start":
                 return Words(peer, ["starts"], "event")
         return Words(peer, ["crashes and restarts" if action.kind == "restart" else "crashes and stays down"], "crash")

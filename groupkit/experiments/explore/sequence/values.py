@@ -91,7 +91,9 @@ def _attribute(node: object, name: str) -> Value:
     except AttributeError:
         return NOT_SET
     except Exception as error:  # of a property
-        return Value(f"(raises {type(error).__name__})")
+        failed = Value(f"(raises {type(error).__name__})")
+        failed.error = type(error).__name__
+        return failed
     return Value.of(value)
 
 
