@@ -59,6 +59,7 @@ Frame = dict[str, Any]
 # The limits of ``whole_run``.
 ROWS = 60_000  # of a longer run the newest
 MESSAGES = 40_000  # of more than that, heartbeats and their answers are left out, then the oldest
+ROUTINE_KINDS = frozenset({"heartbeat", "append_reply", "commit"})  # of groupkit's Raft; a user's "commit" is none
 TIMERS = 30_000  # of more election timers the newest
 SENTENCES = 6_000
 ENTRIES_SHOWN = 60  # of one row, the newest ones
@@ -78,7 +79,8 @@ def whole_run(timeline: Recording) -> Frame:
     if first_row:
         start = float(rows[0][TIME])
         notes.append(f"To stay small, this picture begins at {start:.4g} s.")
-    sent, left_out = _within_limit(recorder.opened(record for record in recorder.sent if record[SENT_AT] >= start))
+    sent = recorder.opened(record for record in recorder.sent if record[SENT_AT] >= start)
+    sent, left_out = _within_limit(sent, ROUTINE_KINDS.intersection(recorded(recorder).messages))
     if left_out:
         notes.append(left_out)
     timers_from = newest_timers_from(recorder, end, TIMERS)
@@ -113,16 +115,17 @@ def whole_run(timeline: Recording) -> Frame:
     }
 
 
-def _within_limit(sent: list[Sent]) -> tuple[list[Sent], str]:
+def _within_limit(sent: list[Sent], routine_kinds: frozenset[str]) -> tuple[list[Sent], str]:
     """Returns at most ``MESSAGES`` of the messages, and a sentence about what is left out."""
     if len(sent) <= MESSAGES:
         return sent, ""
-    kept = [record for record in sent if kind_of(record[-1]) not in ("heartbeat", "append_reply", "commit")]
-    text = f"To stay small, {len(sent) - len(kept):,} heartbeats and answers to the leader are not drawn"
+    kept = [record for record in sent if kind_of(record[-1]) not in routine_kinds]
+    routine = len(sent) - len(kept)
+    parts = [f"{routine:,} heartbeats and answers to the leader are not drawn"] if routine else []
     if len(kept) > MESSAGES:
         kept = kept[-MESSAGES:]
-        text += f", and no messages before {kept[0][SENT_AT]:.4g} s"
-    return kept, f"{text}."
+        parts.append(f"no messages before {kept[0][SENT_AT]:.4g} s{'' if routine else ' are drawn'}")
+    return kept, f"To stay small, {', and '.join(parts)}."
 
 
 def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:

@@ -177,8 +177,7 @@ async def meddle(cluster, actions):
         cluster.clock.resume()
         do("pause")
         do("step")
-        await cluster.clock.step()
-        lines.append("await cluster.clock.step()")  # by a cell, in between
+        await cluster.clock.step()  # by a cell, in between
         do("verb", verb="drop_message", args=[cluster.in_flight()[0].number])
         do("resume")
     return lines
@@ -223,7 +222,7 @@ def test_a_step_by_hand_stands_behind_a_pause_in_the_lines():
         cluster.clock.pause()  # by a cell
         reported = actions.do(cluster, {"do": "step"})
         assert reported.endswith("cluster.clock.pause()\nawait cluster.clock.step()")
-        await cluster.clock.step()
+        await cluster.clock.advance(0)  # it ends after that step
         assert actions.do(cluster, {"do": "step"}) == "await cluster.clock.step()", "no sleep where time stands still"
 
     on_five(what)

@@ -85,6 +85,20 @@ def test_the_fastest_visible_page_sets_the_pace(monkeypatch, other, sent):
     run(main, seed=1)
 
 
+def test_a_silent_page_lets_go_of_the_cluster_and_of_its_fork(monkeypatch):
+    monkeypatch.setattr(live_widget, "MOST_UNREAD", 0)
+
+    async def main():
+        kernel = Kernel(monkeypatch, "silent")
+        await kernel.cluster.clock.advance(1)
+        kernel.widget._receive({"do": "fork", "time": 0.5, "page": "silent"})
+        fork = kernel.widget._shown_network
+        await kernel.tick()
+        assert fork.view()["ended"] and kernel.widget._network is None
+
+    run(main, seed=1)
+
+
 def test_a_slow_page_gets_the_end_of_the_cluster(monkeypatch):
     async def main():
         kernel = Kernel(monkeypatch, "slow")

@@ -13,7 +13,7 @@ from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.protocols import recorded
 from groupkit.timeline.short_texts import term_and_text
-from groupkit_widgets.dashboard.actions import MACHINES, name_of
+from groupkit_widgets.dashboard.actions import machine_imports, name_of
 
 ENTRIES_SHOWN = 5  # of the entries or commands in one message
 
@@ -66,6 +66,8 @@ def _content(recorder: Recorder, payload: Any, src: str, sent: float) -> list[st
 TIME_SETTINGS = ("heartbeat_interval", "heartbeat_jitter", "election_timeout", "election_timeout_jitter")
 # These are written only if they differ from the default.
 OTHER_SETTINGS = ("max_missed_heartbeats", "forward_timeout", "query_timeout", "snapshot_every")
+# These are written only if they are on. A recording may lack them.
+OPTIONAL_SETTINGS = ("bootstrap_delay", "pipelining")
 
 
 def recipe(network: Network) -> str:
@@ -73,10 +75,9 @@ def recipe(network: Network) -> str:
     meta = network.recorder.meta
     config, default = meta["config"], ConsensusConfig()
     names = [*TIME_SETTINGS, *(name for name in OTHER_SETTINGS if config[name] != getattr(default, name))]
+    names += [name for name in OPTIONAL_SETTINGS if config.get(name)]
     machine, rules = meta["machine"], meta["rules"]
-    imports = ["Cluster", "ConsensusConfig"]
-    if machine in MACHINES:
-        imports.append(machine)
+    imports = ["Cluster", "ConsensusConfig", *machine_imports(network)]
     arguments = [_peers_argument(meta["peers"]), f"machine={machine}", "config=config", f"seed={meta['seed']!r}"]
     arguments += [f"{name}={value!r}" for name, value in _latency_arguments(network).items()]
     if meta["quorum"] != "members":

@@ -25,7 +25,7 @@ from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.faults import Fault, faults
 from groupkit.timeline.figure.content import original_of
 from groupkit.timeline.verbs import DESCRIPTIONS, LINK_SETTINGS, word_of
-from groupkit_widgets.dashboard.actions import CLOCK_ACTIONS, MACHINES, Actions, name_of
+from groupkit_widgets.dashboard.actions import CLOCK_ACTIONS, Actions, machine_imports, name_of
 
 MICROSECOND = 1e-6
 BAR_VERBS = {word_of(verb): verb for verb in DESCRIPTIONS}  # by the subject of a bar in the figure
@@ -136,8 +136,8 @@ class ShownFork:
 
     def as_cell(self) -> str:
         """Returns a cell that makes this fork as it is now, and shows it."""
-        lines, machine = self.actions.all_lines(self.cluster), self.cluster.recorder.meta.get("machine")
-        names = [machine] if machine in MACHINES and any(f"{machine}." in line for line in lines) else []
+        lines = self.actions.all_lines(self.cluster)
+        names = [name for name in machine_imports(self.cluster) if any(f"{name}." in line for line in lines)]
         imports = [f"from groupkit import {', '.join([*names, 'fork'])}", "from groupkit_widgets import Dashboard"]
         return "\n".join([*imports, "", *lines, f"Dashboard({self.name})  # its clock is paused: press Play"])
 

@@ -1,0 +1,130 @@
+"""The cells that a dashboard writes give the run that its clicks gave, and keep the user's own classes."""
+
+import asyncio
+import math
+import random
+
+import pytest
+
+import groupkit
+from groupkit import Cluster, ConsensusConfig, Counter, StateMachine
+from groupkit.cluster.network import run_of
+from groupkit_widgets import Dashboard
+from groupkit_widgets.dashboard import answers
+from tests.fake_time import in_wall_time
+from tests.helpers import virtual
+from tests.widgets.dashboard.test_forks import click, last_full
+from tests.widgets.dashboard.test_live import Wire
+
+
+def random_click(luck, cluster):
+    a, b = luck.sample("abc", 2)
+    verbs = [(verb, [a]) for verb in ("kill", "restart", "isolate", "freeze", "timeout_now")]
+    verbs += [("cut", [a, b]), ("partition", [[a]]), ("random_faults", [1]), ("align_timers", [])]
+    verbs += [("drop_message", [message.number]) for message in cluster.in_flight()[:2]]
+    clicks = [{"do": "verb", "verb": verb, "args": args} for verb, args in verbs]
+    clicks += [{"do": name} for name in ("pause", "resume", "step", "step", "step", "next_change", "recover")] * 2
+    clicks += [{"do": "write", "peer": peer} for peer in (None, None, a, b)]
+    clicks += [
+        {"do": "hold"},
+        {"do": "add_peer"},
+        {"do": "pace", "pace": luck.choice([0.5, 5, -1])},
+        {"do": "keep_writing", "on": not cluster.clients},
+        {"do": "tune", "name": "loss", "value": 0.3, "a": a, "b": b},
+        {"do": "members", "method": "transfer_leadership", "peer": a},
+    ]
+    return luck.choice(clicks)
+
+
+async def let_time_pass(luck, cluster, loop):
+    """What happens between two clicks. In some cases nothing does, so that both reach the kernel together."""
+    match luck.randrange(9):
+        case 0 | 1 | 2:
+            await asyncio.sleep(luck.choice([0.001, 0.02, 1]) * luck.random())
+        case 3:
+            await cluster.clock.advance(luck.choice([1, 2 * luck.random()]))
+        case 4:
+            await asyncio.sleep(0.001)
+            loop.block(0.2)
+        case 5:
+            await asyncio.sleep(0.001)
+            cluster.clock.pause()
+            await cluster.clock.step(luck.randint(1, 5))
+        case 6:
+            await asyncio.sleep(0.001)
+            loop.block(0.2)
+            luck.choice([cluster.clock.pause, cluster.clock.resume])()
+            asyncio.ensure_future(cluster.clock.sleep(0.004)).add_done_callback(lambda wait: wait.exception())
+
+
+@pytest.mark.sampled(12)
+@pytest.mark.parametrize("seed", range(150))
+def test_the_copied_cell_gives_the_rows_of_random_clicks(seed):
+    luck = random.Random(seed)
+    latency = luck.choice([0.01, (0.01, 0.015)])  # with the first, many events have the same time
+    options = {"machine": Counter, "seed": seed, "latency": latency, "pace": luck.choice([1, math.inf])}
+
+    async def rows_until(cluster, end):
+        cluster.clock.pause()
+        await cluster.clock.advance(end - cluster.clock.now)
+        await cluster.close()
+        return [row for row in cluster.recorder.rows if row[1] not in ("pace", "stall")]
+
+    async def main(loop):
+        cluster = Cluster(3, **options)
+        wire = Wire(Dashboard(cluster))
+        await cluster.when().leader_elected()
+        for _ in range(25):
+            wire.ask(**random_click(luck, cluster))
+            await let_time_pass(luck, cluster, loop)
+        await click(wire, "pause")
+        cell, end = (await click(wire, "script"))["text"], cluster.clock.now + 1.2345
+        assert cell == "\n".join(message["line"] for message in wire.sent if message.get("line")), "as a page has it"
+        clicked = await rows_until(cluster, end)
+        scope = {"cluster": Cluster(3, **options), "Counter": Counter}
+        exec("\n    ".join(["async def cell():", *cell.splitlines()]), scope)
+        await scope["cell"]()
+        copied = await rows_until(scope["cluster"], end)
+        assert [row[1:4] for row in copied] == [row[1:4] for row in clicked], cell
+        assert [row[0] for row in copied] == pytest.approx([row[0] for row in clicked], abs=1e-9, rel=0), cell
+
+    in_wall_time(main)
+
+
+@virtual
+async def test_a_click_between_two_steps_of_one_moment_runs_no_event():
+    cluster = Cluster(5, latency=0.01)
+    wire, world = Wire(Dashboard(cluster)), run_of(cluster).world
+    cluster.clock.pause()
+    for number in range(30):
+        before = world.events
+        await (click(wire, "step") if number % 3 else cluster.clock.step())
+        await click(wire, "verb", verb="heal", args=[])
+        assert world.events == before + 1
+
+
+@pytest.mark.parametrize("name", ["Counter", "KeyValue", "NoOp", "Register"])
+@pytest.mark.parametrize("kind", ["own", "subclass", "factory"])
+@virtual
+async def test_a_machine_is_known_by_its_class_and_not_by_its_name(name, kind):
+    ready_made = getattr(groupkit, name)
+    machine = {
+        "own": type(name, (StateMachine,), {"apply": lambda self, command, ctx: command + 1}),
+        "subclass": type(name, (ready_made,), {}),
+        "factory": lambda: ready_made(),
+    }[kind]
+    cluster = Cluster(3, machine=machine)
+    wire = Wire(Dashboard(cluster))
+    await cluster.when().leader_elected()
+    wire.ask(do="open")
+    assert (await click(wire, "write", peer=None))["k"] == ("error" if kind == "own" else "done")
+    assert last_full(wire)["meta"]["writes"] == (kind != "own")
+    assert (name in answers.recipe(cluster).splitlines()[0]) == (kind == "factory")
+
+
+@virtual
+async def test_the_cell_with_other_times_has_the_settings_that_are_usually_off():
+    assert not any(name in answers.recipe(Cluster(3)) for name in ("bootstrap_delay", "pipelining"))
+    cluster = Cluster(3, config=ConsensusConfig(bootstrap_delay=3.0))
+    cluster.recorder.meta["config"] = {**cluster.recorder.meta["config"], "pipelining": True}
+    assert "    bootstrap_delay=3.0,\n    pipelining=True,\n" in answers.recipe(cluster)
