@@ -17,11 +17,12 @@ import { Chart, indexAt } from "$JS/chart_layout.js";
 import { signsOf } from "$JS/clients.js";
 import { commitDetails } from "$JS/commit_details.js";
 import { faultItems } from "$JS/faults.js";
+import { mergeRepeated } from "$JS/feed.js";
 import { mergeWrites } from "$JS/feed_lines.js";
 import { healthOf } from "$JS/health_line.js";
 import { columnsOf, firstDifference, piecesOf } from "$JS/log_columns.js";
 import { rowsOf } from "$JS/log_rows.js";
-import { wordsOf } from "$JS/ring_labels.js";
+import { votersAreChanging, wordsOf } from "$JS/ring_labels.js";
 import { Scale } from "$JS/shapes.js";
 import { sidesOf } from "$JS/state.js";
 import { Store } from "$JS/store.js";
@@ -50,6 +51,17 @@ const logsOf = ({ peers }, [struck, widths, focus]) => {
   const [rows, busyRows] = [Infinity, 1].map((recent) => rowsOf(logs, difference, recent));
   return { difference, columns, pieces, rows, busyRows };
 };
+const pastOf = (store, [time, ...answers]) => at(store, time, () => {
+  const look = () => [store.cluster(), store.inFlight(time, 0)];
+  store.query = ({ do: name }, callback) => answers.filter(({ k }) => k === name).forEach(callback);
+  look(); // asks for the answers
+  const [cluster, messages] = look();
+  return {
+    roles: Object.fromEntries([...cluster.peers].map(([name, { role }]) => [name, role])),
+    messages: messages.map(({ number }) => number), changing: votersAreChanging(store, cluster),
+    shared: wordsOf(store, cluster, true, false).shared,
+  };
+});
 createInterface({ input: process.stdin }).on("line", (line) => {
   const { number, frame } = JSON.parse(line);
   const store = (stores[number] ??= new Store({ on() {}, send() {} }));
@@ -64,7 +76,8 @@ createInterface({ input: process.stdin }).on("line", (line) => {
     signs: frame?.signs?.map((moment) => at(store, moment, signsOf)),
     health: healthOf(store), healths: frame?.healths?.map((moment) => at(store, moment, healthOf)),
     words: Object.fromEntries(words.beside), shared: words.shared, bands: history.bands, sentence: history.sentence,
-    feed: mergeWrites(store.sentences, 5),
+    feed: mergeWrites(store.sentences, 5), counted: mergeRepeated(store.sentences),
+    pasts: frame?.pasts?.map((question) => pastOf(store, question)),
     sides: sidesOf(latest), titled: history.titled, first: history.first,
     indexes: frame?.indexes?.map((moment) => indexAt(history.group, moment)),
     original: frame?.original?.map((moment) => indexAt(contentOf(store, time).commits.original, moment)),
@@ -114,7 +127,8 @@ class Page:
     ``feed``: its lines, with the writes merged; ``health``; ``words``: beside each peer, and ``shared``; ``bands``
     and ``sentence``; ``first``: where its chart begins. Keys of a frame ask for more: ``chart``, (start, end, width,
     height, with details), for ``shapes``; ``logs``, a list of (struck ranges, widths, focus), for their columns;
-    ``changing``, for the words while the voters change.
+    ``changing``, for the words while the voters change; ``pasts``, a list of (time, *answers of the kernel), for what
+    the ring has then. ``counted`` is the feed with its repetitions merged.
     These take times, and give what is so then: ``signs`` of the clients, ``healths``,
     committed ``indexes``, and those of a fork's ``original``."""
 

@@ -311,6 +311,14 @@ def _bond(peer: str, other_peer: str, is_up: bool, reason: Reason | str) -> str:
     return _with_reason(text, reason)
 
 
+_COMMAND_FAILURES: Final = {
+    "lost": "{}'s commands are lost",
+    "unknown": "{} does not know what became of its commands",
+    "offline": "{}'s commands have reached no leader",
+    "reverted": "{}'s commands were acknowledged, and are lost now",
+}
+
+
 def _command(peer: str, number: int, event: str, info: Any) -> str:
     if event == "submitted":
         count, commands = info
@@ -319,14 +327,8 @@ def _command(peer: str, number: int, event: str, info: Any) -> str:
         term, first_index, count = info
         verb = "has" if event == "indexed" else "knows as committed"
         return f"{peer} {verb} its {counted(count, 'command')} at {_indexes(first_index, count)} of term {term}"
-    failures = {
-        "lost": f"{peer}'s commands are lost",
-        "unknown": f"{peer} does not know what became of its commands",
-        "offline": f"{peer}'s commands have reached no leader",
-        "reverted": f"{peer}'s commands were acknowledged, and are lost now",
-    }
-    if event in failures:
-        return f"{failures[event]}: {reason_text(info)}"
+    if event in _COMMAND_FAILURES:
+        return f"{_COMMAND_FAILURES[event].format(peer)}: {reason_text(info)}"
     return f"{peer}'s commands: {event} {short_repr(info)}"
 
 
@@ -484,10 +486,35 @@ def feed_sentence(row: Row, committed_commands: Sequence[Any] = ()) -> str:
         case (_, "command", peer, _, "submitted", (_, commands)):
             return f"{peer} receives {first_few(commands, text=command_text)} from a client"
         case (_, "command", _, _, "committed", (term, first_index, count)):
-            indexes = _indexes(first_index, count)
-            subject = first_few(committed_commands, text=command_text) if committed_commands else indexes
-            return f"{subject} {'is' if count == 1 else 'are'} committed: {indexes}, term {term}"
+            return ": ".join(_commit_parts(term, first_index, count, committed_commands))
     return sentence(row)
+
+
+def _commit_parts(term: int, first_index: int, count: int, commands: Sequence[Any]) -> tuple[str, str]:
+    indexes = _indexes(first_index, count)
+    subject = first_few(commands, text=command_text) if commands else indexes
+    return f"{subject} {'is' if count == 1 else 'are'} committed", f"{indexes}, term {term}"
+
+
+def _timeout_parts(peer: str, seconds: float) -> tuple[str, str]:
+    return f"a client times out at {peer}", f"no answer within {seconds:g} s"
+
+
+def write_parts(row: Row, commands: Sequence[Any]) -> dict[str, str]:
+    """Returns the feed's sentence about a write in parts: ``what`` happened, and for some ``where`` or ``why``.
+
+    A page cannot split the sentence itself, since a command may contain any text.
+    """
+    match row:
+        case (_, "command", _, _, "committed", (term, first_index, count)):
+            what, where = _commit_parts(term, first_index, count, commands)
+            return {"what": what, "where": where}
+        case (_, "command", peer, _, _, ("no_answer", seconds)):
+            what, why = _timeout_parts(peer, seconds)
+            return {"what": what, "why": why}
+        case (_, "command", peer, _, event, reason) if event in _COMMAND_FAILURES:
+            return {"what": _COMMAND_FAILURES[event].format(peer), "why": reason_text(reason)}
+    return {"what": feed_sentence(row, commands)}
 
 
 def feed_summary(row: Row) -> str:
@@ -500,7 +527,7 @@ def feed_summary(row: Row) -> str:
         case (_, "call", peer, _, "refused", why):
             return _with_reason(f"{peer} refuses a client", why)
         case (_, "call" | "command", peer, _, _, ("no_answer", seconds)):
-            return f"a client times out at {peer}: no answer within {seconds:g} s"
+            return ": ".join(_timeout_parts(peer, seconds))
         case (_, "call", peer, _, _, why):
             return _with_reason(f"{peer} does not answer a client", why)
         case (_, "command", peer, _, "submitted", _):

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import re
+import sys
+import zlib
 from collections.abc import Sequence
 from itertools import chain, islice
 from typing import Any, Final
 
-from groupkit.plain import cut, short_repr, stable_repr
+from groupkit.plain import cut, full_repr, short_repr, stable_repr
 
 _COMMAND_LENGTH = 60  # characters of a command
 _VALUE_LENGTH = 60  # characters of an attribute
@@ -58,6 +60,19 @@ def term_and_text(entry: Sequence[Any]) -> tuple[int, str]:
     """Returns the term of a log entry, and its command in short."""
     term, command = entry[:2]
     return int(term), command_text(command)
+
+
+def is_shortened(text: str) -> bool:
+    """Whether a text of ``value_text`` may leave out a part of its value, so that other values have it too."""
+    return "…" in text or " elements}" in text
+
+
+def checksum(value: Any) -> int:
+    """Returns a number that stands for the whole text of a value. A page compares it where it shows only a part."""
+    text = full_repr(value)  # many times faster than ``stable_repr``, but sets and addresses differ from run to run
+    if "{" in (text[1:] if type(value) is dict else text) or "<" in text:
+        text = short_repr(value, sys.maxsize)
+    return zlib.crc32(text.encode(errors="replace"))
 
 
 def value_text(value: Any, levels: int = 3) -> str:

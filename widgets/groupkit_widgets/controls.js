@@ -282,6 +282,10 @@ class Timings {
   }
 
   numberChanged(name) {
+    if ([this.low, this.high].some((input) => input.value === "" || !input.validity.valid)) {
+      [this.low.value, this.high.value] = usualLatency(this.store.latest, this.store.meta).map(formatMs);
+      return;
+    }
     const [low, high] = [Number(this.low.value), Number(this.high.value)];
     if (low > high && name === "latency-low") this.high.value = formatMs((low / 1000) * SPREAD);
     else if (low > high) this.low.value = formatMs(high / 1000 / SPREAD);

@@ -67,7 +67,8 @@ export class ClientSigns {
       const status = fails ? "calls fail" : waits ? `waits ${durationText(waited)}` : ""; // after a failure, a call is only a part of the wait
       const suffers = fails || (waits && waited > meta.election / 2);
       const colour = suffers ? theme.harm : theme.faint;
-      const [left, top, right, bottom] = /** @type {number[]} */ (room.take(peer, WIDTH, HEIGHT, ARROW, besideWords(spot.angle), { withLine: true }));
+      const take = (/** @type {object} */ limits) => room.take(peer, WIDTH, HEIGHT, ARROW, besideWords(spot.angle), { withLine: true, ...limits });
+      const [left, top, right, bottom] = /** @type {number[]} */ (take({ readable: true, most: WIDTH * HEIGHT }) ?? take({}));
       // The computer stands in the half of its box that is nearer to the peer, so that the arrow passes no word.
       const above = (top + bottom) / 2 < spot.y - 20;
       const [x, y] = [(left + right) / 2, above ? bottom - 8 : top + 7];

@@ -14,7 +14,7 @@ const FILTERS = [
   ["print", "printed lines", ["print"]],
   ["faults", "faults and violations", ["fault", "violation"]],
 ];
-const WITH_REASON = new Set(["vote", "election", "defeated", "unseated", "rivals", "command", "violation"]); // "what: why"
+const WITH_REASON = new Set(["vote", "election", "defeated", "unseated", "rivals", "violation"]); // "what: why"
 
 export class FeedPanel {
   constructor(store, requestDraw) {
@@ -65,10 +65,13 @@ export class FeedPanel {
 
   draw(theme) {
     const { sentences, meta } = this.store;
-    if (this.peer.options.length !== meta.peers.length + 1) {
-      this.peer.replaceChildren(h("option", { value: "" }, "all peers"), ...meta.peers.map((name) => h("option", { value: name }, name)));
+    const names = [...this.store.everyone.peers.keys()];
+    if (this.names !== JSON.stringify(names)) {
+      const [peer, kind] = [this.peer.value, this.kind.value];
+      [this.names, this.newest] = [JSON.stringify(names), null];
+      this.peer.replaceChildren(h("option", { value: "" }, "all peers"), ...names.map((name) => h("option", { value: name, selected: name === peer }, name)));
       const filters = [["all", "everything"], ...FILTERS.filter(([, , [first]]) => meta.records.includes(first))];
-      this.kind.replaceChildren(...filters.map(([value, text]) => h("option", { value }, text)));
+      this.kind.replaceChildren(...filters.map(([value, text]) => h("option", { value, selected: value === kind }, text)));
     }
     const newest = sentences.at(-1);
     if (this.newest === newest && this.dark === theme.dark) return;
@@ -83,8 +86,11 @@ export class FeedPanel {
   // Items that stay are not touched: they do not flicker, a screen reader does not read them twice, and the focus stays.
   show(events, theme) {
     const old = new Map([...this.list.children].map((item) => [item.dataset.key, item]));
+    const seen = new Map();
     const items = events.map((event) => {
-      const key = `${event.time} ${event.text} ${event.count > 1}`;
+      const words = `${event.time} ${event.text} ${event.count > 1}`;
+      seen.set(words, (seen.get(words) ?? 0) + 1);
+      const key = `${words} ${seen.get(words)}`;
       const item = old.get(key) ?? makeSentence(event, key);
       const fault = event.kind === "fault" || event.kind === "violation";
       const colour = fault ? theme.red : event.term ? termColour(theme, event.term) : theme.faint;
@@ -101,35 +107,37 @@ export class FeedPanel {
 }
 
 // One line: the time, what happened, and a button that shows the reason below it. A violation shows it at once.
-function makeSentence({ time, text, kind, count }, key) {
+function makeSentence({ time, text, kind, count, parts }, key) {
   const end = WITH_REASON.has(kind) ? text.indexOf(": ") : -1;
-  const [what, why] = end < 0 ? [text, ""] : [text.slice(0, end), text.slice(end + 2)];
+  const { what, where, why = where } = parts ?? (end < 0 ? { what: text } : { what: text.slice(0, end), why: text.slice(end + 2) });
   const open = kind === "violation";
   return h("li", { tabindex: "-1", "data-key": key, "data-time": time, "data-kind": kind, "data-open": open ? "yes" : "no" },
     h("span", { class: "gk-when" }, h("i", { class: "gk-dot", "aria-hidden": "true" }), formatTime(time)),
     h("span", { class: "gk-what", title: text }, what), h("b", {}),
-    why ? h("button", { type: "button", class: "gk-quiet gk-why", tabindex: "-1", "aria-expanded": String(open) }, what.endsWith("committed") ? "where?" : "why?") : null,
-    why ? h("span", { class: "gk-reason" }, count > 1 && what.endsWith("committed") ? `the first at ${why}` : why) : null);
+    why ? h("button", { type: "button", class: "gk-quiet gk-why", tabindex: "-1", "aria-expanded": String(open) }, where ? "where?" : "why?") : null,
+    why ? h("span", { class: "gk-reason" }, count > 1 && where ? `the first at ${why}` : why) : null);
 }
 
-const asEvent = ([time, kind, , text, term, [, count = 1, until = null] = []]) => ({ time, kind, text, term, until, count: until === null ? 1 : count });
+const asEvent = ([time, kind, , text, term, [, count = 1, until = null] = [], parts]) => ({ time, kind, text, parts, term, until, count: until === null ? 1 : count });
 
-// Counts a sentence that is repeated, also if another one repeats between: of many writes each is followed by its commit.
+// Counts a sentence that is repeated. Only the other half of the same write may stand between: each is followed by its commit.
 // Peers without a majority repeat their requests for votes in any order: these are counted until something else happens.
-function mergeRepeated(lines) {
+export function mergeRepeated(lines) {
   const found = [];
   const counters = new Set(); // the lines in `found` that may take repetitions
   let voting = new Map(); // sentence -> its line in `found`
   for (const line of lines) {
-    const [time, kind, peers, text, term, [, count = 1, until = null] = []] = line;
+    const [time, kind, peers, text, term, [, count = 1, until = null] = [], parts] = line;
     if (!VOTING.has(kind) && !line[5]) voting = new Map();
     if (count !== 1 || until !== null) {
       found.push(line);
       continue;
     }
-    const same = voting.get(text) ?? found.slice(-2).find((one) => counters.has(one) && headline(one) === headline(line));
+    const last = found.at(-1)?.[6];
+    const isOtherHalf = parts && last && (parts.commands === last.commands || !parts.commands || !last.commands);
+    const same = voting.get(text) ?? found.slice(isOtherHalf ? -2 : -1).find((one) => counters.has(one) && headline(one) === headline(line));
     if (same) same[5] = [text, same[5][1] + 1, time];
-    else found.push([time, kind, peers, text, term, [text, 1, null]]);
+    else found.push([time, kind, peers, text, term, [text, 1, null], parts]);
     if (!same) counters.add(found.at(-1));
     if (!same && VOTING.has(kind)) voting.set(text, found.at(-1));
   }

@@ -1,7 +1,8 @@
 // Keeps the feed short, and its counts true. groupkit/timeline/pictures/feed.py describes the lines, and has the same rules.
 
 /** @typedef {[summary: string, count: number, until: number | null]} Writes */
-/** @typedef {[time: number, kind: string, peers: string[], text: string, term: number, writes?: Writes]} Line */
+/** @typedef {{what: string, where?: string, why?: string, commands?: number}} Parts */
+/** @typedef {[time: number, kind: string, peers: string[], text: string, term: number, writes?: Writes, parts?: Parts]} Line */
 
 const OMITTED = "earlier events are left out";
 export const VOTING = new Set(["election", "vote", "defeated"]);
@@ -9,11 +10,10 @@ export const VOTING = new Set(["election", "vote", "defeated"]);
 const BESIDE_WRITES = new Set(["values", "print", ...VOTING]);
 
 /**
- * A sentence without what differs between two writes of the same command: its index.
- * "<command> is committed: index 4, term 2" becomes "<command> is committed".
+ * What two lines have in common if one repeats the other. Two writes of the same command differ only in `where`.
  * @param {Line} line
  */
-export const headline = ([, kind, , text]) => (kind === "command" ? text.split(": ")[0] : text);
+export const headline = ([, , , text, , , parts]) => (parts ? JSON.stringify([parts.what, parts.why, parts.commands]) : text);
 
 /**
  * Between two other events, makes one line of the writes with one summary, if there are more than `few` of them.
@@ -57,11 +57,11 @@ const countOf = ([, , , , , writes]) => writes?.[1] ?? 1;
  * @returns {Line}
  */
 function merged(group) {
-  const [time, kind, peers, text, term, [summary] = [""]] = group[0];
+  const [time, kind, peers, text, term, [summary] = [""], parts] = group[0];
   const last = group[group.length - 1];
   const alike = group.every((one) => headline(one) === headline(group[0]) && (countOf(one) === 1 || untilOf(one) !== null));
   const count = group.reduce((sum, one) => sum + countOf(one), 0);
-  return [time, kind, peers, alike ? text : summary, term, [summary, count, untilOf(last) ?? last[0]]];
+  return [time, kind, peers, alike ? text : summary, term, [summary, count, untilOf(last) ?? last[0]], alike || text === summary ? parts : { what: summary }];
 }
 
 /**

@@ -47,6 +47,15 @@ export function firstDifference(logs) {
 }
 
 /**
+ * Whether two peers have committed different entries at one index.
+ * @type {(one: Log, other: Log) => boolean}
+ */
+export function haveDiverged(one, other) {
+  if (one === other || !one.entries || !other.entries) return false;
+  return (firstDifference([one, other]) ?? Infinity) <= Math.min(one.committed ?? 0, other.committed ?? 0);
+}
+
+/**
  * The columns from index 1 on. `difference`: see `firstDifference`. `struck`: the discarded entries that are shown.
  * `focus`: the index to which the reader has scrolled back, or null.
  * @type {(logs: Log[], difference: number | null, struck: Range[], widths: Widths, focus: number | null) => Column[]}

@@ -13,6 +13,9 @@ const REFRESH = 2000; // milliseconds between two drawings at most: a browser ma
 
 export const NOTEBOOK = ".jp-NotebookPanel"; // of JupyterLab, Notebook 7 and JupyterLite
 
+// MathJax would make a formula of a user's text between two dollar signs. Its versions 3 and 2 skip these classes.
+export const NO_MATH = ["mathjax_ignore", "tex2jax_ignore"];
+
 // A click in a picture leaves the selected cell selected, and does not focus a button: Space would press it again.
 export function keepReadersCell(root) {
   root.addEventListener("focusin", (event) => event.stopPropagation());
@@ -64,6 +67,7 @@ export class Picture {
     this.drawnVersion = -1; // of the store
     this.drawnAt = 0;
     this.visible = false;
+    root.classList.add(...NO_MATH);
     root.tabIndex = -1; // a click beside the buttons takes the focus, too
     keepReadersCell(root);
     root.addEventListener("keydown", (event) => routeKey(root, event, () => this.escape()));

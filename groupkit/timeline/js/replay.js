@@ -68,7 +68,7 @@ export class Replay extends Picture {
   key(event) {
     const { store } = this;
     const inside = (css) => event.target.closest?.(css);
-    if (event.ctrlKey || event.metaKey || event.altKey || inside("select, input, textarea")) return;
+    if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || inside("select, input, textarea")) return;
     if (event.key === " " && inside("button")) return;
     if (event.key.startsWith("Page") && inside(".gk-sentences, .gk-logs")) return;
     const jump = (store.time - store.history.start) / 20;

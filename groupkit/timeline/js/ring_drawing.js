@@ -75,13 +75,17 @@ export function drawPlaces(context, ring, theme, places) {
 const MOST_PLACES = 5; // with more, the latencies between them would cover each other
 
 // Between two places the latency: on the shortest line between their peers, or between their middles in a crowd.
+// Returns the boxes of these texts.
 export function drawLatencies(context, ring, theme, cluster, meta, places) {
-  if (places.length > MOST_PLACES) return;
-  for (const [one, other] of pairsOf(places)) {
+  if (places.length > MOST_PLACES) return [];
+  return pairsOf(places).map(([one, other]) => {
     const ends = ring.big ? shortestLine(ring, one, other) : [one, other].map((names) => ring.spots.get(middleOf(names)));
     const { x, y } = between(...ends, places.length > 3 ? 0.4 : 0.5); // lines that cross have their texts apart
-    label(context, latencyText(cluster, meta, one, other), x, y, `11px ${theme.font}`, theme.ink, "center", theme.paper);
-  }
+    const text = latencyText(cluster, meta, one, other);
+    label(context, text, x, y, `11px ${theme.font}`, theme.ink, "center", theme.paper);
+    const half = context.measureText(text).width / 2;
+    return [x - half, y - 6, x + half, y + 6];
+  });
 }
 
 export const middleOf = (names) => names[names.length >> 1];

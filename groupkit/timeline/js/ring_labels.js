@@ -12,20 +12,22 @@
 // `history.absences` are the periods before a peer joins and after it leaves.
 
 import { TAU, clamp, firstAfter, hasValue, label, plural, shorten } from "./drawing.js";
+import { haveDiverged } from "./log_columns.js";
 import { crownOf } from "./ring_drawing.js";
-import { sidesOf, votersOf } from "./state.js";
+import { isChanging, sidesOf, votersOf } from "./state.js";
 
 /** @typedef {{x: number, y: number, angle: number}} Spot */
 /** @typedef {{spots: Map<string, Spot>, radius: number, cx: number, cy: number, rx: number, ry: number, width: number, height: number, big: boolean, namesInside: boolean}} Ring */
 /** @typedef {[left: number, top: number, right: number, bottom: number]} Box */
-/** @typedef {[name: string, text: string]} Fact */
-/** @typedef {{text: string, look: "quiet" | "plain" | "bold" | "harm"}} Line */
+/** @typedef {[name: string, text: string, ...variant: number[]]} Fact values with the same text differ if their `variant` does */
+/** @typedef {{text: string, look: "quiet" | "plain" | "bold" | "harm", variant?: number[], isBallot?: boolean}} Line */
 
 const LINE = 14; // pixels
 export const MOST_WITH_FACTS = 12; // peers; with more, only the hint at a peer has its attributes
 const MOST_NAMES = 26; // beside the ring
 const LONGEST_NAMES = 16; // letters, of a list of peers
 const MOST_ALIKE = 2; // peers with the same fault or count of votes beside them
+const MOST_WITH_ROOM = 5; // peers that have room for several lines each
 const FEW_SIGNS = 3; // so many broken peers have their word also in a crowd
 export const SLOW_MOTION = 0.1; // below this pace, a value that is only one message behind is shown too
 const ROLES_WITH_SIGNS = new Set(["leader", "candidate", "follower", "observer", "down", "peer", "left"]); // "peer": without a role
@@ -40,7 +42,7 @@ const DIRECTIONS = Array.from({ length: 24 }, (_, step) => (step * TAU) / 24);
  */
 export function factsOf(peer) {
   /** @type {Fact[]} */
-  const machine = (peer.machine ?? []).map((/** @type {Fact} */ [name, text]) => [name || "value", text]);
+  const machine = (peer.machine ?? []).map((/** @type {Fact} */ [name, ...value]) => [name || "value", ...value]);
   const drawn = (/** @type {Fact} */ [name, text]) => name === "role" || (name === "term" && String(peer.term) === text);
   const isOld = (/** @type {Fact} */ [name]) => name === "vote" && peer.term > 0 && peer.leader; // its election is over
   return [...machine, ...(peer.values ?? []).filter((/** @type {Fact} */ fact) => !drawn(fact) && !isOld(fact))].slice(0, 4);
@@ -89,6 +91,28 @@ const isBehind = (store, peer) => hasValue(peer.committed) && peer.committed < r
 const usualOf = (values) => values.find((one) => 2 * values.filter((other) => other === one).length > values.length);
 
 /**
+ * The names of the peers that join later than the time that is shown, or have left by then.
+ * @type {(store: any) => Set<string>}
+ */
+function absentPeers(store) {
+  const time = store.clock();
+  return new Set(store.history.absences.filter((/** @type {any} */ { start, end }) => start <= time && time < end).map((/** @type {any} */ { peer }) => peer));
+}
+
+/**
+ * Whether the voters are being changed. Only members count: the others have not heard of the changes so far.
+ * @type {(store: any, cluster: any) => boolean}
+ */
+export function votersAreChanging(store, cluster) {
+  const absent = absentPeers(store);
+  const members = [...cluster.peers].filter(([name, { role }]) => role !== "left" && !absent.has(name));
+  return store.meta.voters?.length > 0 && isChanging({ peers: new Map(members) }, store.meta);
+}
+
+/** @type {(fact: Fact) => string} */
+export const factText = ([name, text]) => `${name} ${text}`;
+
+/**
  * The lines `beside` each peer, by its name, and those that are `shared`. `changing`: the voters are being changed.
  * @type {(store: any, cluster: any, namesInside: boolean, changing: boolean) => {beside: Map<string, Line[]>, shared: string[]}}
  */
@@ -96,14 +120,15 @@ export function wordsOf(store, cluster, namesInside, changing) {
   /** @type {any[]} */
   const peers = [...cluster.peers.values()];
   const { leaders, signs, title, removed } = cluster.health;
-  const time = store.clock();
-  const absent = new Set(store.history.absences.filter((/** @type {any} */ { start, end }) => start <= time && time < end).map((/** @type {any} */ { peer }) => peer));
+  const absent = absentPeers(store);
   const up = peers.filter(({ name, role }) => role !== "down" && role !== "left" && !absent.has(name) && !removed.includes(name));
   const crowd = peers.length > MOST_WITH_FACTS;
   const hasWall = sidesOf(cluster).length > 1;
   const first = cluster.peers.get(leaders[0]) ?? up[0];
+  const furthest = leaders.length ? first : up.toSorted((one, other) => other.committed - one.committed)[0];
   const term = leaders.length ? first.term : usualOf(up.map((peer) => peer.term));
-  const textOf = (/** @type {any} */ peer, /** @type {string} */ name) => factsOf(peer).find(([other]) => other === name)?.[1];
+  // To compare, not to show: it has the variant too.
+  const textOf = (/** @type {any} */ peer, /** @type {string} */ name) => factsOf(peer).find(([other]) => other === name)?.join("\n");
 
   // Under a steady client, a running machine is nearly always one message behind that of its leader. That is no difference.
   /** @type {(peer: any, name: string) => "same" | "late" | "other"} */
@@ -112,21 +137,21 @@ export function wordsOf(store, cluster, namesInside, changing) {
     const model = leaders.includes(peer.name) || !leaders.includes(peer.leader) ? first : cluster.peers.get(peer.leader);
     const usual = ofMachine && leaders.length ? textOf(model, name) : usualOf(up.map((other) => textOf(other, name)));
     if (usual === undefined ? !ofMachine : textOf(peer, name) === usual) return "same";
-    if (!ofMachine || isBehind(store, peer) || peer.committed === model.committed) return "other";
+    if (!ofMachine || isBehind(store, peer) || peer.committed === model.committed || haveDiverged(peer, model)) return "other";
     return store.rate < SLOW_MOTION || leaders.length !== 1 || usual === undefined ? "late" : "same";
   }
 
   /** @type {(fact: Fact) => boolean} */
-  const isShared = ([name, text]) => up.every((peer) => (first.machine?.length > 0 ? compare(peer, name) === "same" : textOf(peer, name) === text));
+  const isShared = ([name]) => up.every((peer) => (first.machine?.length > 0 ? compare(peer, name) === "same" : textOf(peer, name) === textOf(first, name)));
   const shared = up.length > 1 ? factsOf(first).filter(isShared) : [];
 
   /** @type {(peer: any) => Line[]} */
   function factLines(peer) {
-    return factsOf(peer).flatMap(([name, text]) => {
+    return factsOf(peer).flatMap(([name, text, ...variant]) => {
       const [verdict, ofMachine] = [compare(peer, name), peer.machine?.length > 0];
       const follows = ofMachine && verdict === "same" && leaders.length > 0 && !leaders.includes(peer.name);
       if (follows || shared.some(([other]) => other === name)) return [];
-      return [{ text: `${name} ${text}`, look: verdict === "other" ? "bold" : "quiet" }];
+      return [{ text: `${name} ${text}`, look: verdict === "other" ? "bold" : "quiet", variant }];
     });
   }
 
@@ -140,11 +165,11 @@ export function wordsOf(store, cluster, namesInside, changing) {
       const role = ROLES_WITH_SIGNS.has(peer.role) ? (leads ? title : "") : peer.role;
       if (role) lines.push({ text: role, look: leads ? "bold" : "plain" });
       if (peer.role === "leader" && !leads && !signs[peer.name]) lines.push({ text: "no majority", look: "quiet" });
-      if (peer.ballot && !crowd) lines.push({ text: ballotText(peer, store.meta), look: "plain" });
+      if (peer.ballot && !crowd) lines.push({ text: ballotText(peer, store.meta), look: "plain", isBallot: true });
       lines.push(...factLines(peer));
       if (peer.term > 0 && peer.term !== term) lines.push({ text: `term ${peer.term}`, look: "quiet" });
       if (changing) voterTexts(peer, store.meta).forEach((text, place) => lines.push({ text: `${place ? "and" : "voters"} ${text}`, look: "quiet" }));
-      if (!signs[peer.name] && leaders.length < 2 && isBehind(store, peer)) lines.push({ text: "behind", look: "quiet" });
+      if (!signs[peer.name] && leaders.length < 2 && isBehind(store, peer)) lines.push({ text: haveDiverged(peer, furthest) ? "diverged" : "behind", look: "quiet" });
     }
     const isWalledOff = hasWall && signs[peer.name] === "cut off"; // the wall says that
     if (signs[peer.name] && !isWalledOff && (!crowd || Object.keys(signs).length <= FEW_SIGNS)) lines.push({ text: signs[peer.name], look: "harm" });
@@ -154,8 +179,8 @@ export function wordsOf(store, cluster, namesInside, changing) {
   }
 
   const beside = new Map(peers.map((peer) => [peer.name, linesOf(peer)]));
-  const values = shared.length ? [`${whoText(up, peers.length)}:`, ...shared.map((fact) => fact.join(" "))] : [];
-  const corner = [...values, ...takeRepeated(beside)];
+  const values = shared.length ? [`${whoText(up, peers.length)}:`, ...shared.map(factText)] : [];
+  const corner = [...values, ...takeRepeated(beside), ...takeEqualBlocks(beside)];
   // A line that ends in a colon is a heading, such as "all 5 peers:". Drop one that repeats the heading before it.
   return { beside, shared: corner.filter((text, row) => !text.endsWith(":") || text !== corner.slice(0, row).findLast((one) => one.endsWith(":"))) };
 }
@@ -168,15 +193,36 @@ function takeRepeated(beside) {
   /** @type {Map<string, {name: string}[]>} */
   const peersOf = new Map();
   for (const [name, lines] of beside) {
-    for (const { text, look } of lines) {
-      // ", needs " finds the counts of votes from `ballotText`, such as "2 votes, needs 3".
-      if (look === "harm" || text.includes(", needs ")) peersOf.set(text, [...(peersOf.get(text) ?? []), { name }]);
+    for (const { text, look, isBallot } of lines) {
+      if (look === "harm" || isBallot) peersOf.set(text, [...(peersOf.get(text) ?? []), { name }]);
     }
   }
   const repeated = new Map([...peersOf].filter(([, some]) => some.length > MOST_ALIKE));
   for (const [name, lines] of beside) beside.set(name, lines.filter(({ text }) => !repeated.has(text)));
   repeated.delete("down"); // the crosses and the health line say that
   return [...repeated].flatMap(([text, some]) => [`${whoText(some, beside.size)}:`, text]);
+}
+
+/**
+ * In a large ring, removes several lines that are equal beside many peers. Returns them as lines for the corner.
+ * @type {(beside: Map<string, Line[]>) => string[]}
+ */
+function takeEqualBlocks(beside) {
+  if (beside.size <= MOST_WITH_ROOM) return [];
+  /** @type {Map<string, {names: string[], block: Line[]}>} */
+  const groups = new Map();
+  for (const [name, lines] of beside) {
+    const block = lines.filter(({ text, look }) => text !== name && look !== "harm");
+    const key = JSON.stringify(block);
+    if (block.length > 1) groups.set(key, { names: [...(groups.get(key)?.names ?? []), name], block });
+  }
+  const corner = [];
+  for (const { names, block } of groups.values()) {
+    if (names.length <= MOST_ALIKE || corner.length) continue; // the corner has room for one block
+    corner.push(`${whoText(names.map((name) => ({ name })), beside.size)}:`, ...block.map(({ text }) => text));
+    for (const name of names) beside.set(name, (beside.get(name) ?? []).filter(({ text, look }) => text === name || look === "harm"));
+  }
+  return corner;
 }
 
 /**
@@ -216,15 +262,17 @@ export class FreeRoom {
     this.bodies = new Map([...ring.spots].map(([name, { x, y }]) => [name, boxAround(x, y, 2 * r + 6)]));
     const crowns = crowned.map((name) => crownOf(ring, name)).map(({ x, y, size }) => boxAround(x, y, 2.6 * size, 1.6 * size));
     this.taken = [...taken, ...crowns];
+    /** @type {Box[]} those of `taken` that have text */
+    this.texts = [];
   }
 
   /**
    * Takes a box of this size, `far` pixels from the edge of a peer, as near to the direction `wanted` as there is room.
    * `withLine`: the way from the box to the peer must be free too, and it never stands among the links.
-   * Returns null if each place costs more than `most`.
-   * @type {(name: string, width: number, height: number, far: number, wanted: number, options?: {withLine?: boolean, most?: number}) => Box | null}
+   * Returns null if each place costs more than `most`. With `readable`, a place on other text or beyond the edge is none.
+   * @type {(name: string, width: number, height: number, far: number, wanted: number, options?: {withLine?: boolean, most?: number, readable?: boolean}) => Box | null}
    */
-  take(name, width, height, far, wanted, { withLine = false, most = Infinity } = {}) {
+  take(name, width, height, far, wanted, { withLine = false, most = Infinity, readable = false } = {}) {
     const { ring } = this;
     const { x, y } = /** @type {Spot} */ (ring.spots.get(name));
     const others = [...this.taken, ...[...this.bodies].filter(([other]) => other !== name).map(([, box]) => box)];
@@ -235,6 +283,7 @@ export class FreeRoom {
       const way = withLine ? [0.45, 0.6, 0.75].map((part) => boxAround(x + (midX - x) * part, y + (midY - y) * part, 14)) : [];
       const boxes = [boxAround(midX, midY, width, height), ...way];
       const outside = width * height - overlap(boxes[0], [0, 0, ring.width, ring.height]);
+      if (readable && (outside > TOUCH || this.texts.some((text) => overlap(boxes[0], text) > 0))) continue;
       const amongLinks = Math.hypot((midX - ring.cx) / ring.rx, (midY - ring.cy) / ring.ry) < 0.95 && ring.spots.size > 2;
       let cost = 3 * outside + (amongLinks ? (withLine ? 1e5 : 400) : 0) + 12 * turn(angle, wanted);
       for (const box of boxes) for (const other of others) cost += 3 * overlap(box, other);
@@ -242,7 +291,14 @@ export class FreeRoom {
       if (cost < 1e-3) break;
     }
     this.taken.push(...best.boxes);
+    this.texts.push(...best.boxes.slice(0, 1));
     return best.boxes[0] ?? null;
+  }
+
+  /** @param {Box} box of a text whose place is fixed */
+  reserve(box) {
+    this.taken.push(box);
+    this.texts.push(box);
   }
 }
 
@@ -256,7 +312,7 @@ export function drawShared(context, room, theme, texts) {
     if (top && text.endsWith(":")) top += LINE / 2; // other peers follow
     context.font = `${room.ring.big ? 12 : 11}px ${theme.font}`;
     const shown = shorten(context, text, room.ring.width * 0.35);
-    room.taken.push([0, top, context.measureText(shown.replace(/\d/g, "0")).width + 6, top + LINE + 4]);
+    room.reserve([0, top, context.measureText(shown.replace(/\d/g, "0")).width + 6, top + LINE + 4]);
     label(context, shown, 0, top + LINE / 2 + 1, context.font, theme.faint, "left", theme.paper);
     top += LINE;
   }
@@ -278,12 +334,19 @@ export function drawWords(context, room, theme, name, lines, aside) {
     const wraps = look === "plain" && context.measureText(text).width > ring.width * 0.3;
     return (wraps ? text.split(/(?<=,) /) : [text]).map((part) => {
       const shown = shorten(context, part, ring.width * 0.3);
-      return { shown, font, colour: colours[look], width: context.measureText(shown.replace(/\d/g, "0")).width }; // or it would tremble
+      return { shown, font, look, colour: colours[look], width: context.measureText(shown.replace(/\d/g, "0")).width }; // or it would tremble
     });
   });
   const wanted = ring.spots.size > 8 ? angle : Math.cos(angle) < -0.1 ? Math.PI : 0;
   const most = !ring.big && isOnlyName(name, lines) ? TOUCH : Infinity;
-  const box = room.take(name, Math.max(...set.map(({ width }) => width)), set.length * LINE, (ring.big ? 10 : 6) + aside, wanted, { most });
+  const take = (/** @type {boolean} */ readable) => room.take(name, Math.max(...set.map(({ width }) => width)), set.length * LINE, (ring.big ? 10 : 6) + aside, wanted, { most, readable });
+  let box = take(ring.spots.size > MOST_WITH_ROOM);
+  // Without a free place, the last lines go, but not a fault. The hint at the peer has them all.
+  while (!box && set.length > 1) {
+    set.splice(set.findLastIndex(({ look }) => look !== "harm"), 1);
+    box = take(true);
+  }
+  box ??= take(false);
   if (!box) return;
   const inwards = Math.max(0, -box[0]) - Math.max(0, box[2] - ring.width); // the edge would cut a digit off
   const [left, top, right] = [box[0] + inwards, box[1], box[2] + inwards];

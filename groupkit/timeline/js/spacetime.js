@@ -21,7 +21,7 @@ export class SpaceTimePanel extends CanvasPanel {
     this.axis = axis;
     this.note = h("span", {});
     const zoom = (text, name, key, factor) => {
-      this.box.addEventListener("keydown", (event) => event.key === key && axis.zoom(factor));
+      this.box.addEventListener("keydown", (event) => event.key === key && !event.ctrlKey && !event.metaKey && axis.zoom(factor));
       return h("button", { type: "button", title: `${name} (${text})`, "aria-label": name, onclick: () => axis.zoom(factor) }, text);
     };
     this.element = h("div", { class: "gk-spacetime-panel" }, h("div", { class: "gk-title" }, h("b", {}, "Messages"), this.note),
@@ -40,7 +40,7 @@ export class SpaceTimePanel extends CanvasPanel {
       axis.dragged = false;
       requestDraw();
     });
-    this.canvas.addEventListener("pointermove", (event) => event.buttons & 1 && look(event));
+    this.canvas.addEventListener("pointermove", (event) => axis.dragged && look(event));
   }
 
   draw(theme) {
@@ -51,7 +51,7 @@ export class SpaceTimePanel extends CanvasPanel {
     const isSilent = store.isLive && last?.arrival < store.now() - (axis.chosen ? axis.span : this.fittingSpan());
     const end = isSilent && store.viewTime === null ? last.arrival + axis.span / 20 : Infinity;
     axis.fit(this.width, this.fittingSpan(isSilent ? last.arrival : null), end);
-    const names = [...store.latest.peers.keys()];
+    const names = [...store.cluster().peers.keys()];
     const tall = (this.height - 24) / names.length;
     this.lanes = new Map(names.map((name, place) => [name, 4 + tall * (place + 0.55)]));
     this.texts = []; // where texts stand
@@ -68,7 +68,7 @@ export class SpaceTimePanel extends CanvasPanel {
     const leftOut = [{ start: 0, end: low }, { start: high ?? Infinity, end: Infinity }].filter(({ start, end }) => start < axis.end && end > axis.start);
     this.drawPeriods(context, leftOut, 0, `${theme.faint}28`, this.height - 20);
     const from = firstAfter(known, axis.start - store.longestFlight, (message) => message.sent);
-    const messages = known.slice(from).filter(({ sent }) => sent <= Math.min(axis.end, axis.now));
+    const messages = known.slice(from).filter(({ sent, arrival }) => arrival >= axis.start && sent <= Math.min(axis.end, axis.now));
     for (const message of messages) this.drawArrow(context, theme, message, messages.length);
     this.drawPeriods(context, store.history.cuts, this.height - 23, theme.faint);
     this.drawFaulty(context, theme, tall);

@@ -29,6 +29,7 @@ export class Store {
     this.page = Math.random().toString(36).slice(2); // distinguishes this page from others that show the same widget
     this.meta = null;
     this.latest = null; // the newest state of the cluster
+    this.everyone = null; // the same with the peers that have left: the past has them
     this.time = 0; // its time
     this.shownTime = 0;
     this.heardAt = performance.now();
@@ -65,7 +66,7 @@ export class Store {
     this.rows = [];
     this.keyframes = []; // [place in rows, state before that row]
     this.messages = []; // in order of sending
-    this.longestDelay = 0; // how long the slowest delayed message takes
+    this.longestDelay = 0; // how long the slowest message so far takes, or could take
     this.fates = new Map(); // number of a message -> {fate, time}
     this.sentences = [];
     this.stops = new Map(); // number of a client -> when it was stopped
@@ -75,9 +76,18 @@ export class Store {
     this.machines = new PastMachines(this);
   }
 
+  // Frees the run. The next view asks the kernel for it again.
+  forget() {
+    this.leaveRun();
+    this.reset();
+    this.pending.clear();
+    this.latest = this.everyone = this.base = this.copyText = this.sequence = null;
+  }
+
   // -- from the kernel -------------------------------------------------------------------------------------------
 
   receive(message) {
+    if (this.isClosed && !this.latest) return;
     this.version += 1;
     if (message.k === "full") this.receiveAll(message);
     else if (message.k === "delta") this.receiveNews(message);
@@ -100,6 +110,7 @@ export class Store {
     const { wantedTime } = this.older;
     this.reset();
     this.meta = message.meta;
+    for (const name of this.picked) if (!this.meta.peers.includes(name)) this.picked.delete(name);
     this.script = [...(message.script ?? [])]; // a recorded run has none
     this.begin(message);
     this.shownTime = 0;
@@ -118,14 +129,28 @@ export class Store {
 
   // The state before the first row.
   begin({ base, since, wires, committed }) {
-    this.latest = new ClusterState(this.meta.peers, this.meta);
+    this.everyone = new ClusterState(this.meta.everyone ?? this.meta.peers, this.meta);
     for (const [name, facts] of Object.entries(base)) {
-      if (!this.latest.peers.has(name)) continue; // that peer has left the group
-      Object.assign(this.latest.peers.get(name), facts, { lost: new Set(facts.lost) });
+      if (!this.everyone.peers.has(name)) continue;
+      Object.assign(this.everyone.peers.get(name), facts, { lost: new Set(facts.lost) });
     }
-    this.latest.apply([since, "wires", null, wires]);
-    this.base = this.latest.clone();
+    this.everyone.apply([since, "wires", null, wires]);
+    this.noteLatencies();
+    this.base = this.everyone.clone();
+    this.latest = this.members();
     this.history.begin(since, this.latest, committed);
+  }
+
+  // The newest state without the peers that have left.
+  members() {
+    if (this.everyone.peers.size === this.meta.peers.length) return this.everyone;
+    const cluster = this.everyone.clone();
+    cluster.peers = new Map(this.meta.peers.map((name) => [name, cluster.peers.get(name)]));
+    return cluster;
+  }
+
+  noteLatencies() {
+    for (const { latency } of this.everyone.links.values()) if (latency) this.longestDelay = Math.max(this.longestDelay, latency[1] * 4);
   }
 
   receiveNews(message) {
@@ -135,6 +160,7 @@ export class Store {
     }
     this.sequence = message.n;
     for (const row of message.rows) this.addRow(row);
+    this.latest = this.members();
     for (const finding of message.found ?? []) this.history.addFinding(finding);
     if (message.outline) this.history.addOutline(message.outline);
     Object.assign(this.history, message.outages);
@@ -166,16 +192,18 @@ export class Store {
   }
 
   addRow(row) {
-    if (row[2] !== null && !this.latest.peers.has(row[2])) return; // that peer has left the group
-    if (this.rows.length % KEYFRAME === 0) this.keyframes.push([this.rows.length, this.latest.clone()]);
-    this.history.add(row, this.latest);
-    this.latest.apply(row);
+    if (row[2] !== null && !this.everyone.peers.has(row[2])) return;
+    if (this.rows.length % KEYFRAME === 0) this.keyframes.push([this.rows.length, this.everyone.clone()]);
+    if (row[2] === null || this.latest.peers.has(row[2])) this.history.add(row, this.everyone);
+    this.everyone.apply(row);
+    if (row[1] === "wires") this.noteLatencies();
     this.rows.push(row);
   }
 
   // Adds to the list `messages` those that the kernel has sent, with their delays and fates.
   addMessages({ msgs, late, fates }, messages) {
     for (const one of msgs) messages.push(readMessage(one, this.meta));
+    for (const [, sent, arrival] of msgs) this.longestDelay = Math.max(this.longestDelay, (arrival ?? sent) - sent);
     for (const one of late) this.addDelay(one, messages);
     for (const [number, fate, time] of fates) this.fates.set(number, { fate, time });
   }
@@ -191,7 +219,7 @@ export class Store {
 
   // Adds older rows, up to and at the time `until`. The newest state stays as it is.
   prepend({ until, found = [], ...beginning }, rows) {
-    const { latest, history } = this;
+    const { latest, everyone, history } = this;
     const all = [...rows, ...this.rows.filter((row) => row[0] > until)];
     this.rows = [];
     this.keyframes = [];
@@ -200,7 +228,7 @@ export class Store {
     for (const finding of found) this.history.addFinding(finding);
     for (const row of all) this.addRow(row);
     this.history.addEarlier(history.first, history.group, history.steps);
-    this.latest = latest;
+    Object.assign(this, { latest, everyone });
     this.cached = null;
     this.version += 1;
   }
@@ -387,8 +415,6 @@ export class Store {
 
   get longestFlight() {
     const built = [this.meta.latency, ...Object.values(this.meta.latencies)];
-    let longest = Math.max(...built.map(([, high]) => high * 4), this.longestDelay);
-    for (const link of this.latest.links.values()) if (link.latency) longest = Math.max(longest, link.latency[1] * 4);
-    return longest;
+    return Math.max(...built.map(([, high]) => high * 4), this.longestDelay);
   }
 }

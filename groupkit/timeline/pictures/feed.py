@@ -2,7 +2,8 @@
 
 A line is ``[time, kind, the peers that it is about, sentence, term]``. A line about writes also has ``[summary, count,
 until]``: the sentence for several such lines, the number of commands, and the time of the last one if it stands for
-several lines, or else None.
+several lines, or else None. Last come its parts, see ``write_parts``. Their ``commands`` is a checksum of the commands
+that the sentence names: two long commands may have the same short text.
 
 A feed has a bounded length, and its counts stay true. First the older writes are *merged*: between two other events,
 all lines with one summary become one. If that is not enough, a line of the kind "omitted" replaces the oldest lines.
@@ -18,9 +19,11 @@ from operator import itemgetter
 from typing import Any, Final
 
 from groupkit.internal import progress
+from groupkit.plain import opened
 from groupkit.sim.recorder import Input, Row
 from groupkit.timeline.schema import KIND, PEER, TIME
-from groupkit.timeline.sentences import OMITTED, feed_sentence, feed_summary
+from groupkit.timeline.sentences import OMITTED, feed_sentence, feed_summary, write_parts
+from groupkit.timeline.short_texts import checksum
 
 FEED_KINDS: Final = frozenset(  # the kinds of rows that can appear in the feed
     {
@@ -231,5 +234,11 @@ def _line_as_json(line: _Line) -> list[Any]:
     if kind not in WRITE_KINDS:
         return [round(time, 6), kind, about, feed_sentence(row), int(shown_term)]
     summary, until = feed_summary(row), None if line.until is None else round(line.until, 6)
-    text = feed_sentence(row, line.commands) if line.alike else summary
-    return [round(time, 6), "command" if kind == "command" else "request", about, text, 0, [summary, line.count, until]]
+    parts: dict[str, Any] = write_parts(row, line.commands)
+    text = ": ".join(parts.values())
+    if text != summary and line.alike:
+        parts["commands"] = checksum([opened(command) for command in line.commands])
+    elif text != summary:
+        text, parts = summary, {"what": summary}
+    kind = "command" if kind == "command" else "request"
+    return [round(time, 6), kind, about, text, 0, [summary, line.count, until], parts]

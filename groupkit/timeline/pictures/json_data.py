@@ -51,7 +51,7 @@ from groupkit.timeline.pictures.settings import settings_line
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind_of, recorded
 from groupkit.timeline.recording import Recording, rules_off
 from groupkit.timeline.schema import CALLED_AT, KIND, PEER, SENT_AT, TIME
-from groupkit.timeline.short_texts import command_text, value_text
+from groupkit.timeline.short_texts import checksum, command_text, is_shortened, value_text
 from groupkit.timeline.verbs import DISABLING, LINK_VERBS, PeerFaults, label_of, undo
 
 Frame = dict[str, Any]
@@ -216,9 +216,13 @@ def _discard_as_json(discard: Discard) -> Frame:
     return {"time": round(discard.row[TIME], 6), "first": first.at, "entries": entries}
 
 
-def values_as_json(values: Iterable[tuple[str, Any]]) -> list[list[str]]:
-    """Returns the attributes that a node shows, each as ``[name, text]``."""
-    return [[str(name), value_text(value)] for name, value in values]
+def values_as_json(values: Iterable[tuple[str, Any]]) -> list[list[Any]]:
+    """Returns the attributes that a node shows, each as ``[name, text]``. A checksum follows a text that was cut."""
+    facts: list[list[Any]] = []
+    for name, value in values:
+        text = value_text(value)
+        facts.append([str(name), text, checksum(value)] if is_shortened(text) else [str(name), text])
+    return facts
 
 
 # Rows

@@ -31,12 +31,13 @@ ROWS_A_PIECE = 4000  # in one message: between two of them the cluster goes on
 ROWS_BEFORE = 2000  # so many more than were asked for, since users look back step by step
 MESSAGES_A_PIECE = 2000
 ROWS_AROUND = 1000  # on either side of the time whose ballots are asked for
-MESSAGES_AROUND = 5000  # on either side of that time, so many are searched for answers to candidates
+MESSAGES_AROUND = 5000  # on either side of that time, so many are searched for votes and for slow messages
 SECONDS_BEFORE = 2.0  # virtual seconds of messages before the time that is looked at
 ROUNDING = 5e-7  # seconds by which a time from a page may be too early
 
 _row_time = itemgetter(0)  # of (time, kind, peer, ...)
 _sent_time = itemgetter(1)  # of (number, sent, arrival, source, destination, message)
+_arrival = itemgetter(2)  # None for a message that was lost at once
 
 
 def past_rows(network: Network, time: float, until: float) -> Iterator[Frame]:
@@ -69,7 +70,8 @@ def past_rows(network: Network, time: float, until: float) -> Iterator[Frame]:
 def messages_around(network: Network, time: float) -> Frame:
     """Returns the messages that were sent from a little before ``time`` on, and their fates.
 
-    They are complete between the times ``from`` and ``to``. ``to`` is None if they reach up to now.
+    They are complete between the times ``from`` and ``to``. ``to`` is None if they reach up to now. Earlier
+    messages that are still on their way at ``time`` come first.
     """
     recorder = network.recorder
     sent = recorder.messages
@@ -77,11 +79,12 @@ def messages_around(network: Network, time: float) -> Frame:
     first = max(bisect_left(sent, time - SECONDS_BEFORE, key=_sent_time), middle - MESSAGES_A_PIECE // 2)
     chosen = sent[first : first + MESSAGES_A_PIECE]
     end = first + len(chosen)
+    slow = [record for record in sent[max(0, first - MESSAGES_AROUND) : first] if (_arrival(record) or 0.0) >= time]
     return {
         "k": "mail",
         "from": round(_sent_time(chosen[0]), 6) if chosen and (first or recorder.dropped_messages) else 0.0,
         "to": round(_sent_time(sent[end]), 6) if end < len(sent) else None,
-        **messages_as_json(chosen, recorder, brief=False),
+        **messages_as_json([*slow, *chosen], recorder, brief=False),
     }
 
 

@@ -23,6 +23,7 @@ from groupkit.raft.machine import Context
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.state import PeerState
 from groupkit.timeline.schema import KIND, PEER, TIME
+from groupkit.timeline.short_texts import is_shortened
 from groupkit_widgets.dashboard.actions import MACHINES
 from groupkit_widgets.dashboard.past import ROUNDING
 
@@ -33,7 +34,8 @@ if TYPE_CHECKING:
 STEPS_EACH_SIDE = 300  # of each peer, on either side of the time that is asked for
 MAX_CACHED_STATES = 5000  # states of each peer
 
-StateTexts = tuple[tuple[str, str], ...]  # the state of a machine as it is shown: pairs of name and value
+# The state of a machine as it is shown: pairs of name and text. Numbers may follow, which tell equal texts apart.
+StateTexts = tuple[tuple[Any, ...], ...]
 LogPosition = tuple[int, Any]  # index and term of a log entry. In Raft, they determine all entries up to it.
 LOG_START: LogPosition = (0, 0)
 
@@ -155,6 +157,8 @@ def machines_around(recorder: Recorder, time: float) -> Frame:
         shown[name] = []
         for (since, index, texts), until in zip(steps[first:stop], next_times):
             state = _cached_state(cached, index, since, until) if texts is None else texts
+            # A text that was cut may hide a change. With its index, it equals only the same text at that index.
+            state = tuple((*fact, index) if is_shortened(fact[1]) else fact for fact in state)
             shown[name].append([round(since, 6), state])
     return {"k": "machines", "from": min(time, complete_from), "to": max(time, complete_to), "steps": shown}
 

@@ -25,6 +25,7 @@ A live frame also has these:
 - ``mail``: the time from which the messages are complete. ``oldest``: the earliest time that the recorder has.
 - ``outline``: what the chart needs of the time before the rows, see ``pictures/outline.py``. A full frame has it, and
   now and then another one, since a page drops old rows. ``outages`` and ``red`` are only in a frame after a change.
+- ``meta["everyone"]``: the peers, with those that have left. ``meta["places"]`` is in this order.
 - ``news``: false if only time has passed.
 """
 
@@ -33,12 +34,15 @@ from __future__ import annotations
 import math
 from bisect import bisect_left
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
 from groupkit import Cluster
 from groupkit.cluster.network import run_of
 from groupkit.cluster.waits.obstacles import NO_LEADER, who_is_cut_off, why_no_progress
+from groupkit.plain import attributes
+from groupkit.plain.sameness import certainly_same, same_value
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.sim.faults import repairs
 from groupkit.sim.places import Latencies
@@ -62,6 +66,7 @@ from groupkit.timeline.pictures.json_data import (
 )
 from groupkit.timeline.pictures.outline import MAX_OUTAGES, outline, start_of_newest
 from groupkit.timeline.recording import Recording
+from groupkit_widgets.dashboard.actions import machines_of
 from groupkit_widgets.dashboard.past_machines import note_machines
 
 if TYPE_CHECKING:
@@ -148,13 +153,14 @@ class FrameWriter:
         ]
         frame = self._frame(network, view, rows, self._newest_messages(network))
         start = since if kept and (first or recorder.dropped_rows) else 0.0
+        everyone = sorted({*view["peers"], *recorder.meta["peers"]})
         newest = recorder.sent[-MESSAGES_AT_ONCE:]
         return {
             **frame,
             "k": "full",
             "news": True,
             "rows": [*first_rows, *frame["rows"]],
-            "meta": run_facts(recorder, sorted(view["peers"])),
+            "meta": {**run_facts(recorder, everyone), "peers": sorted(view["peers"]), "everyone": everyone},
             **beginning(base, recorder, start),
             "since": round(start, 6),  # as the time of the first rows
             "outages": self._outages,
@@ -218,6 +224,7 @@ class FrameWriter:
     def _frame(self, network: Network, view: Frame, rows: list[Row], sent: Iterable[Sent]) -> Frame:
         """Returns a delta frame with these rows and messages, and with the lines that the feed holds."""
         recorder, pace, obstacle = network.recorder, view["pace"], why_no_progress(network)
+        _mark_hidden_differences(network, view)
         note_machines(recorder, view)
         stopped_clients = client_stops(recorder.inputs[self._input_mark :])
         self._input_mark = len(recorder.inputs)
@@ -308,6 +315,36 @@ class FrameWriter:
                 del self._in_flight[number]
                 self._duplicates.discard(number)
         return fates
+
+
+def _mark_hidden_differences(network: Network, view: Frame) -> None:
+    """Changes the machines in ``view``, so that a page sees which of their values differ despite equal texts.
+
+    The second such value becomes ``(name, text, 1)`` in place of ``(name, text)``, the third gets a 2, and so on.
+    """
+    values_by_fact: dict[tuple[str, str], list[Any]] = {}
+    for peer, machine in machines_of(network).items():
+        facts, marked = view["peers"][peer]["machine"], []
+        values = [value for name, value in attributes(machine).items() if not name.startswith("_")]
+        if len(values) == 1 and type(values[0]) is dict and any(name for name, _ in facts):
+            values = list(values[0].values())  # ``machine_texts`` shows the items of a small dict
+        for fact, value in zip(facts, values):
+            known = values_by_fact.setdefault(fact, [])
+            number = next((number for number, other in enumerate(known) if _are_equal(value, other)), len(known))
+            if number == len(known):
+                known.append(value)
+            marked.append((*fact, number) if number else fact)
+        view["peers"][peer]["machine"] = tuple(marked)
+
+
+def _are_equal(value: Any, other: Any) -> bool:
+    """Whether two values of a user are equal. Objects without ``__eq__`` are, if their attributes are."""
+    with suppress(Exception):  # such as arrays, whose comparison has no single answer
+        if value == other:
+            return True
+    with suppress(Exception):
+        return certainly_same(value, other) or same_value(value, other)
+    return False
 
 
 def _flags_of(frame: Frame) -> tuple[Any, ...]:

@@ -96,6 +96,8 @@ class Stepper(Stepping, SavedWidget):
                     self._send_view()
                 case {"do": "go", "steps": int(steps)}:
                     self._go(steps)
+                case {"do": "go", "place": int(place)}:
+                    self._go(self._start + place - self._place)
                 case {"do": "look"}:
                     self._send_outlook(request.get("page"))
                 case {"do": "hint"}:

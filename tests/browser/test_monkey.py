@@ -1,0 +1,207 @@
+"""A seeded monkey uses the controls and keys of a dashboard, in the present and in the past.
+
+Each control must ask the kernel for what its label says, and for nothing else. The fixture checks the console.
+"""
+
+import json
+import random
+import re
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from groupkit import Cluster, Counter, run
+from groupkit_widgets.dashboard.live_widget import NOTICES, QUERIES
+from tests.browser.notebook import PANEL
+
+pytestmark = pytest.mark.browser
+
+BUILD = """
+from groupkit import Cluster, Counter
+from groupkit_widgets import Dashboard
+cluster = Cluster(5, machine=Counter, seed={seed})
+cluster.client(every=0.7)
+await cluster.clock.advance(6)
+cluster.clock.pace = 50
+await cluster[await cluster.when().leader_elected()].group.leave()
+await cluster.clock.advance(6)
+cluster.clock.pause()
+cluster.clock.pace = 1
+Dashboard(cluster)
+"""
+# Keeps what the page sends to the kernel.
+LISTEN = """() => {
+  const send = WebSocket.prototype.send;
+  if (!window.sent) WebSocket.prototype.send = function (data) {
+    window.sent.push(typeof data === "string" ? data : new TextDecoder().decode(data));
+    send.call(this, data);
+  };
+  window.sent = [];
+}"""
+# The label is read at the moment of the click, since the run goes on.
+CLICK = """(root, [luck, used]) => {
+  const labelOf = (button) => button.ariaLabel ?? button.textContent;
+  const kindOf = (button) => button.dataset.do ?? (button.ariaLabel ? button.className : labelOf(button));
+  const usable = [...(root.querySelector(".gk-menu") ?? root).querySelectorAll("button:enabled")]
+    .filter((button) => button.checkVisibility({ visibilityProperty: true }) && labelOf(button) !== "Full screen");
+  const unused = usable.filter((button) => !used.includes(kindOf(button)));
+  const buttons = unused.length ? unused : usable;
+  const button = buttons[Math.floor(luck * buttons.length)];
+  const found = [kindOf(button), labelOf(button)];
+  button.click();
+  return found;
+}"""
+DRAWN = "async () => { for (let count = 0; count < 8; count++) await new Promise(requestAnimationFrame); }"
+ANSWERED = f"() => {PANEL}.sessionContext.session.kernel.requestKernelInfo().then(() => null)"
+# A label -> the request, as its values in a row. All other labels ask for nothing.
+ALWAYS = {
+    r"Try another future|Without this.*": "fork .*",
+    "Back to the original": "original",
+    "Back to the fork": "kept_fork",
+    "Close the fork": "close_fork",
+}
+IN_THE_PRESENT = {
+    "Play": "resume",
+    "Pause": "pause",
+    "Step": "step",
+    "Next change": "next_change",
+    "Write": "write None",
+    "Write a command here": "write .",
+    "Recover": "recover",
+    "Keep writing": "keep_writing .*",
+    r"(.): .*Enter (kill|restart)s it.*": r"verb \2 \1",
+    r"link between (.) and (.): .*Enter (cut|heal)s it.*": r"verb \3 \1 \2",
+    r"Cut only from (.) to (.)": r"verb cut \1 \2 True",
+    r"(Kill|Restart|Freeze|Thaw|Isolate)": r"verb \1 .",
+    r"(Cut|Heal)": r"verb \1 . .",
+    "Restart with an empty disk": "verb restart . True",
+    r"Split off .*": "verb partition .*",
+    "Slow it down.*": "tune . . latency .*",
+    "Lose half.*": "tune . . loss 0.5 .*",
+    "Same settings.*": "tune . . plain .*",
+    "Take its vote": "members remove_voter .",
+    "Give it a vote": "members add_voter .",
+    "Hand the leadership.*": "members transfer_leadership .",
+    "Add a peer": "add_peer None",
+    r"(Drop|Delay) it.*": r"verb \1_message .*",
+    r"Send .*": "verb duplicate_message .*",
+    "Random faults": "verb (end_)?random_faults.*",
+    "(Align|Spread)": r"verb \1_timers",
+    "as built": "verb set_latency None",
+    r"[A-Z].* disk.*": r"verb [a-z]+_disk .*",
+    r"[A-Z].* clock.*": "verb drift .*",
+    "Let its election timer run out": "verb timeout_now .",
+}
+ACTING_KEYS = {" ": "pause|resume", ".": "step", "n": "next_change"}
+ARROWS = ["ArrowLeft", "ArrowRight", "ArrowUp", "ArrowDown"]
+KEYS = [*ACTING_KEYS, *ARROWS, "PageUp", "PageDown", "Home", "End", "+", "-", "m", "Enter"]
+
+
+def actions_sent(page):
+    """The requests since the last call that change the run."""
+    page.evaluate(DRAWN)
+    found = []
+    for text in page.evaluate("window.sent.splice(0)"):
+        if (start := text.find('{"page":')) >= 0:
+            request, _ = json.JSONDecoder().raw_decode(text, start)
+            if request["do"] not in (*NOTICES, *QUERIES, "hold", "holding", "release"):
+                values = [value for name, value in request.items() if name not in ("page", "id", "args")]
+                found.append(" ".join(map(str, values + request.get("args", []))))
+    return "\n".join(found)
+
+
+def any_of(luck, root, css):
+    return luck.choice(root.locator(f"{css} >> visible=true").all())
+
+
+def act(luck, root, used):
+    """Does something. Returns what it was, and a pattern of the requests that it must send."""
+    page, is_past = root.page, root.locator(".gk-controls[data-shows=past]").count()
+    kind = luck.choice(["click"] * 4 + ["key", "key", "menu", "menu", "more", "drag", "field", "select", "time"])
+    if kind == "click" or root.locator(".gk-menu").count():
+        button, label = root.evaluate(CLICK, [luck.random(), used])
+        used.append(button)
+        for pattern, request in (ALWAYS if is_past else ALWAYS | IN_THE_PRESENT).items():
+            if match := re.fullmatch(pattern, label):
+                return label, match.expand(request)
+        return label, ""
+    if kind == "key":
+        key = luck.choice(KEYS)
+        any_of(luck, root, ".gk-ring, .gk-panels [tabindex='0']").press(key)
+        return key, "" if is_past else ACTING_KEYS.get(key, "")
+    if kind == "menu":
+        any_of(luck, root, luck.choice([".gk-peer", ".gk-peer", ".gk-bond"])).press("m")
+    elif kind == "more":
+        root.locator("[data-do=more]").click()
+    elif kind == "drag":
+        start, end = (peer.bounding_box() for peer in luck.sample(root.locator(".gk-peer").all(), 2))
+        page.mouse.move(start["x"] + start["width"] / 2, start["y"] + start["height"] / 2)
+        page.mouse.down()
+        page.mouse.move((start["x"] + end["x"] + end["width"]) / 2, (start["y"] + end["y"] + end["height"]) / 2)
+        page.mouse.up()
+    elif kind == "field" and root.locator(".gk-drawer").is_visible():
+        field = any_of(luck, root, "[data-do=latency-low], [data-do=latency-high]")
+        text = luck.choice(["", "-1", f"{luck.uniform(5, 50):.3f}"])
+        field.fill(text)
+        field.press("Tab")
+        return f"latency {text!r}", "" if text in ("", "-1") else "verb set_latency .*"
+    elif kind == "select":
+        select = any_of(luck, root, "select")
+        select.select_option(index=luck.randrange(select.locator("option").count()))
+        return kind, "pace .*" if select.get_attribute("data-do") == "pace" else ""
+    elif kind == "time" and is_past:
+        root.locator(".gk-ring").press("Escape")
+    elif kind == "time":
+        if not root.locator("div.gk-chart").is_visible():
+            root.locator("[data-panel=timeline]").click()
+        root.locator("div.gk-chart").click(position={"x": luck.uniform(40, 250), "y": 8})
+    return kind, ""
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_each_control_does_what_its_label_says_and_nothing_else(notebook, seed):
+    nb = notebook([BUILD.format(seed=seed)], shared=True)
+    nb.run_cell(0)
+    root, luck, used, done = nb.locator(".gk"), random.Random(seed), [], []
+    nb.locator(".gk[data-state=paused]").wait_for()
+    nb.page.evaluate(LISTEN)
+    for _ in range(120):
+        what, expected = act(luck, root, used)
+        done.append(what)
+        sent = actions_sent(nb.page)
+        assert re.fullmatch(expected, sent, re.IGNORECASE), (sent, done[-5:])
+        if sent:  # the label of the next control must be the one after the kernel's answer
+            nb.page.evaluate(ANSWERED)
+            nb.page.evaluate(DRAWN)
+        # The past that is played could reach the present, and the open text about a fork covers the tabs.
+        if (undo := root.locator("[data-shows=past] [data-still=false], [data-do=origin][aria-expanded=true]")).count():
+            undo.evaluate_all("all => all.forEach((button) => button.click())")
+            actions_sent(nb.page)
+        assert not re.search(r"undefined|NaN|\[object|TypeError|KeyError|AttributeError", root.inner_text()), done[-5:]
+
+
+def test_a_saved_page_takes_any_click_and_key(page, tmp_path):
+    async def main():
+        cluster = Cluster(4, machine=Counter)
+        cluster.client(every=0.5)
+        await cluster[await cluster.when().leader_elected()].group.leave()
+        cluster.add_peer()
+        cluster.random_faults(1)
+        await cluster.clock.advance(20)
+        cluster.timeline.to_html(tmp_path / "run.html", at=10)
+
+    with ThreadPoolExecutor() as pool:  # Playwright has an event loop on this thread
+        pool.submit(run, main, seed=1).result()
+    errors, luck, root = [], random.Random(0), page.locator(".gk")
+    page.on("pageerror", lambda error: errors.append(error))
+    page.on("console", lambda message: errors.append(message))
+    page.goto((tmp_path / "run.html").as_uri())
+    root.locator(".gk-logs").press("ArrowLeft")
+    page.evaluate(DRAWN)
+    assert float(root.get_attribute("data-now")) == 10, "that key only scrolls the logs"
+    for _ in range(40):
+        root.evaluate(CLICK, [luck.random(), []])
+        any_of(luck, root, ".gk-ring, [tabindex='0']").press(luck.choice(KEYS))
+        page.mouse.move(luck.uniform(0, 1100), luck.uniform(0, 800))
+        page.evaluate(DRAWN)
+        assert not errors and not re.search(r"undefined|NaN|\[object", root.inner_text())

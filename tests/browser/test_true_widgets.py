@@ -1,0 +1,101 @@
+"""Widgets show users' texts as they are, and take no gesture for another one."""
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.browser.dashboards import led_dashboard, open_drawer, wait_attribute
+from tests.browser.notebook import PANEL
+from tests.browser.test_monkey import ANSWERED, DRAWN, LISTEN, actions_sent
+
+pytestmark = pytest.mark.browser
+
+DEBT = "owes $50 but may owe at most $0"
+DOLLARS = f"""
+import ipywidgets
+from groupkit import Cluster, Node
+from groupkit_widgets import Dashboard, Feed, Replay, Stepper
+class Shop(Node):
+    shows = ("debt",)
+    def on_start(self):
+        self.debt = {DEBT!r}
+        print(self.debt)
+cluster = Cluster(2, node=Shop)
+await cluster.clock.advance(1)
+cluster.clock.pause()
+display(ipywidgets.HTML("<p class='formula'>$x$</p>"))
+display(Dashboard(cluster, show="feed"), Feed(cluster), Replay(cluster.timeline), Stepper(Shop, peers=2))
+"""
+WRITES = """
+from groupkit import Cluster, Register
+from groupkit_widgets import Dashboard
+cluster = Cluster(3, machine=Register, seed=7)
+cluster.clock.pause()
+await cluster.clock.advance(4)
+for n in (1, 2, 3, 1): cluster["a"].group.execute(Register.Write({"x": n}))
+Dashboard(cluster, show="feed")
+"""
+
+
+def test_text_between_dollar_signs_becomes_no_formula(notebook):
+    nb = notebook([DOLLARS], shared=True)
+    nb.run_cell(0)
+    expect(nb.locator(".gk")).to_have_count(4, timeout=60_000)
+    for widget in nb.locator(".gk").all():
+        widget.scroll_into_view_if_needed()
+        expect(widget).to_contain_text(DEBT)
+    nb.page.evaluate(f"() => {PANEL}.content.rendermime.latexTypesetter.typeset({PANEL}.node)")
+    nb.locator(".formula mjx-container").wait_for(state="attached")
+    assert nb.locator(".gk mjx-container").count() == 0
+
+
+def test_the_feed_keeps_whole_commands_equal_lines_and_its_filter(notebook):
+    nb = led_dashboard(notebook, "cluster.freeze('a')\ncluster.add_peer()", build=WRITES)
+    nb.locator("[aria-label='Which peer']").select_option("a")
+    nb.run_cell(1)
+    nb.wait_text(".gk-what", "a was frozen")
+    writes = [f"a receives ={{'x': {n}}} from a client" for n in (1, 3, 2, 1)]
+    assert nb.locator(".gk-what").all_text_contents()[:5] == ["a was frozen", *writes]
+
+
+def test_the_cause_stays_in_view_with_the_logs(notebook):
+    nb = led_dashboard(notebook, "cluster.kill(cluster.leader())\nawait cluster.clock.advance(9)")
+    nb.run_cell(1)
+    nb.click_on("[data-panel=timeline]")
+    sentence = nb.wait_text(".gk-outage span", "Outage of")
+    assert not nb.locator(".gk-cause").is_visible()
+    nb.click_on("[data-panel=logs]")
+    expect(nb.locator(".gk-cause")).to_have_text(sentence)
+    expect(nb.locator(".gk-cause")).to_be_in_viewport(ratio=0.9)
+
+
+def test_a_latency_field_without_a_latency_changes_nothing(notebook):
+    nb = led_dashboard(notebook)
+    open_drawer(nb)
+    nb.page.evaluate(LISTEN)
+    for name, text, before in (("low", "", "10"), ("high", "", "15"), ("high", "-3", "15")):
+        field = nb.locator(f"[data-do=latency-{name}]")
+        field.fill(text)
+        field.press("Tab")
+        assert actions_sent(nb.page) == "" and field.input_value() == before
+
+
+def test_a_dashboard_that_has_freed_its_run_gets_it_again(notebook):
+    nb = led_dashboard(notebook, "board", build=WRITES.replace("\nDashboard(", "\nboard = Dashboard(") + "board")
+    nb.command("notebook:clear-all-cell-outputs")
+    nb.page.evaluate("() => new Promise((done) => setTimeout(done, 2500))")  # this timer ends after the page's own
+    nb.run_cell(1)
+    nb.wait_text(".gk-what", "a receives")
+    nb.click_on("[data-peer=b]")
+    wait_attribute(nb, "[data-peer=b]", "data-role", "down")
+
+
+def test_quick_choices_of_a_step_lead_to_the_last_one(notebook):
+    build = "from groupkit_widgets import Stepper\ns = Stepper(timers=2)\nfor _ in range(7): s.take(s.choices[0])\ns"
+    nb = notebook([build], shared=True)
+    nb.run_cell(0)
+    wait_attribute(nb, ".gk-stepper", "data-place", 7)
+    three_up = "(list) => [6, 5, 4].map((at) => (list.selectedIndex = at) && list.dispatchEvent(new Event('change')))"
+    nb.locator(".gk-stepper select").evaluate(three_up)
+    nb.page.evaluate(ANSWERED)
+    nb.page.evaluate(DRAWN)
+    wait_attribute(nb, ".gk-stepper", "data-place", 4)

@@ -1,0 +1,160 @@
+"""What a page says, compared with what was done to the live cluster and polled from it."""
+
+import random
+
+import pytest
+
+from groupkit import Cluster, Counter, KeyValue, Node, Register, Rules
+from groupkit.timeline.pictures import json_data
+from groupkit.timeline.pictures.json_data import whole_run
+from groupkit_widgets.dashboard.past import messages_around
+from groupkit_widgets.dashboard.past_machines import machines_around
+from groupkit_widgets.dashboard.updates import FrameWriter
+from tests.helpers import virtual
+from tests.page import Page
+from tests.timeline.pictures.test_ring_words import words
+
+LONG = "x" * 70
+# Pairs of different values whose texts begin alike.
+ALIKE = [
+    ({"x": 1}, {"x": 2}),
+    (f"{LONG}1", f"{LONG}2"),
+    ([*range(70), 1], [*range(70), 2]),
+    (set(range(1001)), set(range(1, 1002))),
+    ({"x": f"{LONG}1"}, {"x": f"{LONG}2"}),
+]
+
+
+class Holder(Node):
+    shows = ("value",)
+    value = None
+
+    def on_client_request(self, request, value):
+        self.value = value
+        self.broadcast("commit")
+
+    def on_commit(self, sender):
+        pass
+
+
+def frame_of(cluster):
+    return FrameWriter(cluster, says=True, messages=True).full(cluster)
+
+
+@pytest.mark.parametrize("seed", range(len(ALIKE)))
+@virtual
+async def test_the_feed_counts_only_what_was_repeated_directly(seed):
+    luck, cluster, done = random.Random(seed), Cluster(3, machine=Register, seed=seed), []
+    leader = await cluster.when().leader_elected()
+    other = next(peer for peer in cluster if peer.id != leader)
+    for _ in range(30):
+        await cluster.clock.advance(0.05)
+        if luck.random() < 0.5:
+            what = "killed" if other.alive else "restarted"
+            (cluster.kill if other.alive else cluster.restart)(other)
+        else:
+            what = luck.choice(ALIKE[seed])
+            await cluster[leader].group.execute(Register.Write(what))
+        if done and done[-1][0] == what:
+            done[-1][2] += 1
+        else:
+            done.append([what, round(cluster.clock.now, 6), 1])
+    shown = []
+    for time, kind, _, _, _, (_, count, _), parts in Page(frame_of(cluster)).counted:
+        if kind == "fault" or (parts and parts["what"].endswith(" is committed")):
+            shown.append([time, count])
+    assert shown == [[time, count] for _, time, count in done]
+
+
+@pytest.mark.parametrize("first, second", ALIKE, ids=range(len(ALIKE)))
+@virtual
+async def test_the_ring_calls_a_value_shared_only_if_it_is(first, second):
+    nodes = Cluster(3, node=Holder)
+    for values in ([first, first, second], [second] * 3):
+        for peer, value in zip(nodes, values):
+            peer.request(value).cancel()
+        await nodes.clock.advance(1)
+        assert bool(Page(whole_run(nodes.timeline)).shared) == (first not in values)
+    cluster, times = Cluster(3, machine=Register), []
+    leader = await cluster.when().leader_elected()
+    for value in (first, second):
+        await cluster[leader].group.execute(Register.Write(value))
+        await cluster.clock.advance(2)
+        assert bool(Page(frame_of(cluster)).shared) == (value is first)
+        times.append(cluster.clock.now - 0.1)
+        cluster.isolate(next(peer for peer in cluster if peer.id != leader))
+    page = Page({**frame_of(cluster), "pasts": [[time, machines_around(cluster.recorder, time)] for time in times]})
+    assert [bool(past["shared"]) for past in page.pasts] == [True, False]
+
+
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize("seed", range(8))
+@virtual
+async def test_the_past_has_the_peers_and_the_messages_of_its_time(seed):
+    luck, cluster, polls = random.Random(seed), Cluster(5, machine=Counter, seed=seed), []
+    for change in luck.sample(["leave", "join", "join", "slow", "delay"], 5):
+        cluster.recover()
+        await cluster.clock.advance(6)
+        group = cluster[await cluster.when().leader_elected()].group
+        if change == "leave":
+            await group.leave()
+        elif change == "join":
+            await group.add_voter(cluster.add_peer())
+        elif change == "slow":
+            cluster.set_latency(0.3)
+        else:
+            await group.execute(Counter.Increment(1))
+            await cluster.clock.advance(0.001)
+            cluster.delay_message(cluster.in_flight()[0].number, 9)
+        await cluster.clock.advance(4)
+        for _ in range(4):
+            await cluster.clock.advance(luck.random())
+            polls.append((cluster.view(), {message.number for message in cluster.in_flight()}))
+    cluster.recover()
+    frame = frame_of(cluster)
+    for view, in_flight in polls:
+        page = Page({**frame, "pasts": [[view["now"], messages_around(cluster, view["now"])]]})
+        [past] = page.pasts
+        assert all(past["roles"][name] == peer["role"] for name, peer in view["peers"].items())
+        assert set(past["messages"]) == in_flight and not past["changing"]
+        assert page.peers.keys() == cluster.view()["peers"].keys()
+
+
+@virtual
+async def test_lines_that_three_of_nine_peers_repeat_stand_once():
+    cluster = Cluster(9, machine=KeyValue, seed=1)
+    leader = await cluster.when().leader_elected()
+    side = [str(peer.id) for peer in cluster if peer.id != leader][:3]
+    for value in (1, 2):
+        await cluster[leader].group.execute_many([KeyValue.Put(key, value) for key in "xy"])
+        await cluster.clock.advance(5)
+        cluster.partition(set(side))
+    corner = [f"{', '.join(side)}:", "3 pre-votes, needs 5", "x 1", "y 1"]
+    assert words(cluster) == {"corner": corner, leader: ["x 2", "y 2"]}
+
+
+@virtual
+async def test_a_peer_with_another_history_has_diverged_and_is_not_behind():
+    cluster = Cluster(3, machine=Counter, seed=1, rules=Rules().without("joint_consensus"))
+    old = await cluster.when().leader_elected()
+    await cluster[old].group.execute(Counter.Increment(1))
+    others = [peer.id for peer in cluster if peer.id != old]
+    cluster.isolate(old)
+    await cluster[old].group.change_voters(remove=others)
+    await cluster.clock.advance(8)
+    await cluster[others[0]].group.execute_many([Counter.Increment(2)] * 5)
+    frame = frame_of(cluster)
+    health = next(row[3] for row in reversed(frame["rows"]) if row[1] == "health")
+    health.update(leaders=[cluster[others[0]].group.leader()], signs={}, removed=[])  # as if it had resigned
+    lines = [line["text"] for line in Page({**frame, "t": frame["t"] + 5}).words[old]]
+    assert "diverged" in lines and "behind" not in lines
+
+
+@virtual
+async def test_a_saved_page_takes_no_message_of_a_user_for_a_heartbeat(monkeypatch):
+    monkeypatch.setattr(json_data, "MESSAGES", 4)
+    cluster = Cluster(3, node=Holder)
+    for number in range(5):
+        cluster["a"].request(number).cancel()
+        await cluster.clock.advance(1)
+    assert whole_run(cluster.timeline)["note"] == "To stay small, no messages before 3 s are drawn."
