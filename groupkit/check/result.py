@@ -12,6 +12,7 @@ from groupkit.check.picture import WIDTH, Drawing, lay_out, plot, svg
 from groupkit.check.picture import Bar as Bar  # pickles may name it here
 from groupkit.history.short_text import short_repr, short_text, time_text
 from groupkit.internal.bases import GroupkitError
+from groupkit.internal.formulas import without_formulas
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -157,6 +158,7 @@ class LinearizabilityResult:
         """
         return plot(drawing(self, limit), ax)
 
+    @without_formulas
     def _repr_html_(self) -> str:
         return _html(self)
 

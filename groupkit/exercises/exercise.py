@@ -43,6 +43,7 @@ from groupkit.exercises.trial import Mistake, NotReached, Trial
 from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.storm.unchecked import cannot_fail
 from groupkit.internal.arguments import whole
+from groupkit.internal.formulas import without_formulas
 from groupkit.internal.printing import silence
 from groupkit.internal.signal_errors import signals_end_it
 from groupkit.internal.warning_types import InvariantWarning
@@ -369,6 +370,7 @@ class Exercise:
     def __repr__(self) -> str:
         return f"{self.task}\n\n{self.begin}\n"
 
+    @without_formulas
     def _repr_html_(self) -> str:
         return f"<div>{''.join(_html(self.task))}<pre>{escape(self.begin)}</pre></div>"
 

@@ -7,6 +7,7 @@ from html import escape
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.internal.bases import GroupkitError
+from groupkit.internal.formulas import without_formulas
 from groupkit.timeline.pictures.colours import ALARM
 
 if TYPE_CHECKING:
@@ -216,6 +217,7 @@ class Grade:
         first = self.parts[0].text
         return [self.parts[0], *[replace(part, text="") if part.text == first else part for part in self.parts[1:]]]
 
+    @without_formulas
     def _repr_html_(self) -> str:
         cell = "text-align:left;vertical-align:top;padding:2px 8px"  # marimo gives cells no padding
         left, one_line = f'style="{cell}"', f'style="{cell};white-space:nowrap"'

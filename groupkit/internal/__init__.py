@@ -9,6 +9,7 @@
 - ``interruptible.py``: lets the stop button end a long computation in a cell that contains ``await``.
 - ``progress.py``: the progress bar of a call that takes long.
 - ``signal_errors.py``: the exception of a signal handler ends a sweep or a storm, and is no result of a run.
+- ``formulas.py``: keeps MathJax away from users' text.
 - ``garbage.py``: pauses the garbage collector.
 - ``whole_files.py``: writes a file whole or not at all.
 - ``old_pickles.py``: keeps old module paths importable. Read it before you move a module or a class.

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from groupkit.cluster.protocols.given_logs import GivenLogs
 from groupkit.experiments.explore.manual.stepping import Opening, Story
+from groupkit.internal.formulas import without_formulas
 from groupkit.situation.picture import Panel, draw, image
 from groupkit.situation.play import Play
 from groupkit.situation.terms import Logs, Turn, listed, log_text
@@ -93,6 +94,7 @@ class Answer(Story):
         assumed = [f"assumed: {line}" for line in self.assumptions]
         return "\n".join([f"{self.verdict}: {self.why}", *[f"  {line}" for line in self.story], *assumed])
 
+    @without_formulas
     def _repr_html_(self) -> str:
         story = "".join(f"<li>{escape(line)}</li>" for line in self.story)
         picture = image(self._panels, "the logs after each term of the story") if story else ""

@@ -21,6 +21,7 @@ from groupkit.cluster.peer import peer_names
 from groupkit.cluster.protocols.given_logs import GivenLogs
 from groupkit.internal.arguments import require, whole
 from groupkit.internal.arguments import seconds as checked_seconds
+from groupkit.internal.formulas import without_formulas
 from groupkit.internal.interruptible import interruptible
 from groupkit.internal.warning_types import ExploreWarning, ReadingWarning
 from groupkit.plain import class_name, short_repr
@@ -454,6 +455,7 @@ class Situation(GivenLogs):
         title = f"term {self.term}" if alike and not self._term_is_open else ""
         return Panel(title, self.logs, self.leader, self.down, committed, notes, self.gone, self.first)
 
+    @without_formulas
     def _repr_html_(self) -> str:
         return image([self._panel()], str(self)) or f"<pre>{escape(str(self))}</pre>"
 

@@ -7,6 +7,8 @@ from typing import Any
 
 import pandas as pd
 
+from groupkit.internal.formulas import without_formulas
+
 
 class _AcceptsPlainFrames(type):
     """Lets a frame that was read from a file equal the original: ``assert_frame_equal`` compares their classes."""
@@ -99,5 +101,6 @@ class NotRecorded(_Frame):
     def __repr__(self) -> str:
         return f"{pd.DataFrame(self)!r}\n{self.hint}"
 
+    @without_formulas
     def _repr_html_(self) -> str:
         return f"{self.to_html()}<p>{escape(self.hint)}</p>"

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Self
 from groupkit.internal import progress
 from groupkit.internal.arguments import require, seconds
 from groupkit.internal.bases import GroupkitWarning
+from groupkit.internal.formulas import without_formulas
 from groupkit.internal.interruptible import interruptible
 from groupkit.internal.warning_types import NodeWarning
 from groupkit.internal.whole_files import replacing
@@ -644,6 +645,7 @@ class Timeline(Recording):
     def __repr__(self) -> str:
         return f"Timeline({still.headline(self)})"
 
+    @without_formulas
     def _repr_html_(self) -> str:
         lines = (still.headline(self), self.origin, note_on_rows(self))
         text = "".join(f"<div>{escape(line)}</div>" for line in lines if line)

@@ -8,6 +8,7 @@ from html import escape
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from groupkit.internal.formulas import without_formulas
 from groupkit.sim.disks import AFTER_LOST_WRITES
 from groupkit.sim.recorder import BrokenProperty, Recorder, Row
 from groupkit.timeline.analysis.causes import rows_leading_to
@@ -173,6 +174,7 @@ class Violation(BrokenProperty):
         index = f", index {self.index}" if self.index else ""
         return peers + term + index
 
+    @without_formulas
     def _repr_html_(self) -> str:
         head = (
             f'<strong style="{ALARM}">{escape(self.property)} violated</strong> at {self.time:.3f} s'

@@ -1,4 +1,4 @@
-"""Stored runs that met a mistake of 0.10.0 replay and fork as they were. ``tests/data/write_corrected.py`` wrote them."""
+"""Stored runs that met a mistake of 0.10.0 replay and fork as they were. See ``tests/data/write_corrected.py``."""
 
 import gzip
 import json

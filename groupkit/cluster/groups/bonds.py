@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from groupkit.cluster import html_tables
 from groupkit.cluster.waits import missed_changes
 from groupkit.internal.arguments import is_whole
+from groupkit.internal.formulas import without_formulas
 from groupkit.plain import PeerId
 from groupkit.runtime.futures import Wait
 from groupkit.runtime.handles import Handle
@@ -134,6 +135,7 @@ class Bonds(Handle):
         names = [name if state == "up" else f"{name} ({state})" for name, state in states.items()]
         return f"<bonds of {self._group.peer_id()}: {', '.join(names) or 'nobody'}>"
 
+    @without_formulas
     def _repr_html_(self) -> str:
         rows = [html_tables.row(map(escape, (bond.peer_id(), str(bond.id()), bond._state()))) for bond in self]
         return html_tables.table(f"bonds of {escape(self._group.peer_id())}", rows, ("peer", "bond number", "state"))

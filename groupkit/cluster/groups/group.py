@@ -18,6 +18,7 @@ from groupkit.cluster.groups import queries, voters
 from groupkit.cluster.groups.bonds import Bonds
 from groupkit.cluster.run import record_offline, timeline_of
 from groupkit.internal.arguments import seconds
+from groupkit.internal.formulas import without_formulas
 from groupkit.plain import Names, PeerId, Reason, checked, copied, short_repr
 from groupkit.raft.machine import check_command
 from groupkit.raft.protocol import LEADER, LOG
@@ -510,6 +511,7 @@ class Group(HelpfulHandle):
     def __repr__(self) -> str:
         return f"<Group {self.id().short()} at {self._member.describe()}>"
 
+    @without_formulas
     def _repr_html_(self) -> str:
         return html_tables.group_table(self._host, self._member.ended)
 

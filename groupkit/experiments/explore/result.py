@@ -13,6 +13,7 @@ from groupkit.experiments.explore.notes import assumptions, notes
 from groupkit.experiments.explore.search import Search, Subject, new_judge
 from groupkit.experiments.explore.sequence.picture import as_figure, as_html
 from groupkit.experiments.explore.sequence.rows import Diagram, diagram_of
+from groupkit.internal.formulas import without_formulas
 from groupkit.timeline.timeline import Timeline
 
 
@@ -119,6 +120,7 @@ class Exploration:
         steps = [f"  {number}. {step}" for number, step in enumerate(self._steps_with_replies(), 1)]
         return "\n".join([headline, *steps, *more])
 
+    @without_formulas
     def _repr_html_(self) -> str:
         headline, more = self._lines()
         rest = "".join(f"<div>{escape(line)}</div>" for line in more)

@@ -40,6 +40,7 @@ from groupkit.experiments.explore.sequence.rows import Diagram, diagram_of
 from groupkit.experiments.explore.space import HandlerFailed, Left, allowed
 from groupkit.internal.arguments import check_switch, whole
 from groupkit.internal.arguments import seconds as checked_seconds
+from groupkit.internal.formulas import without_formulas
 from groupkit.internal.printing import silence
 from groupkit.internal.warning_types import ExploreWarning
 from groupkit.nodes.node import Nodes
@@ -413,6 +414,7 @@ class Stepping:
         steps = [f"  {number}. {step}" for number, step in enumerate(self.steps[self._start :], 1)]
         return "\n".join([self._headline(), *steps])
 
+    @without_formulas
     def _repr_html_(self) -> str | None:
         return f"<div><div><strong>{escape(self._headline())}</strong></div>{as_html(*self._diagram())}</div>"
 
