@@ -163,11 +163,13 @@ def test_after_a_power_cut_peers_that_agree_are_not_behind_and_the_checker_sees_
     assert [line[3] for line in whole_run(timeline)["says"] if "writes are lost" in line[3]] != []
 
 
-def test_writes_that_a_restarted_leader_brings_back_are_not_lost():
+@pytest.mark.parametrize("count", [1, 3])
+def test_writes_that_a_restarted_leader_brings_back_are_not_lost(count):
     async def main():
         async with Cluster(3, node=textbook.Raft, seed=1, strict=False) as cluster:
             leader = await cluster.when().leader_elected()
-            await cluster[leader].request("old")
+            for number in range(count):
+                await cluster[leader].request(f"old {number}")
             others = [peer.id for peer in cluster if peer.id != leader]
             cluster.kill(leader)
             cluster.restart(await cluster.when().leader_elected(), wipe=True)
@@ -187,8 +189,8 @@ def test_writes_that_a_restarted_leader_brings_back_are_not_lost():
             return before, cluster.timeline
 
     before, timeline = run(main)
-    assert before == ["reverted", "answered"]
-    assert timeline.commands().outcome.tolist() == ["answered", "reverted", "answered"]
+    assert before == ["reverted"] * count + ["answered"]
+    assert timeline.commands().outcome.tolist() == ["answered"] * count + ["reverted", "answered"]
     assert first_line(timeline).startswith("1 acknowledged write was lost at ") and "without it" in first_line(timeline)
     assert health_of(timeline).head == "1 acknowledged write lost"
 

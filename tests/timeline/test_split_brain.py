@@ -44,7 +44,7 @@ CASES = [pytest.param(kind, seed, marks=[pytest.mark.slow] * (seed > 0)) for kin
 class Split(Play):
     """A run in which several sides commit. ``ledger`` has (time, {peer: (committed index, applied commands)})."""
 
-    async def play(self, kind):
+    async def play(self, kind, early_writes):
         cluster, self.ledger = self.cluster, []
         self.old, rest = await self.roles()
         sides = [[self.old]]
@@ -57,7 +57,7 @@ class Split(Play):
         if kind == "voters":
             quietly(cluster[self.old].group.change_voters(add=sides[0][1:]))
         if kind != "bonded":
-            await self.writes([self.old], self.random.choice([0, 3]))
+            await self.writes([self.old], early_writes)
         await self.wait(3)
         await self.commit_on([*sides, rest])
         if kind in ("new election", "three leaders"):
@@ -104,7 +104,7 @@ def played(kind, seed):
     async def main():
         async with Cluster(peers, seed=seed, strict=False, **options) as cluster:
             split = Split(cluster, seed, "node" in options)
-            await split.play(kind)
+            await split.play(kind, early_writes=[4, 0, 1][seed % 3])
         return split
 
     return run(main)
@@ -257,6 +257,26 @@ def test_under_bonded_quorum_a_read_shows_the_loss_of_a_side_that_is_down(small,
             cluster.restart(["a", "b"])
             await cluster.clock.advance(5)
             assert await agrees_with_a_read(cluster, "a") == small
+
+    run(main)
+
+
+def test_a_leader_that_goes_on_writing_does_not_bring_back_what_the_reads_of_a_later_one_lack():
+    async def main():
+        options = {"rules": Rules().without("joint_consensus"), "config": ConsensusConfig(**QUICK), "strict": False}
+        async with Cluster(3, machine=Counter, seed=1, **options) as cluster:
+            old = await cluster.when().leader_elected()
+            reader = next(peer.id for peer in cluster if peer.id != old)
+            added = [cluster.add_peer().id for _ in range(2)]
+            await cluster[old].group.execute(ONE)
+            await cluster.clock.advance(2)
+            cluster.partition({old, *added})
+            await cluster[old].group.change_voters(add=added)
+            await cluster.clock.advance(3)
+            for _ in range(3):
+                assert await agrees_with_a_read(cluster, reader) == 1
+                await cluster[old].group.execute(ONE)
+                assert cluster.timeline.commands(details=True).applied.sum() == 1
 
     run(main)
 

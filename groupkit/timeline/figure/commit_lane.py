@@ -410,6 +410,8 @@ class CommitLane:
             top, tip = self.index.clipped(before), self.index.clipped(after)
             ys = ((top + tip) / 2, tip, top, tip + HALF_LABEL_HEIGHT + 4, top - HALF_LABEL_HEIGHT - 4)
             places = [place for y in ys for place in ((max(xs) + 8, y, "left"), (min(xs) - 8, y, "right"))]
+            if lost:  # the lines of marks, such as of wiped disks, often stand just before the arrow
+                places.append((min(xs) - 24, (top + tip) / 2, "right"))
             yield from self._place(texts, places, "red")
 
     # -- labels

@@ -190,6 +190,9 @@ export class Chart {
     const [text] = textsOf(band);
     const left = this.ends(band.start, band.end)[1] + 3;
     const later = this.bands.filter(({ end }) => end > band.end).map(({ start, end }) => this.ends(start, end));
+    for (const { line: [[start]], end } of this.content.commits?.branches ?? []) {
+      if (start <= this.time.high && (end ?? Infinity) > this.time.low) later.push(this.ends(start, end ?? Infinity));
+    }
     const free = isFree([left, left + this.measure(text, SIZE)], [...later, [this.time.last, Infinity]]);
     if (free && this.bottom - this.top >= 2 * LEAST_LANE) yield label(text, left, this.top + 7, "amber_text", "left", SIZE);
   }

@@ -221,6 +221,8 @@ class Chart:
         _, right = self._ends(band.start, band.end)
         room = right + 3, right + 3 + self.measure(text, SIZE)
         later = [self._ends(other.start, other.end) for other in self.bands if other.end > band.end]
+        for branch in self.content.commits.branches if self.content.commits else ():  # its label matters more
+            later.append(self._ends(branch.start, branch.end))
         if self.bottom - self.top >= 2 * LEAST_LANE and _is_free(room, [*later, (self.time.last, math.inf)]):
             yield Label(text, room[0], self.top + 7, "amber_text", "left", SIZE)
 
