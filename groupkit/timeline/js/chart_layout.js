@@ -339,7 +339,7 @@ export class Chart {
   isClear(left, right, y, points) {
     if (left < this.time.first || right > this.time.last - COMMITS_LABEL || y <= this.top + 5 || y >= this.bottom - 5) return false;
     const arrows = this.losses.map(([moment]) => [this.time.pixel(moment), y]);
-    return ![...points, ...arrows].some(([x, other]) => left - 2 < x && x < right + 2 && Math.abs(other - y) < 6.5);
+    return ![...points, ...arrows].some(([x, other]) => left - 1.5 < x && x < right + 1.5 && Math.abs(other - y) < 6.5);
   }
 
   /** @type {(index: Scale) => Shape[]} */

@@ -388,7 +388,7 @@ class Chart:
         if left < self.time.first or right > self.time.last - COMMITS_LABEL or not self.top + 5 < y < self.bottom - 5:
             return False
         arrows = [(self.time.pixel(loss.time), y) for loss in self.losses]
-        return not any(left - 2 < x < right + 2 and abs(other - y) < 6.5 for x, other in [*points, *arrows])
+        return not any(left - 1.5 < x < right + 1.5 and abs(other - y) < 6.5 for x, other in [*points, *arrows])
 
     def _time_axis(self) -> Iterator[Shape]:
         yield Line([(self.time.first, self.axis + 1), (self.time.last, self.axis + 1)], "grid", 1.0)
