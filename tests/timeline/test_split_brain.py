@@ -341,3 +341,10 @@ def test_after_a_power_cut_no_peer_is_behind_and_the_restart_is_on_the_line():
     (line,) = (shape for shape in shapes if hasattr(shape, "width") and shape.colour in ("ink", "quiet"))
     (ring,) = (shape for shape in shapes if isinstance(shape, Ring))
     assert ring.y == [y for x, y in line.points if x < ring.x][-1]
+
+
+def test_a_restart_from_a_snapshot_draws_no_spike(story):
+    s = story("abc").everybody(1, "a").at(1).committed(50).at(2).state("c", "down", 1).at(3).committed(90, "ab")
+    s.at(5).state("c", "follower", 1).committed(40, "c").at(5.02).committed(90, "c").at(10)
+    (lag,) = (shape for shape in figure_shapes(s.timeline) if hasattr(shape, "width") and shape.colour == "quiet")
+    assert len({y for _, y in lag.points}) == 2, "only the indexes 50 and 90"

@@ -237,6 +237,13 @@ class CommitLane:
                 indexes[first:last] = [indexes[first - 1]] * (last - first)
             elif last < len(indexes) and self._are_all_reset(first, last):  # nor after a power cut that is over
                 indexes[first:last] = self.group[first:last]
+        for restart in self.commits.restarts:  # the same for a peer that begins at the index of its snapshot
+            if restart.peer != peer:
+                continue
+            first = bisect_left(self.times, restart.time)
+            soon = indexes[first : first + LEAST_LAG]
+            if first and soon and soon[-1] >= indexes[first - 1]:
+                indexes[first : first + LEAST_LAG] = [max(index, indexes[first - 1]) for index in soon]
         for name, start, end in self.commits.absences:
             if name == peer:
                 first, last = bisect_left(self.times, start), bisect_left(self.times, end)
