@@ -132,3 +132,24 @@ def test_the_model_of_a_register_agrees_with_the_machine_where_only_types_differ
         random.shuffle(calls)
         history = overlapping(random, calls)
         assert bool(linearizable(history, RegisterModel())) == by_permutation(history, RegisterModel()), history
+
+
+def test_a_read_may_return_a_copy_of_a_set_whose_order_differs():
+    class Members:
+        init = set
+
+        def step(self, state, input, output):
+            state, (name, value) = set(state), input
+            return getattr(state, name)(value) == output, state
+
+        def is_read(self, input, output):
+            return input[0] == "__contains__"
+
+    for seed in range(20):
+        random, real, history = Random(seed), set(), []
+        for time in range(30):
+            name, value = random.choice(["add", "add", "discard", "__contains__"]), random.randrange(40)
+            history.append(Operation("a", time, time + 0.5, (name, value), getattr(real, name)(value)))
+        assert linearizable(history, Members).linearizable
+        wrong = Operation("a", 30, 31, ("__contains__", 3), 3 not in real)
+        assert linearizable([*history, wrong], Members).failed is wrong

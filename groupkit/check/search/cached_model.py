@@ -110,7 +110,7 @@ class CachedModel:
         # A read may return an equal dict in another order. That state has another number, but is no change.
         if self.reads[kind] and result != number and frozen(new_state) != frozen(state):
             raise ValueError(f"{self._name()}.is_read promises that nothing changes, but step does, for {operation}")
-        return result
+        return number if self.reads[kind] else result
 
     def _contents(self, state: Any) -> list[Any] | None:
         """Returns what the state holds before a step, or None if this step is not inspected."""
