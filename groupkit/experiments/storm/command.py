@@ -267,7 +267,8 @@ def _class_to_run(task: StormTask) -> type:
         problem = f"{file} has no class {task.subject}" if task.subject else f"{file} defines no class"
         others = f"; it has {', '.join(defined)}" if defined else ""
         raise LookupError(f"{problem} that inherits from Node or StateMachine{others}")
-    return named[0]
+    # After ``from groupkit.textbook import Raft as Base`` and ``class Raft(Base)``, two classes have that name.
+    return next((cls for cls in named if cls is vars(module).get(name)), named[0])
 
 
 def _value_in_file(module: ModuleType, name: str) -> Any:

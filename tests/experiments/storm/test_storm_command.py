@@ -190,3 +190,10 @@ def test_names_that_a_file_only_imports_are_no_arguments(tmp_path: Path) -> None
     file.write_text("from groupkit import *\nimport json as commands\ndef setup(cluster): pass", encoding="utf-8")
     given = _arguments(StormTask(str(file), "", {}, {}))
     assert given["machine"].__name__ == "KeyValue" and given["commands"] is None and "invariants" not in given
+
+
+@pytest.mark.parametrize("subject", ["", "Raft"])
+def test_a_class_with_the_name_of_its_base_is_the_one_that_runs(subject: str, tmp_path: Path) -> None:
+    path = tmp_path / "same_name.py"
+    path.write_text("from groupkit.textbook import Raft as Base\nclass Raft(Base): mine = True", encoding="utf-8")
+    assert _arguments(StormTask(str(path), subject, {}, {}))["node"].mine
