@@ -185,3 +185,15 @@ def test_a_try_that_does_not_show_the_same_failure_is_not_taken(outcome, monkeyp
     assert first.plan.actions and best is first and ("interrupted" in note) == (outcome == "interrupt")
     if outcome == "unknown":  # such tries take long
         assert "limit" in note
+
+
+@pytest.mark.parametrize(
+    "given",
+    [
+        {"invariants": [lambda nodes: nodes["c"] is not None]},
+        {"setup": lambda cluster: cluster["c"].id and with_an_app(cluster)},
+    ],
+)
+def test_a_peer_that_the_users_code_names_stays(given, monkeypatch):
+    monkeypatch.setattr(Collector, "fails", staticmethod(lambda received: True))
+    assert storm(0, node=Collector, peers=4, seconds=1, faults=[], **given).smallest.peers == 3
