@@ -197,3 +197,14 @@ def test_a_try_that_does_not_show_the_same_failure_is_not_taken(outcome, monkeyp
 def test_a_peer_that_the_users_code_names_stays(given, monkeypatch):
     monkeypatch.setattr(Collector, "fails", staticmethod(lambda received: True))
     assert storm(0, node=Collector, peers=4, seconds=1, faults=[], **given).smallest.peers == 3
+
+
+def test_the_shrunk_run_breaks_the_same_invariant():
+    def idle(nodes):
+        return not any(getattr(node, "received", ()) for node in nodes)
+
+    def three(nodes):
+        return len(nodes) == 3
+
+    found = storm(1, node=Collector, seconds=1, faults=[], requests=Random.random, invariants=[idle, three])
+    assert found.harm.startswith("idle") and found.shrunk().harm.startswith("idle")
