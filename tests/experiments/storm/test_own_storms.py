@@ -425,3 +425,10 @@ def test_an_unknown_kind_of_fault_is_refused() -> None:
 def test_a_mistake_in_the_settled_condition_is_raised() -> None:
     with pytest.raises(AttributeError, match="'Echo' object has no attribute 'sttled'"):
         storm(1, node=Echo, settled=lambda nodes: nodes[0].sttled)
+
+
+def test_the_keys_of_a_store_may_have_several_types() -> None:
+    def put(random: Random) -> KeyValue.Put:
+        return KeyValue.Put(random.choice([1, "x"]), 1)
+
+    assert storm(3, peers=1, seconds=5, faults=[], machine=KeyValue, commands=put, shrink=False)
