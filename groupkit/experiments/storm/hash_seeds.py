@@ -92,10 +92,12 @@ def _call(pickled: bytes) -> bytes:
 @signals_end_it()
 def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
     """Returns the hash seed for a storm that has failed. ``again`` is a partial of ``storm`` with its arguments."""
+    given = again.keywords.get("hash_seed")  # if the storm has run in another process
     # ``repeats`` is False if a second run in this process went another way. No hash seed can repeat such a storm.
     if _is_new_process or pyodide.IN_BROWSER or not failed.repeats or not _has_sets(again.keywords):
-        return HashSeed()
-    own = own_hash_seed()
+        return HashSeed(given)
+    own = own_hash_seed() if given is None else given
+    again = partial(again, hash_seed=None)  # each new process uses its own
     unchecked = HashSeed(own, "not checked whether the failure depends on the order of a set" if own is None else "")
     if failed.note == INTERRUPTED:  # the user does not want to wait
         return unchecked

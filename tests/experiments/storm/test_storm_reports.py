@@ -351,3 +351,10 @@ def test_the_replay_line_checks_the_same_invariants(given):
     first = storm(1, node=textbook.Raft, seconds=1, **given)
     again = eval(first.replay_line.removeprefix("groupkit."), {"storm": storm, "Raft": textbook.Raft})
     assert len(again.plan.invariants) == len(first.plan.invariants)
+
+
+@pytest.mark.slow
+def test_the_line_again_has_the_hash_seed_that_was_given(tmp_path):
+    unlucky = int(shell(tmp_path, """python -c 'print(hash("x"))'""", 77))
+    report = str(storm(1, node=Node, invariants=[lambda nodes: hash("x") != unlucky], hash_seed=77, shrink=False))
+    assert re.search(r"again: .*hash_seed=77\)", report) and "PYTHONHASHSEED=77, and holds with 0" in report
