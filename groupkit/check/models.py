@@ -96,7 +96,7 @@ def hints_of(model: Model) -> Callable[[Any, Any], OperationHint] | None:
 def _repr_of(model: Model, is_usual_start: bool) -> str:
     """Returns the call that makes a ready-made model, or an instance of a subclass, which may have its own `init`."""
     is_given = "init" in vars(model) and (not is_usual_start or hasattr(type(model), "init"))
-    return f"{type(model).__name__}({short_repr(model.init) if is_given else ''})"
+    return f"{type(model).__name__}({repr(model.init) if is_given else ''})"
 
 
 class RegisterModel:
@@ -174,7 +174,7 @@ class KeyValueModel:
             self.init = init
 
     def __repr__(self) -> str:
-        return f"{type(self).__name__}({short_repr(self.init) if 'init' in vars(self) else ''})"
+        return f"{type(self).__name__}({repr(self.init) if 'init' in vars(self) else ''})"
 
     def key(self, input: Any) -> Any:
         match input:

@@ -181,3 +181,9 @@ def test_states_may_be_of_any_sort() -> None:
     history = [Operation("a", place, place + 1.5, "inc") for place in range(5)]
     assert linearizable([*history, Operation("b", 9, 10, "count", 5)], own(step, Odd(0)))
     assert not linearizable([*history, Operation("b", 9, 10, "count", 4)], own(step, Odd(0)))
+
+
+@pytest.mark.parametrize("model", [RegisterModel, KeyValueModel])
+@pytest.mark.parametrize("init", [list(range(9)), "long" * 20])
+def test_the_repr_makes_the_same_model_since_the_cell_of_a_storm_has_it(model: Any, init: Any) -> None:
+    assert eval(repr(model(init))).init == init
