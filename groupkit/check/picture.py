@@ -30,12 +30,17 @@ def svg(drawn: Drawing) -> str:
     parts += [_bar(drawn, bar, label) for bar, label in _labels(drawn)]
     base = height - 16
     parts.append(f'<path d="M{drawn.left} {base}H{WIDTH - 4}" stroke="currentColor" stroke-opacity=".4"/>')
-    parts.append(f'<text x="{drawn.left}" y="{height - 3}">{drawn.start:g}</text>')
+    parts.append(f'<text x="{drawn.left}" y="{height - 3}">{_time_label(drawn.start)}</text>')
     last = _x(drawn, drawn.last)
     if last > drawn.left + 100:
-        parts.append(f'<text x="{last:.1f}" y="{height - 3}" text-anchor="end">{drawn.last:g}</text>')
+        parts.append(f'<text x="{last:.1f}" y="{height - 3}" text-anchor="end">{_time_label(drawn.last)}</text>')
     parts.append("</svg>")
     return "".join(parts)
+
+
+def _time_label(time: float) -> str:
+    """Returns a time for the axis. Six digits are too few for a time of day, or for seconds since 1970."""
+    return f"{time:g}" if abs(time) < 1000 else str(round(time, 3)).removesuffix(".0")
 
 
 def _labels(drawn: Drawing) -> Iterator[tuple[CallBar, str]]:

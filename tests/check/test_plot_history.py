@@ -3,7 +3,7 @@
 import matplotlib.pyplot as plt
 import pytest
 
-from groupkit.check import Operation, plot_history
+from groupkit.check import Operation, RegisterModel, linearizable, plot_history
 
 
 def test_each_operation_is_a_bar_from_its_call_to_its_return():
@@ -18,3 +18,8 @@ def test_each_operation_is_a_bar_from_its_call_to_its_return():
 def test_what_is_no_operation_is_named():
     with pytest.raises(TypeError, match="has 'write'"):
         plot_history(["write"])
+
+
+def test_the_axis_of_a_history_with_dates_has_its_times():
+    html = linearizable([Operation("a", 1769860800, 1769860805.25, ("read",))], RegisterModel)._repr_html_()
+    assert ">1769860800</text>" in html and ">1769860805.25</text>" in html
