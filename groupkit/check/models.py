@@ -163,8 +163,8 @@ class KeyValueModel:
     `("get", k)` returns the value. The output of `("put", k, v)` is ignored: it cannot depend on other calls.
     `("append", k, v)` may return the new text: an output that is longer than `v` and ends with it is checked, any other
     one is ignored. Only text can be appended, and only to text. `("cas", k, old, new)` is as for
-    `RegisterModel`. `("delete", k)` makes the key missing; its output is ignored. Keys that are equal are one key.
-    `init`: the value of every key at the start.
+    `RegisterModel`, but a list never equals a tuple. `("delete", k)` makes the key missing; its output is ignored.
+    Keys that are equal are one key. `init`: the value of every key at the start.
     """
 
     init: Any = ""
