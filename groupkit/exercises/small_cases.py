@@ -20,7 +20,7 @@ from typing import Any, Final, NamedTuple, cast
 
 from groupkit.exercises.error_texts import line_of
 from groupkit.exercises.trial import Mistake, NotReached, Trial
-from groupkit.nodes.mistakes import attribute_names
+from groupkit.nodes.mistakes import names_set_in_init
 from groupkit.nodes.node import Node, host_of_new_node
 from groupkit.plain import Names
 from groupkit.sim.world import PeerRandom
@@ -111,8 +111,7 @@ class Bench:
 
     def restart(self) -> None:
         """Replaces the node by a new one, which has only the durable attributes."""
-        names = attribute_names(self.solution.durable, "durable", self.solution)
-        self._start(deepcopy({name: getattr(self.node, name) for name in names}))
+        self._start(deepcopy({name: getattr(self.node, name) for name in self._durable}))
 
     def _start(self, disk: dict[str, Any]) -> None:
         token = host_of_new_node.set(cast(Any, self))
@@ -120,6 +119,7 @@ class Bench:
             self.solution()  # the new node calls ``adopt``, which sets ``self.node``
         finally:
             host_of_new_node.reset(token)
+        self._durable: tuple[str, ...] = names_set_in_init(self.node, "durable")
         for name, value in disk.items():
             setattr(self.node, name, value)
         self.node.on_start()

@@ -230,3 +230,24 @@ def test_what_ends_a_program_is_no_wrong_case(stop):
 
     with pytest.raises(stop):
         exercises.acceptor.check(Mine)
+
+
+def durable_in_init(base, names):
+    class Mine(base):
+        durable = ()
+
+        def __init__(self):
+            super().__init__()
+            self.durable = names
+
+    return Mine
+
+
+@pytest.mark.slow
+def test_an_acceptor_may_set_durable_in_init():
+    assert exercises.acceptor.check(durable_in_init(acceptor.Usual, ("promised", "accepted")))
+
+
+def test_a_needless_attribute_counts_also_if_init_names_it():
+    (case,) = needless_attributes(durable_in_init(exercises.disk.Start, ("term", "vote", "log", "match")))
+    assert case.text.startswith("'match' is durable")

@@ -21,12 +21,13 @@ from functools import cache
 from itertools import combinations_with_replacement, groupby, product
 from typing import Any, Final, NamedTuple
 
+from groupkit.cluster.cluster import Cluster
+from groupkit.cluster.network import nodes_of
 from groupkit.exercises.builtin.raft.properties import names_of
 from groupkit.exercises.builtin.raft.renamings import RENAMINGS, UNCHANGED, Log, TermIndexRenaming
 from groupkit.exercises.empty_or_copied import owner
 from groupkit.exercises.small_cases import Bench, Case, NoVerdict, SmallCases, distinct, raised
 from groupkit.exercises.trial import NotReached, Trial
-from groupkit.nodes.mistakes import attribute_names
 from groupkit.nodes.node import Node
 from groupkit.textbook import Raft
 
@@ -513,9 +514,14 @@ NEEDLESS: Final = {  # ``committed`` is not needed either, but real systems save
 }
 
 
+def _durable_names(solution: type[Node]) -> tuple[str, ...]:
+    """Returns what a cluster saves of such a node. The class does not show that if ``__init__`` sets ``durable``."""
+    return nodes_of(Cluster(3, node=solution, seed=0, record=False)).hosts["a"].durable
+
+
 def needless_attributes(solution: type[Node]) -> Iterator[Case]:
     """Yields the attributes of ``textbook.Raft`` that a solution saves without need."""
-    durable = attribute_names(solution.durable, "durable", solution)
+    durable = _durable_names(solution)
     for name, why in NEEDLESS.items():
         if name in durable and not (name == "applied" and saves_own_state(solution)):
             yield Case("needless", f"{name!r} is durable, but {why}. Name as few attributes as possible.")
@@ -523,5 +529,5 @@ def needless_attributes(solution: type[Node]) -> Iterator[Case]:
 
 def saves_own_state(solution: type[Node]) -> bool:
     """Whether a durable attribute is none of the textbook's. It may be a state machine, which needs ``applied``."""
-    durable = attribute_names(solution.durable, "durable", solution)
+    durable = _durable_names(solution)
     return bool(set(durable) - {"term", "vote", "log", "committed", *NEEDLESS})
