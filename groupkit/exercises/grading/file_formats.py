@@ -159,9 +159,13 @@ def without_magics(text: str) -> str:
         if cell_magic["name"] not in RUNNING_MAGICS:
             return ""
         text = "\n" * cell_magic.group().count("\n") + text[cell_magic.end() :]
+    old_lines = text.split("\n")
     for pattern, replacement in MAGICS:
         text = pattern.sub(replacement, text)
-    return text
+    # A line such as "!= other" or "% 2" may continue an expression. But "% matplotlib inline" is a magic.
+    lines = [old if old.lstrip().startswith(("!=", "% ")) else new for old, new in zip(old_lines, text.split("\n"))]
+    with_operators = "\n".join(lines)
+    return with_operators if with_operators != text and parses(with_operators) else text
 
 
 def parses(text: str) -> bool:

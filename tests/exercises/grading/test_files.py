@@ -111,3 +111,14 @@ def test_helpers_and_renamed_classes_are_understood(tmp_path, load):
         "Inherit from exercises.vote.Start"
         in judge(exercises.vote, load(path.read_bytes(), path.name), path.name).printed
     )
+
+
+@pytest.mark.parametrize("magic", ["%%time", "%pip install groupkit", "files = !ls"])
+@pytest.mark.parametrize("operator, value", [("!=", True), ("%", 3)])
+def test_an_operator_at_the_start_of_a_line_is_no_magic(magic, operator, value, load):
+    cell = f"{magic}\nfrom groupkit import Node\nclass Mine(Node):\n    value = (\n        7\n        {operator} 4\n)"
+    assert [definition.cls.value for definition in load(notebook(cell)).defined] == [value]
+
+
+def test_a_magic_may_have_a_space_after_its_sign(load):
+    assert load(notebook("% matplotlib inline\nfrom groupkit import Node\nclass Mine(Node): ...")).defined
