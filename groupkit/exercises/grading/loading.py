@@ -108,7 +108,10 @@ class LoadedFile:
 
     def _was_changed_later(self, cls: type) -> bool:
         """Whether a later statement has completed a class: ``Mine.durable = ...``."""
-        return any(vars(cls).get(name) is not value for name, value in self._first_attributes[cls].items())
+        first = self._first_attributes[cls]
+        # Python itself adds names such as ``__annotations__`` and ``__slotnames__``.
+        added = [name for name in vars(cls).keys() - first.keys() if name == "__init__" or not name.startswith("_")]
+        return bool(added) or any(vars(cls).get(name) is not value for name, value in first.items())
 
     def imports(self) -> list[str]:
         """Returns the names of the student's other files that were imported."""

@@ -175,3 +175,19 @@ def test_cells_that_never_end_are_left_out(tmp_path):
     path.write_text(notebook("while True: pass", DISK, "import queue\nqueue.Queue().get()"), encoding="utf-8")
     grade = grade_file(look_up("disk"), str(path)).grade
     assert grade["score"] == 1 and [note[-14:] for note in grade["notes"]] == ["cell 2, line 1", "cell 4, line 2"]
+
+
+@pytest.mark.parametrize(
+    "cell, content, score",
+    [
+        ("def echo(self, request, value): self.answer(request, value)\nMine.on_client_request = echo", "solution", 1),
+        ("Cluster(3, node=Mine)['a'].node, Mine.__annotations__", "template", 0),
+    ],
+)
+def test_a_later_cell_can_add_a_method_to_the_template(cell, content, score, load):
+    async def asks(run):
+        assert await run.start()["a"].request(1, timeout=1) == 1
+
+    echo = exercises.Exercise("echo", "", "class Mine(Node): ...", parts=[exercises.Section("one", "", [asks])])
+    result = judge(echo, load(notebook("from groupkit import Cluster, Node", echo.begin, cell)), "mine.ipynb")
+    assert (result.content, result.grade["score"]) == (content, score)
