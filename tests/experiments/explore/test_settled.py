@@ -184,3 +184,29 @@ def test_a_goal_about_a_peer_that_is_down_is_named():
 def test_wrong_arguments(given, text):
     with pytest.raises((TypeError, ValueError), match=text):
         explore(course.Ring, requests=A, **given)
+
+
+def test_endless_steps_after_a_stop_leave_time_for_the_goal():
+    class Rally(Node):
+        count = 0
+
+        def on_start(self):
+            if self.id == "a":
+                self.send("b", "ball", count=1)
+
+        def on_ball(self, sender, count):
+            self.count = count
+            self.send(sender, "ball", count=count + 1)
+
+    before = {}
+
+    def never_falls(nodes):
+        for node in nodes:
+            assert node.count >= before.get(node.id, 0)
+            before[node.id] = node.count
+
+    def begun(nodes):
+        return any(node.count for node in nodes)
+
+    result = explore(Rally, invariants=[never_falls], settled=begun, down=1, most_states=5, seconds=10, progress=False)
+    assert result.steps == ["b crashes and stays down"]
