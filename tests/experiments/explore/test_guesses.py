@@ -103,3 +103,35 @@ def test_steps_by_hand_do_not_mix_two_ways():
         assert not steps.violation
         steps.undo()
     assert kept
+
+
+@pytest.mark.parametrize("crashes", [0, 1])
+@pytest.mark.parametrize("memory", ["set", "variable", "object"])
+def test_one_invariant_notes_what_another_one_checks(memory, crashes):
+    counts, highest = set(), 0
+
+    def add(nodes):
+        counts.add(nodes["a"].count)
+
+    def assign(nodes):
+        nonlocal highest
+        highest = max(highest, nodes["a"].count)
+
+    class Monitor:
+        highest = 0
+
+        def note(self, nodes):
+            self.highest = max(self.highest, nodes["a"].count)
+
+        def check(self, nodes):
+            return nodes["a"].count == self.highest
+
+    monitor = Monitor()
+    invariants = {
+        "set": [add, lambda nodes: nodes["a"].count == max(counts, default=0)],
+        "variable": [assign, lambda nodes: nodes["a"].count == highest],
+        "object": [monitor.note, monitor.check],
+    }[memory]
+    result = explore(First, 2, requests={"a": 1, "b": 1}, crashes=crashes, invariants=invariants, progress=False)
+    assert result.verdict == ("broken" if crashes else "holds")  # only a crash lowers a count
+    assert result.steps == ["a client asks a for 1", "a crashes and restarts"] * crashes
