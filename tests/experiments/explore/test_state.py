@@ -442,3 +442,22 @@ def test_the_annotations_of_a_class_are_neither_state_nor_a_check():
 
     with pytest.warns(ExploreWarning, match="forgets_return cannot fail"):
         assert explore(Keeper, 1, requests={"a": 1}, invariants=[forgets_return], progress=False)
+
+
+def test_a_frozen_constant_keeps_its_identity():
+    @dataclass(frozen=True)
+    class Nothing:
+        pass
+
+    nothing = Nothing()
+
+    class Once(Node):
+        def __init__(self):
+            self.value = nothing
+
+        def on_client_request(self, request, value):
+            if self.value is nothing:
+                self.value = value
+
+    result = explore(Once, 1, requests={"a": 1}, invariants=[lambda nodes: nodes["a"].value != 1], progress=False)
+    assert result.steps == ["a client asks a for 1"]

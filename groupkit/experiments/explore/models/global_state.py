@@ -15,6 +15,7 @@ it finds, it takes a snapshot with ``content(value, seen)``. That also adds each
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import is_dataclass
 from enum import EnumType
 from functools import partial
 from inspect import getattr_static
@@ -161,6 +162,8 @@ class Outside:
         """
         if not isinstance(value, type | FunctionType | BuiltinFunctionType | ModuleType | property):
             self._found[name, id(read.args[0])] = Place(shown, read)  # type: ignore[attr-defined]
+            if is_dataclass(value):  # ``content`` does not list a frozen one: in a copy, ``self.phase is IDLE`` fails
+                self.shared[id(value)] = value
         self._visit(value)
 
 
