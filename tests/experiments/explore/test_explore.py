@@ -830,3 +830,11 @@ def test_attributes_that_cannot_be_copied():
 
     with pytest.raises(TypeError, match=r"explore copies the attributes of nodes, but <generator .* cannot be copied"):
         explore(Odd, 1, progress=False)
+
+
+@pytest.mark.parametrize(("kind", "verdict"), [("heartbeat", "broken"), ("append", "holds")])
+def test_messages_of_raft_have_the_kinds_of_a_live_cluster(kind, verdict):
+    def never_sent(nodes, messages):
+        return all(message.kind != kind for message in messages)
+
+    assert explore(peers=2, rules=WEAK, timers=1, invariants=[never_sent], progress=False).verdict == verdict

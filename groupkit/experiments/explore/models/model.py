@@ -233,7 +233,11 @@ class ProtocolModel(Protocol):
         return True
 
     def under_way(self, link: Link, message: int) -> UnderWay:
+        """Returns the message with this number."""
+
+    def for_checks(self, link: Link, message: int) -> UnderWay:
         """Returns the message with this number, as invariants get it in ``messages``."""
+        return self.under_way(link, message)
 
     def operations(self, history: NumberedHistory) -> list[Operation]:
         """Returns the requests and their replies, as invariants get them in ``history``."""

@@ -178,9 +178,14 @@ class RaftModel(ProtocolModel):
         return {**super().attributes(state), "vote": short_repr(self.states.values[state].peer.vote)}
 
     def under_way(self, link: Link, message: int) -> UnderWay:
-        """Returns the message with this number, as invariants get it."""
+        """Returns the message with this number."""
         stored = self._messages.values[message]
         return UnderWay(*link, stored.kind, stored.payload)
+
+    def for_checks(self, link: Link, message: int) -> UnderWay:
+        """Returns the message with the kind that a live cluster shows: an "append" without entries is a "heartbeat"."""
+        stored = self._messages.values[message]
+        return UnderWay(*link, getattr(stored, "label", stored.kind), stored.payload)
 
     def operations(self, history: NumberedHistory) -> list[Operation]:
         """Raises ``TypeError``: this model keeps no history of requests."""
