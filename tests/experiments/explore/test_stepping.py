@@ -154,3 +154,21 @@ def test_hints_agree_with_the_plain_search():
         assert nearest == (steps and sum(" starts" not in step for step in steps)), seed
         found += nearest is not None
     assert found > 10
+
+
+@pytest.mark.parametrize("most_states", [0, 100])
+def test_a_hint_does_not_check_the_present_state_again(most_states):
+    class Ticks(Node):
+        def on_start(self):
+            self.after(1, self.on_start)
+
+    seen = []
+
+    def at_most_two_steps(nodes):
+        seen.append(1)
+        return len(seen) <= 3
+
+    play = Stepping(Ticks, 1, timers=5, invariants=[at_most_two_steps], most_states=most_states)
+    play.take(*play.hint().steps)
+    assert len(play.steps) == 3
+    assert play.violation
