@@ -12,7 +12,7 @@ class Shop(Node):
     note = ""
     shows = ("note",)
 
-    def on_client_request(self, request):
+    def on_client_request(self, request, value):
         self.note = {DEBT!r}
         self.answer(request, "ok")
 
@@ -32,5 +32,5 @@ def test_dollar_signs_in_outputs_become_no_formula(notebook):
     nb = notebook([CELL], shared=True)
     nb.run_cell(0)
     nb.locator(".formula mjx-container").wait_for(state="attached")
-    expect(nb.locator(".jp-RenderedHTML").filter(has_text=DEBT)).to_have_count(4)
+    expect(nb.locator(".mathjax_ignore").filter(has_text=DEBT)).to_have_count(4)
     assert nb.locator("mjx-container").count() == 1
