@@ -8,6 +8,7 @@ from matplotlib.patches import Patch
 
 from groupkit.plot.axes import literal
 from groupkit.plot.scene import LegendEntry, Scene, StyleOptions, draw_bars
+from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.faults import Fault, faults
 from groupkit.timeline.analysis.links import link_names
 from groupkit.timeline.figure.bars import short_names
@@ -19,7 +20,7 @@ LABEL_Y = BAR * 1.4  # of the text above such a bar
 
 def draw_cuts(scene: Scene) -> list[LegendEntry]:
     """Draws a bar along the time axis while links are cut, with the verb and the sides. Returns the legend's entry."""
-    all_faults = faults(scene.rows, scene.peers, scene.timeline.end)
+    all_faults = faults(scene.rows, scene.peers, scene.timeline.end, Latencies.of_run(scene.timeline.meta))
     cuts = [fault for fault in all_faults if fault.verb in CUTTING and scene.inside(fault.start, fault.end)]
     if not cuts:
         return []

@@ -137,6 +137,6 @@ WORLD_VERBS: Final[dict[str, Description]] = {
     "undrop": Description(world_row="text whole", acts_on="network", widget=False),
     # A random cut or isolation ends beside a fault of the user: its start, its peers, and the directions that now have
     # no cut. A partition may still hold these.
-    "end_cut": Description("seconds side reason", acts_on="links", widget=False),
+    "end_cut": Description("seconds side directions", acts_on="links", widget=False),
     "add_peer": Description("name*", acts_on="links", widget=False),
 }

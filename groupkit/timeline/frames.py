@@ -28,7 +28,7 @@ from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.analysis.timers import TimerSetting, timer_settings
 from groupkit.timeline.frame_classes import NotRecorded, ValuesFrame
 from groupkit.timeline.protocols import NO_ELECTIONS, RAFT_MESSAGES, carried, kind_of, recorded
-from groupkit.timeline.schema import KIND, PEER, TIME, event_rows, rows_of_kind
+from groupkit.timeline.schema import KIND, PEER, TIME, event_rows, is_builtin_raft, rows_of_kind
 from groupkit.timeline.sentences import SENTENCES, discard_text, loss_text, partition_text, reason_code, reason_text
 
 if TYPE_CHECKING:
@@ -221,7 +221,7 @@ def timers(run: Recording) -> pd.DataFrame:
 
 
 def faults(run: Recording) -> pd.DataFrame:
-    all_faults = recorded_faults(run.recorder.rows, run.peers, run.end)
+    all_faults = recorded_faults(run.recorder.rows, run.peers, run.end, Latencies.of_run(run.meta))
     verb, peer, args, start, end, is_open = columns(all_faults, "verb", "peer", "args", "start", "end", "open")
     return pd.DataFrame(
         {
@@ -356,7 +356,7 @@ def states(run: Recording) -> pd.DataFrame:
 
 def _is_built_in_raft(run: Recording) -> bool:
     """Whether the run is of groupkit's Raft. A user's protocol records no quorum rule."""
-    return bool(run.meta.get("quorum"))
+    return is_builtin_raft(run.meta)
 
 
 def _of_elections(run: Recording, frame: pd.DataFrame) -> pd.DataFrame:

@@ -9,6 +9,7 @@ from groupkit.sim.recorder import Recorder, Row, SavedMessage
 from groupkit.sim.verbs import WORLD_VERBS
 from groupkit.timeline import schema
 from groupkit.timeline.analysis.incremental import seen_in
+from groupkit.timeline.schema import is_builtin_raft
 from groupkit.timeline.sentences import reason_code, reason_text
 from groupkit.timeline.verbs import DESCRIPTIONS
 
@@ -84,7 +85,7 @@ class RecordedRaft:
 
 def recorded(recorder: Recorder) -> RecordedRaft | RecordedNodes:
     """Returns the description of the protocol that was recorded. Only groupkit's Raft has a quorum rule."""
-    return RecordedRaft() if recorder.meta.get("quorum") else RecordedNodes(recorder.meta.get("raft_verbs", ()))
+    return RecordedRaft() if is_builtin_raft(recorder.meta) else RecordedNodes(recorder.meta.get("raft_verbs", ()))
 
 
 def attributes_of(recorder: Recorder) -> frozenset[str]:

@@ -15,7 +15,7 @@ A file may come from anybody, so each field has a check from ``value_checks.py``
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from operator import call
 from typing import TYPE_CHECKING, Any, Final
 
@@ -214,6 +214,7 @@ FAULT_ARGUMENTS: Final[dict[str, Check]] = {  # a word in a ``Description`` (sim
     "wipe": one_of("wipe"),
     "one_way": one_of("one way"),
     "side": several(name, least=1),
+    "directions": several(fields(name, name)),
     "due": fields(name, seconds),
     "latency": lambda value: () if value == [] else range_of_seconds(value),
     "repair": fields(one_of("restart", "thaw", "heal"), names),
@@ -296,6 +297,11 @@ def meta(value: Any) -> dict[str, Any]:
     return value
 
 
+def is_builtin_raft(meta: Mapping[str, Any]) -> bool:
+    """Whether a run with this ``meta`` is one of groupkit's Raft, and not of users' nodes. Only that names a quorum."""
+    return bool(meta.get("quorum"))
+
+
 def _is_plain(value: Any, levels: int = 10) -> bool:
     """Whether all numbers in a JSON value are finite, and it is nested at most ``levels`` deep."""
     if isinstance(value, dict):
@@ -321,6 +327,13 @@ def _check_settings(value: Any) -> None:
     _check_rules(value["rules"])
 
 
+def _check_app_time(value: Any) -> None:
+    if value != "virtual":  # a ``VirtualTime``: its arguments, and where its clocks began
+        for clock, start in [*table(table(value)["given"]).items(), *table(value["start"]).items()]:
+            one_of("time", "monotonic")(clock)
+            number(start)
+
+
 def _check_original(value: Any) -> None:
     style = one_of("leads", "minority", "gap", "down", "fault")
     several(fields(text, seconds, seconds, style, optional(number), several(text, least=1)))(table(value).get("bars"))
@@ -342,6 +355,7 @@ META: Final[dict[str, Check]] = {
     "latencies": several(fields(name, name, seconds, seconds)),
     "places": lambda places: [(name(place), names(peers)) for place, peers in table(places).items()],
     "cluster": flag,
+    "app_time": _check_app_time,
     "given": several(fields(name, several(whole), whole, whole, one_of("leader", "follower", "down"))),
     "textbook": flag,
     "refusals": several(name),  # given peers that have not voted in their term

@@ -14,6 +14,7 @@ from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.frame_classes import StatusFrame
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
+from groupkit.timeline.schema import is_builtin_raft
 from groupkit.timeline.wide_frame import MOST_SAMPLES, Every, Times, sample_times
 
 FIELDS: Final = ("alive", "role", "term", "leader", "online", "log", "committed", "lag")
@@ -56,7 +57,7 @@ def _fields_of(run: Recording) -> list[str]:
     has = {"alive", *attributes_of(run.recorder)}
     if "committed" in has:
         has.add("lag")
-    if run.meta.get("quorum"):
+    if is_builtin_raft(run.meta):
         has.add("online")
     return [field for field in FIELDS if field in has]
 

@@ -1,4 +1,4 @@
-"""Contract 3 and 7: numbers of numpy and pandas are numbers; what is no number, and no yes or no, is refused."""
+"""Numbers of numpy and pandas are numbers; what is no number, and no yes or no, is refused."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def test_numbers_of_numpy_are_numbers(tmp_path: Path) -> None:
 
 
 def test_numbers_of_numpy_are_plain_data(tmp_path: Path) -> None:
-    """Contract 6: commands are plain data, numbers among them."""
+    """Commands are plain data, numbers among them."""
 
     async def main(number: Callable[[float], Any]) -> Timeline:
         cluster = Cluster(3, machine=Register, seed=4)

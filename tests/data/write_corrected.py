@@ -10,10 +10,14 @@ ADD = Counter.Increment
 
 
 async def order(cluster):
-    for number in (1, 2, 3):
-        cluster["e"].group.execute(ADD(number))
     cluster.kill("a")
     cluster.restart("a")
+    for number in (1, 2, 3):
+        cluster["e"].group.execute(ADD(number))
+    cluster.timeout_now("d")
+    await cluster["e"].group.when().leader_is("d")
+    cluster.kill("d")
+    cluster.restart("d")
     await cluster.clock.sleep(1)
     cluster.timeout_now("b")
     await cluster["e"].group.when().leader_is("b")
@@ -33,7 +37,7 @@ async def forwards(cluster):
 
 async def ended_requests(cluster):
     cluster.isolate("b")
-    for timeout in (5, None):
+    for timeout in (3, None):
         cluster["b"].group.execute(ADD(1), timeout=timeout)
         await cluster.clock.sleep(7)
 

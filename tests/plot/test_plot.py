@@ -335,7 +335,7 @@ def test_logs_at_a_moment(run: Make) -> None:
     assert "'x'" in texts(log_chart.logs(_one_entry(timeline), commands=True))
     with pytest.raises(ValueError, match="at=11 is outside the run"):
         log_chart.logs(timeline, at=11)
-    assert "Logs at 10 s" in texts(log_chart.logs(timeline, end=11)), "contract 9: one window suits all four plots"
+    assert "Logs at 10 s" in texts(log_chart.logs(timeline, end=11)), "one window suits all four plots"
     with pytest.raises(ValueError, match="the window from 5 s to 1 s is empty: give start before end"):
         log_chart.logs(timeline, start=5, end=1)
     with pytest.raises(ValueError, match="is no range of log indexes"):

@@ -46,6 +46,8 @@ def assumptions(search: Search) -> Iterator[str]:
     reads_history = "history" in search.invariants.asked or (goal is not None and "history" in goal.wanted)
     if reads_history and not search.space.exact_order:
         yield "the order of consecutive calls or answers in history does not matter: raise most_states and seconds"
+    for name in sorted(search.invariants.need_all_nodes):
+        yield f"{name} holds while a peer is down: it was not checked there, since it raises an error without that node"
     yield from model.assumptions()
     if goal is not None:
         yield "the faults end, and an unlucky order of events does not repeat for ever"

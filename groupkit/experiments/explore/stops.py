@@ -73,6 +73,7 @@ class Stops:
 
     def _check_successors(self, reached: _Reached) -> Ending | None:
         """Checks the states one step after ``reached``, and adds them to the queue. Returns the first violation."""
+        self._judge.invariants.after_stop = True
         try:
             for action, judge, state in self._successors(reached):
                 why, state = judge.check(state)
@@ -82,6 +83,8 @@ class Stops:
                     self._waiting.append(_Reached(judge, state, reached.place, [*reached.way, action]))
         except HandlerFailed as error:
             return Ending(reached.place, [*reached.way, error.action], str(error), failed=True)
+        finally:
+            self._judge.invariants.after_stop = False
         return None
 
     def _successors(self, reached: _Reached) -> Iterator[tuple[Action, Judge, State]]:

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.timeline.analysis.faults import FaultHistory, FaultMark
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.schema import client_name
+from groupkit.timeline.schema import client_name, is_builtin_raft
 from groupkit.timeline.sentences import reason_code
 
 if TYPE_CHECKING:
@@ -77,8 +77,8 @@ class Attempts:
         self._pause = election_time(meta)  # the time without calls that ends a period (rule 3)
         # The least limit of rule 4. It is longer for a user's protocol, which may answer only with its next heartbeat,
         # at an interval that is not recorded.
-        is_builtin_raft = bool(meta.get("quorum"))
-        self._shortest_wait = SHORTEST_WAIT if is_builtin_raft else self._pause / 2
+        is_raft = is_builtin_raft(meta)
+        self._shortest_wait = SHORTEST_WAIT if is_raft else self._pause / 2
         # Some recordings have no rows for failed reads. There a failed read would seem to wait for ever.
         self._counts_reads = not meta.get("lacks_failed_reads")
         self._clients: dict[tuple[str, str], _Client] = {}  # by ("client 1", ""), or for other calls by ("", peer)

@@ -28,7 +28,7 @@ from groupkit.internal.garbage import collector_paused
 from groupkit.timeline.analysis.entries import Discard, Entry
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.losses import Loss, Losses
-from groupkit.timeline.schema import CALL_KINDS, KIND, PEER, TIME
+from groupkit.timeline.schema import CALL_KINDS, KIND, PEER, TIME, is_builtin_raft
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
@@ -43,7 +43,7 @@ class _OnlyGrowth:
 
     def __init__(self, meta: Mapping[str, Any]) -> None:
         self.holds = True
-        self._is_raft = bool(meta.get("quorum"))  # only runs of groupkit's Raft name a quorum
+        self._is_raft = is_builtin_raft(meta)
         self._last: dict[str, int] = {}  # the last log index of each peer
         self._is_bonded = meta.get("quorum") == "bonded"
         self._first_leader: str | None = None

@@ -34,7 +34,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.plain import Stamp, short_repr
 from groupkit.timeline.analysis.state import shown_role
-from groupkit.timeline.schema import KIND, PEER, TIME
+from groupkit.timeline.schema import KIND, PEER, TIME, is_builtin_raft
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
@@ -168,7 +168,7 @@ class Entries:
         self.history: dict[int, Entry] = {}  # by index. Under bonded quorum there is none
         self.changed: list[Entry] = []  # an entry, each time that it is committed, loses a copy, goes or comes back
         self.is_compacted = False  # a user's node drops the beginning of its log, so positions are no indexes
-        self._has_snapshots = bool(meta.get("quorum"))  # true for groupkit's Raft, false for users' nodes
+        self._has_snapshots = is_builtin_raft(meta)
         self._is_bonded = meta.get("quorum") == "bonded"
         self._highest = 0  # no entry above this index is committed
         self._uncommitted: list[Entry] = []  # acknowledged entries that are not in the history, and not replaced

@@ -17,6 +17,7 @@ from functools import reduce
 from operator import itemgetter
 from typing import Final
 
+from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder, Row, Sent, Waits
 from groupkit.timeline.analysis.derived_rows import hand_over, with_derived
 from groupkit.timeline.analysis.incremental import ReaderCache
@@ -85,7 +86,7 @@ class Checkpoints:
     """Takes the rows of a run in order, and keeps a summary of the state every few hundred rows."""
 
     def __init__(self, recorder: Recorder) -> None:
-        self._state = RunState(Recording(recorder).peers)
+        self._state = RunState(Recording(recorder).peers, Latencies.of_run(recorder.meta))
         self._taken = 0  # the number of recorded rows so far
         self._past = Past.at_start(recorder)
         # Each is (how many rows it replaces, the summary, the ``Past``: earlier leaders, voters and violations).
@@ -118,7 +119,11 @@ def since(recorder: Recorder, start: float) -> Recorder:
     checkpoint = bisect_right(summaries, first_row, key=itemgetter(0)) - 1  # the last one up to ``first_row``
     summarised, summary, past = summaries[checkpoint]
     past = reduce(Past.after, rows[summarised:first_row], past)
-    state = RunState.after([*summary, *with_derived(rows[summarised:first_row], recorder)], Recording(recorder).peers)
+    state = RunState.after(
+        [*summary, *with_derived(rows[summarised:first_row], recorder)],
+        Recording(recorder).peers,
+        Latencies.of_run(recorder.meta),
+    )
     summary = state.rows(start)
 
     # False if the recorder may have dropped messages after ``start``. Frames of the excerpt then say what is missing.

@@ -34,7 +34,7 @@ from groupkit.timeline.analysis.entries import RESTARTED, UNSYNCED, WIPED, Entri
 from groupkit.timeline.analysis.outage_causes import listed, named_peers
 from groupkit.timeline.analysis.writes import Write, Writes
 from groupkit.timeline.recording import rules_off
-from groupkit.timeline.schema import CALL_KINDS, KIND, PEER, TIME
+from groupkit.timeline.schema import CALL_KINDS, KIND, PEER, TIME, is_builtin_raft
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Input, Row
@@ -78,7 +78,7 @@ class Losses:
         self.entries = Entries(meta)
         self.writes = Writes(self.entries, meta, is_whole, inputs)
         self.losses: list[tuple[Row, Loss]] = []  # each with the row that caused it
-        self._is_raft, self._is_bonded = bool(meta.get("quorum")), meta.get("quorum") == "bonded"
+        self._is_raft, self._is_bonded = is_builtin_raft(meta), meta.get("quorum") == "bonded"
         self.divergences = Divergences(self.entries, self.writes, self._is_bonded)
         self._rules_off = [rule for rule in rules_off(dict(meta)) if rule not in HARMLESS_RULES]
         self._read = 0  # how many items of ``entries.changed`` are processed

@@ -17,6 +17,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.state import PeerState, RunState, shown_role
 from groupkit.timeline.schema import KIND
 from groupkit.timeline.sentences import sentence, with_majority
@@ -127,7 +128,7 @@ def majority_changes(run: Recording) -> Iterator[MajorityChange]:
     if not run.meta.get("voters"):
         return
     had_majority: bool | None = None  # None until the first majority, which is not reported as a return
-    for position, state in _after_each_cause(run.recorder.rows, RunState(run.peers)):
+    for position, state in _after_each_cause(run.recorder.rows, RunState(run.peers, Latencies.of_run(run.meta))):
         best = best_quorum(state, run.meta)
         if had_majority is not None and best.is_majority != had_majority:
             yield MajorityChange(position, not best.is_majority, *best)

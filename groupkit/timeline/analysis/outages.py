@@ -31,7 +31,7 @@ from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.analysis.unavailability import Unavailability, UnavailablePeriod
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
-from groupkit.timeline.schema import KIND, TIME
+from groupkit.timeline.schema import KIND, TIME, is_builtin_raft
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
@@ -118,7 +118,7 @@ class Outages:
     def __init__(self, recorder: Recorder) -> None:
         run = Recording(recorder)
         # Whether the protocol has leaders: groupkit's Raft (only it has a "quorum"), or a user's node with ``leader``.
-        self._names_leaders = bool(run.meta.get("quorum")) or "leader" in run.meta.get("attributes", ())
+        self._names_leaders = is_builtin_raft(run.meta) or "leader" in run.meta.get("attributes", ())
         self._election_time = election_time(run.meta)
         self._group = Unavailability(run)
         self._attempts = Attempts(run.meta, self._group.faults)

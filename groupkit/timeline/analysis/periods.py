@@ -36,7 +36,7 @@ from groupkit.timeline.figure.discards import DiscardMarks
 from groupkit.timeline.figure.fault_bars import FaultBars
 from groupkit.timeline.figure.reverts import Reverts
 from groupkit.timeline.recording import Recording
-from groupkit.timeline.schema import KIND, TIME
+from groupkit.timeline.schema import KIND, TIME, is_builtin_raft
 from groupkit.timeline.sentences import reason_code
 from groupkit.timeline.verbs import PeerFaults, faults_after, labels_of
 
@@ -188,7 +188,7 @@ class Periods:
         self._voters: Sign | None = None  # the mark of the last change of the voters
         self._begin(NO_LEADER, None, start)
         self._begin(BAR, LEADERLESS, start, *bars.NO_LEADER)
-        if meta.get("quorum"):  # peers of groupkit's Raft have to join; users' nodes are there from the beginning
+        if is_builtin_raft(meta):  # peers of groupkit's Raft have to join; users' nodes are there from the beginning
             for peer in peers:
                 self._begin(ABSENT, peer, start)
         self._note_time(start)

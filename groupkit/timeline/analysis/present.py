@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from copy import copy
 
+from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder, Row
 from groupkit.timeline.analysis.branches import Branches
 from groupkit.timeline.analysis.derived_rows import with_derived
@@ -19,7 +20,7 @@ class Present:
 
     def __init__(self, recorder: Recorder) -> None:
         run = Recording(recorder)
-        self.state = RunState(run.peers)
+        self.state = RunState(run.peers, Latencies.of_run(run.meta))
         self.committed = {peer: Steps([run.start], [0]) for peer in run.peers}
         self.group = Steps([run.start], [0])
         self.branches = Branches(self.group)

@@ -134,9 +134,9 @@ class RunState:
         return [*rows, (time, "reached", None, self.group.index)]
 
 
-def summarise(rows: Sequence[Row], peers: Sequence[str], time: float) -> list[Row]:
+def summarise(rows: Sequence[Row], peers: Sequence[str], time: float, built: Latencies = UNKNOWN) -> list[Row]:
     """Returns the state after ``rows`` as a few rows of the moment ``time``, which a recorder keeps in their place."""
-    return RunState.after(rows, peers).rows(time)
+    return RunState.after(rows, peers, built).rows(time)
 
 
 def leads(peer: str, role: object, leader: object) -> bool:

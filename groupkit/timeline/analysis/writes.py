@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.plain import short_repr
 from groupkit.timeline.analysis.entries import Entries, Entry
-from groupkit.timeline.schema import CALL_KINDS, KIND, PEER
+from groupkit.timeline.schema import CALL_KINDS, KIND, PEER, is_builtin_raft
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Input, Row
@@ -69,7 +69,7 @@ class Writes:
     def __init__(self, entries: Entries, meta: Mapping[str, Any], is_whole: bool, inputs: Sequence[Input] = ()) -> None:
         self.by_number: dict[int, Write] = {}
         self.commands_of: dict[Entry, list[Command]] = {}
-        self._entries, self._is_raft = entries, bool(meta.get("quorum"))
+        self._entries, self._is_raft = entries, is_builtin_raft(meta)
         self._read = 0  # how many items of ``entries.entries`` are processed
         self._all_found = is_whole  # false once an entry of a client may lack the link to its write
         self._callers: dict[int, Row] = {}  # the "caller" row that precedes a call, by the call's number

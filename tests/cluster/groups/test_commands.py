@@ -159,7 +159,7 @@ async def test_command_lost_is_certainly_overwritten() -> None:
 
 @virtual
 async def test_lost_behind_the_end_of_the_log_that_won() -> None:
-    """Contract 6: certainly overwritten is CommandLost, also where the new history is shorter than the old one."""
+    """Certainly overwritten is CommandLost, also where the new history is shorter than the old one."""
     cluster, leader = await led()
     former = cluster[leader].group
     cluster.isolate(leader)
@@ -174,7 +174,7 @@ async def test_lost_behind_the_end_of_the_log_that_won() -> None:
 
 @virtual
 async def test_a_strong_query_waits_for_an_election_as_a_command_does() -> None:
-    """Contract 6: calls on one handle keep their order; what was asked before the first election is answered after."""
+    """Calls on one handle keep their order; what was asked before the first election is answered after."""
     cluster = Cluster(3, machine=Counter, seed=1)
     group = cluster["b"].group
     alone, command, behind = group.query(Counter.Value()), group.execute(INC(2)), group.query(Counter.Value())

@@ -1,4 +1,4 @@
-"""The inspect table of the contract, and bonds: a look that never waits."""
+"""The getters of a group, and bonds: a look that never waits."""
 
 from __future__ import annotations
 
@@ -224,7 +224,7 @@ async def test_names_of_large_clusters_sort_as_they_were_made() -> None:
 
 @virtual
 async def test_what_is_closed_says_so() -> None:
-    """Contract 4: a look never waits and never lies; a handle that has ended does not promise to come back."""
+    """A look never waits and never lies; a handle that has ended does not promise to come back."""
     cluster, leader = await led(3)
     group = cluster[leader].group
     left = cluster[next(p.id for p in cluster if p.id != leader)].group

@@ -1,4 +1,4 @@
-"""The When table of the contract, line by line: LEVEL resolves at once if it holds, EDGE only by a later transition."""
+"""Each condition of ``when()``: LEVEL resolves at once if it holds, EDGE only by a later transition."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Contract 7: who is woken runs before the next event, and so does who waits by ``run_sync``."""
+"""Who is woken runs before the next event, and so does who waits by ``run_sync``."""
 
 from __future__ import annotations
 

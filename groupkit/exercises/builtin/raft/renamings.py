@@ -1,5 +1,8 @@
 """The renamings under which the small states of Raft's rules are tried again.
 
+A *small state* is a short log with a term and a message, on which a student's rule is called. The *specification* of a
+rule is the function in ``small_states.py`` that says which results are right for such a state.
+
 Small states have the numbers 0 to 5 and the commands "x" and "y". That hides whole kinds of mistakes: ``is`` works for
 small numbers, one digit sorts as text does, and ``if command:`` is always true. A renaming gives the same states other
 terms, indexes and commands, in the same order.
@@ -22,10 +25,15 @@ class TermIndexRenaming(NamedTuple):
 
     A log has no gaps. So it begins with ``indexes[0]`` entries that all servers share, and an entry is repeated until
     the log has reached its new index.
+
+    With ``indexes=(2, 3, 5)`` and ``first_term=8``, the log "1x 2y" becomes "8x 8x 9x 10y 10y": two shared entries,
+    then the old index 1 at index 3, and the old index 2 at the indexes 4 and 5.
     """
 
-    hint: str = ""  # follows a wrong case, which is only shown if the renamings before have none
-    indexes: tuple[int, ...] = (0, 1, 2)  # the new indexes. Those above ``length`` are only named in a vote request
+    hint: str = ""  # the student reads it if the rule passes all earlier renamings, and fails this one
+    # What the indexes 0, 1, 2 and so on become. No log is longer than ``length``. So with ``length=2``, a fourth number
+    # appears only as the last index in a vote request, and may be as large as ten million.
+    indexes: tuple[int, ...] = (0, 1, 2)
     first_term: int = 0  # the term of the shared entries
     term_gap: int = 1
     commands: tuple[Any, Any] = ("x", "y")  # of one type, since a right rule may compare entries with <
