@@ -22,7 +22,8 @@ async def test_a_stored_run_replays_forks_and_shows_its_links_as_it_did(path):
     timeline = Timeline.load(path)
     facts = json.loads((path.parent / "facts.json").read_text(encoding="utf-8"))[path.name.split(".")[0]]
     assert replay(replay(timeline).timeline).timeline.digest() == timeline.digest()
-    cut = [[a, b] for a, b, why, *_ in whole_run(timeline.last(1))["wires"] if why]
+    links = [[], *(row[3] for row in whole_run(timeline.last(1))["rows"] if row[1] == "wires")][-1]
+    cut = [[a, b] for a, b, why, *_ in links if why]
     assert {**await facts_of(timeline), "cut": cut} == facts
 
 
