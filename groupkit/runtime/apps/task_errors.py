@@ -29,6 +29,7 @@ import inspect
 import sys
 import weakref
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from functools import cache
 from types import FrameType, TracebackType
 from typing import Any, Final
@@ -100,10 +101,11 @@ class TaskError:
     def reported(self) -> BaseException:
         """Settles the exception, and returns it with a note on why it fails the app."""
         self.settle()
-        self.error.add_note(
-            f"A task raised this at {self.time:.3f} s, and the app has not read it: await the task, or catch the error "
-            "inside it."
-        )
+        with suppress(Exception):  # an exception may refuse notes, as a frozen dataclass does
+            self.error.add_note(
+                f"A task raised this at {self.time:.3f} s, and the app has not read it: await the task, or catch the "
+                "error inside it."
+            )
         return self.error
 
     def _watch(self, future: Any) -> None:

@@ -8,6 +8,7 @@ import sys
 import warnings
 from collections import Counter
 from contextlib import nullcontext, suppress
+from dataclasses import dataclass
 from functools import partial
 
 import pytest
@@ -472,3 +473,21 @@ def test_a_notebook_shows_an_unread_exception_and_survives_sys_exit(tmp_path):
         start = "_ = cluster.on_each_peer(functools.partial(client, key))"
         assert [page.run(f"key = {key}; {start}") for key in (1, 2)] == ["", ""]
         assert "AppReplacedWarning" in page.run(f"for key in (3, 4): {start}")
+
+
+@virtual
+async def test_an_unread_exception_that_is_a_frozen_dataclass_fails_the_app():
+    @dataclass(frozen=True)
+    class Overdrawn(Exception):
+        amount: int
+
+    async def pay():
+        raise Overdrawn(5)
+
+    async def app(group):
+        await discarded(pay())
+
+    cluster = Cluster(1)
+    cluster.on_each_peer(app)
+    with pytest.raises(AppFailed, match="Overdrawn: 5"):
+        await cluster.clock.sleep(1)
