@@ -8,6 +8,7 @@ import math
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Node
+from groupkit.runtime.event_loop.planned_callbacks import CheckCallback
 from tests.fake_time import WallLoop, in_wall_time
 from tests.helpers import INC, others
 
@@ -264,3 +265,16 @@ def test_a_paced_run_and_a_fast_run_are_the_same_run() -> None:
     in_wall_time(lambda loop: script(math.inf))
     in_wall_time(lambda loop: script(20.0))
     assert rows[0] == rows[1]
+
+
+@pytest.mark.parametrize("call", ["step", "advance"])
+def test_a_wait_on_a_paused_clock_fails_after_a_request_that_is_not_awaited(call: str) -> None:
+    async def main(loop: WallLoop) -> None:
+        clock = Cluster(3).clock
+        clock.pause()
+        getattr(clock, call)(1)
+        loop.call_later(9, CheckCallback(loop.stop))  # ends a hang, and does not count as planned work
+        with pytest.raises(RuntimeError, match="the clock is paused"):
+            await clock.sleep(5)
+
+    in_wall_time(main)
