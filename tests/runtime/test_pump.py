@@ -278,3 +278,16 @@ def test_a_wait_on_a_paused_clock_fails_after_a_request_that_is_not_awaited(call
             await clock.sleep(5)
 
     in_wall_time(main)
+
+
+def test_the_clock_keeps_its_pace_after_steps_that_outlast_the_pause() -> None:
+    async def main(loop: WallLoop) -> None:
+        clock = Cluster(3, pace=1).clock
+        with clock.hold():
+            steps = clock.step(50)
+        await steps
+        wall = loop.time()
+        await clock.sleep(1)
+        assert loop.time() - wall == pytest.approx(1, abs=0.05)
+
+    in_wall_time(main)
