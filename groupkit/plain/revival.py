@@ -20,7 +20,7 @@ from typing import Any, Final
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
-from groupkit.plain.encoding import Shown, decode
+from groupkit.plain.encoding import Shown, decode, encode
 from groupkit.plain.pickles import of_groupkit
 from groupkit.plain.text import is_named_tuple
 
@@ -51,7 +51,12 @@ def revived(value: Any, machine: Any) -> Any:
     kind = _find(str(form.get("type", "")), machine)
     values = {name: revived(decode(part), machine) for name, part in form.get("fields", {}).items()}
     if hasattr(kind, "__dataclass_params__") and kind.__dataclass_params__.frozen:
-        return kind(**{field.name: values[field.name] for field in fields(kind) if field.init and field.name in values})
+        recorded = [field for field in fields(kind) if field.name in values]
+        command = kind(**{field.name: values[field.name] for field in recorded if field.init})
+        for field in recorded:  # ``field(init=False, default_factory=uuid4)`` has just got another value
+            if not field.init and encode(getattr(command, field.name, None)) != form["fields"][field.name]:
+                object.__setattr__(command, field.name, values[field.name])
+        return command
     if is_named_tuple(kind) and "fields" in form:
         return kind(**values)
     if issubclass(kind, enum.Enum):

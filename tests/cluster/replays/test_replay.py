@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import enum
 import itertools
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from fractions import Fraction
@@ -393,3 +393,16 @@ async def test_a_saved_run_without_a_machine_is_played_again(tmp_path: Path) -> 
     await cluster["a"].group.execute("anything")
     cluster.timeline.save(tmp_path / "run.json")
     assert replay(Timeline.load(tmp_path / "run.json")).timeline.digest() == cluster.timeline.digest()
+
+
+@dataclass(frozen=True)
+class Ticket:
+    number: int = field(init=False, repr=False, default_factory=itertools.count().__next__)
+
+
+@virtual
+async def test_a_command_from_a_file_keeps_the_number_that_it_has_drawn(tmp_path: Path) -> None:
+    cluster, leader = await led(machine=Wall)
+    await cluster[leader].group.execute(ticket := Ticket())
+    cluster.timeline.save(tmp_path / "run.gz")
+    assert replay(Timeline.load(tmp_path / "run.gz"), machine=Wall)[leader].node.machine.painted == [ticket]
