@@ -16,6 +16,7 @@ from dataclasses import fields
 from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from fractions import Fraction
+from functools import partial
 from typing import Any, Final
 from uuid import UUID
 from zoneinfo import ZoneInfo
@@ -88,6 +89,8 @@ def _modules(machine: Any) -> list[str]:
     """Returns the module that defines ``machine``, or for a dict the module of each of its classes."""
     if isinstance(machine, dict):
         return [module for each in machine.values() for module in _modules(each)]
+    if isinstance(machine, partial):
+        return _modules(machine.func)
     return [getattr(machine, "__module__", "")]
 
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from fractions import Fraction
+from functools import partial
 from http import HTTPStatus
 from pathlib import Path
 from random import Random
@@ -406,3 +407,11 @@ async def test_a_command_from_a_file_keeps_the_number_that_it_has_drawn(tmp_path
     await cluster[leader].group.execute(ticket := Ticket())
     cluster.timeline.save(tmp_path / "run.gz")
     assert replay(Timeline.load(tmp_path / "run.gz"), machine=Wall)[leader].node.machine.painted == [ticket]
+
+
+@virtual
+async def test_commands_are_found_beside_the_class_of_a_partial(tmp_path: Path) -> None:
+    cluster, leader = await led(machine=partial(Wall))
+    await cluster[leader].group.execute(Box(1))
+    cluster.timeline.save(tmp_path / "run.gz")
+    assert replay(Timeline.load(tmp_path / "run.gz"), machine=partial(Wall))[leader].node.machine.painted == [Box(1)]
