@@ -22,6 +22,7 @@ from inspect import Parameter, signature
 from types import CodeType, MethodType
 from typing import Any, Final
 
+from groupkit.codegen.call_effects import _executed_nodes
 from groupkit.internal.bytecode import globals_read, same_instructions
 from groupkit.plain import PLAIN, class_name, container_text, full_repr
 from groupkit.plain.sameness import same_value
@@ -283,14 +284,21 @@ def lambda_source(function: Any) -> str:
     """Returns the source of a lambda, or "" if it cannot be found."""
     code = function.__code__
     with suppress(SyntaxError, ValueError):
-        for node in ast.walk(ast.parse("".join(linecache.getlines(code.co_filename)))):
+        tree = ast.parse("".join(linecache.getlines(code.co_filename)))
+        # ``math.floor(x)`` has other instructions if it is compiled together with ``import math``. That is so in a
+        # file, but not in a cell, where each statement is compiled alone.
+        names = [node.asname or node.name for node in _executed_nodes(tree) if isinstance(node, ast.alias)]
+        imports = "".join(f"import {name}\n" for name in names if name != "*")
+        for node in ast.walk(tree):
             if isinstance(node, ast.Lambda) and node.lineno == code.co_firstlineno:
                 text = ast.unparse(node)
                 # An outer lambda binds the variables of the closure. Without it they would compile as globals, and
                 # the instructions would differ.
-                enclosing = _first_function(compile(f"lambda {', '.join(code.co_freevars)}: {text}", "", "eval"))
-                if same_instructions(_first_function(enclosing), code):  # there may be several in this line
-                    return text
+                outer = f"lambda {', '.join(code.co_freevars)}: {text}"
+                for source in (outer, imports + outer):
+                    enclosing = _first_function(compile(source, "", "exec"))
+                    if same_instructions(_first_function(enclosing), code):  # there may be several in this line
+                        return text
     return ""
 
 

@@ -110,3 +110,7 @@ def test_a_script_defines_what_the_users_script_defined(tmp_path: Path) -> None:
         "invariants=[AtMost(limit=4), lambda nodes: len(nodes) <= LIMIT]" in printed[1] and "storm(" not in printed[1]
     )
     assert printed[2].startswith("[<AtMost violated at ")
+
+
+def test_a_lambda_may_call_an_attribute_of_an_imported_name() -> None:
+    assert written(lambda r: KeyValue.Put("k", r.random())) == "lambda r: KeyValue.Put('k', r.random())"
