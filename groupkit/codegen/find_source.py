@@ -17,7 +17,7 @@ from traceback import walk_stack
 from types import CodeType
 from typing import Final, NamedTuple
 
-from groupkit.codegen.call_effects import DEFINITION_NODES, CallEffects, root_name
+from groupkit.codegen.call_effects import DEFINITION_NODES, CallEffects, _executed_nodes, root_name
 from groupkit.internal.bytecode import globals_read, globals_set
 
 BLOCKS: Final = ast.If | ast.For | ast.AsyncFor | ast.While | ast.With | ast.AsyncWith | ast.Match
@@ -89,6 +89,10 @@ class MainModule:
         text = f"\n\n{text}\n\n" if isinstance(node, DEFINITION_NODES) else text
         self.statements.append(Statement(text, code, isinstance(node, BLOCKS)))
         changed = {*self._changed(node), *(self._effects.changed_by(node) if ended else ())}
+        if isinstance(node, ast.Assign | ast.AnnAssign | ast.ClassDef):  # ``x = x + 1`` and ``class A(A)`` are changes
+            names = [part for part in _executed_nodes(node) if isinstance(part, ast.Name)]
+            read = {name.id for name in names if isinstance(name.ctx, ast.Load)}
+            changed |= read.intersection(globals_read(code), globals_set(code))
         self._effects.note(node, {*globals_read(code), *globals_set(code)})
         for name in changed:
             self.positions.setdefault(name, []).append(position)

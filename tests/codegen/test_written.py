@@ -8,12 +8,15 @@ import sys
 from dataclasses import dataclass
 from enum import Enum
 from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 import pytest
 
 from groupkit import KeyValue
 from groupkit.check import KeyValueModel
+from groupkit.codegen.find_source import MainModule
+from groupkit.codegen.preamble import Preamble
 from groupkit.codegen.source_writer import written
 from groupkit.experiments.storm.faults import Flood
 
@@ -114,3 +117,20 @@ def test_a_script_defines_what_the_users_script_defined(tmp_path: Path) -> None:
 
 def test_a_lambda_may_call_an_attribute_of_an_imported_name() -> None:
     assert written(lambda r: KeyValue.Put("k", r.random())) == "lambda r: KeyValue.Put('k', r.random())"
+
+
+def x_in_printed_script(cell: str) -> Any:
+    """Runs ``cell`` as ``__main__``, and returns the value of ``x`` in a script that needs it."""
+    main, printed = ModuleType("__main__"), {}
+    main.In = [f"{cell}\ndef get(): return x"]
+    exec(main.In[0], vars(main))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setitem(sys.modules, "__main__", main)
+        lines = Preamble([main.get], MainModule()).lines([])
+    exec("\n".join(lines), printed)
+    return printed["x"]
+
+
+def test_a_script_has_the_definition_that_a_later_one_extends() -> None:
+    assert x_in_printed_script("x = 1\nx = x + 1") == 2
+    assert x_in_printed_script("class A: n = 3\nclass A(A): pass\nx = A.n") == 3
