@@ -84,7 +84,10 @@ class MainModule:
         calls change is ignored, or the other script would copy that call as a part of a variable's definition.
         """
         first = min(part.lineno for part in (node, *getattr(node, "decorator_list", ())))
-        text, position = "\n".join(lines[first - 1 : node.end_lineno]), len(self.statements)
+        text = "\n".join(lines[first - 1 : node.end_lineno])
+        if node.col_offset and self.statements and self.statements[-1].text == text:
+            self.statements.pop()  # the statements of ``a(); b()`` share a position, or their line would run twice
+        position = len(self.statements)
         code = compiled(text, self.lazy)
         text = f"\n\n{text}\n\n" if isinstance(node, DEFINITION_NODES) else text
         self.statements.append(Statement(text, code, isinstance(node, BLOCKS)))

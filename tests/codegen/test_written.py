@@ -134,3 +134,7 @@ def x_in_printed_script(cell: str) -> Any:
 def test_a_script_has_the_definition_that_a_later_one_extends() -> None:
     assert x_in_printed_script("x = 1\nx = x + 1") == 2
     assert x_in_printed_script("class A: n = 3\nclass A(A): pass\nx = A.n") == 3
+
+
+def test_a_script_runs_a_line_of_several_statements_once() -> None:
+    assert x_in_printed_script("x = []\nx.append(1); x.append(2)\nx.append(3)\nx.append(3)") == [1, 2, 3, 3]
