@@ -11,6 +11,7 @@ import __future__
 import ast
 import linecache
 import sys
+from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
 from traceback import walk_stack
@@ -110,9 +111,9 @@ class MainModule:
                 yield name
             case ast.Subscript(ctx=ast.Store()) | ast.Attribute(ctx=ast.Store()):
                 yield root_name(node)
-            case ast.Expr(ast.Call(ast.Attribute() as method)):
-                if isinstance(self.variables.get(root_name(method)), list | dict | set):
-                    yield root_name(method)
+            case ast.Expr(ast.Call(ast.Attribute(owner))) | ast.Subscript(owner, ctx=ast.Del()):
+                if isinstance(self.variables.get(root_name(owner)), list | dict | set | deque):
+                    yield root_name(owner)
             case _ if not isinstance(node, DEFINITION_NODES | ast.Lambda):
                 for part in ast.iter_child_nodes(node):
                     yield from self._changed(part)

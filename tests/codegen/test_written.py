@@ -138,3 +138,8 @@ def test_a_script_has_the_definition_that_a_later_one_extends() -> None:
 
 def test_a_script_runs_a_line_of_several_statements_once() -> None:
     assert x_in_printed_script("x = []\nx.append(1); x.append(2)\nx.append(3)\nx.append(3)") == [1, 2, 3, 3]
+
+
+def test_a_script_has_deletions_and_the_changes_of_a_deque() -> None:
+    assert x_in_printed_script("x = {1: 1, 2: 2}\ndel x[2]") == {1: 1}
+    assert list(x_in_printed_script("from collections import deque\nx = deque()\nx.append(1)")) == [1]
