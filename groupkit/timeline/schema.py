@@ -331,7 +331,8 @@ def _check_app_time(value: Any) -> None:
     if value != "virtual":  # a ``VirtualTime``: its arguments, and where its clocks began
         for clock, start in [*table(table(value)["given"]).items(), *table(value["start"]).items()]:
             one_of("time", "monotonic")(clock)
-            seconds(abs(start))
+            if type(start) is not float:
+                raise wrong(start, "a number of seconds")
 
 
 def _check_original(value: Any) -> None:
