@@ -3,12 +3,10 @@
 import json
 import sys
 
-import nbformat
 import pytest
 
 from tests.browser.notebook import PANEL
 from tests.front_end import other_ipykernel
-from tests.repository.tree import ROOT
 
 pytestmark = pytest.mark.browser
 
@@ -93,6 +91,22 @@ def test_every_move_reaches_the_cluster_between_cells_and_while_one_awaits(noteb
     assert pictures == [0, 1, 1, 0] and len(nb.saved().cells[1].outputs) == 4
 
 
+LABORATORY = """
+lab = Cluster(5, machine=Counter, seed=7)
+for peer in lab:
+    lab.client(every=0.2, peer=peer)
+Dashboard(lab, show=("ring",))
+"""
+SLIDERS = """
+from ipywidgets import interact
+
+@interact(loss=(0.0, 0.9), latency=(10, 500, 10))
+def network(loss=0.0, latency=10):
+    lab.set_loss(loss)
+    lab.set_latency(latency / 1000)
+
+LivePlot(lab, lambda ax: lab.timeline.last(30).committed(every=0.5).plot(ax=ax))
+"""
 WAIT_FOR_NO_LEADER = """
 await lab.when().leader_elected()
 await lab.when().holds(lambda nodes: all(node.role != "leader" for node in nodes))
@@ -102,12 +116,10 @@ print(await lab.when().leader_elected(), "leads now")
 
 
 @pytest.mark.long
-def test_the_laboratory_of_lesson_03_loses_and_gets_a_leader_by_mouse(notebook):
-    lesson = nbformat.read(ROOT / "notebooks" / "03_wait_for_a_change.ipynb", as_version=4)
+def test_a_laboratory_loses_and_gets_a_leader_by_mouse(notebook):
     imports = "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard, LivePlot, bind"
-    make, sliders = [cell.source for cell in lesson.cells if "lab = " in cell.source or "@interact" in cell.source]
     label = "from ipywidgets import Label\nbind(Label(), lab, lambda status: f'leader: {status.leader}.')"
-    nb = notebook([imports, make, label, sliders, WAIT_FOR_NO_LEADER])
+    nb = notebook([imports, LABORATORY, label, SLIDERS, WAIT_FOR_NO_LEADER])
     nb.page.set_viewport_size({"width": 1366, "height": 635})
     nb.page.evaluate("localStorage.removeItem('groupkit.side')")
     nb.run_all(wait=False)

@@ -1,0 +1,73 @@
+"""Runs single cells of a lesson in this process, in virtual time, with a pause after each.
+
+A test can then do what the text invites, and look at more than the outputs of the cells.
+"""
+
+import ast
+import inspect
+import io
+import math
+from contextlib import redirect_stdout
+
+import matplotlib.pyplot as plt
+import pytest
+
+from groupkit import Timeline
+from groupkit_widgets.dashboard.actions import Actions
+from tests.notebooks.definitions import cells_of
+from tests.notebooks.test_notebooks import LESSONS
+
+ANSWERS = LESSONS[0].with_name("answers.md").read_text(encoding="utf-8")
+
+
+@pytest.fixture(autouse=True)
+def no_wall_time_and_no_pictures(monkeypatch):
+    for module in ("groupkit.cluster.network", "groupkit.runtime.clock"):
+        monkeypatch.setattr(f"{module}.checked_pace", lambda pace: math.inf)
+    for widget in ("Dashboard", "Replay"):
+        monkeypatch.setattr(f"groupkit_widgets.{widget}", lambda *args, **options: None)
+    monkeypatch.setattr(Timeline, "plot", lambda *args, **options: None)
+    yield
+    plt.close("all")
+
+
+class SlowReader:
+    """A reader of one lesson. ``reader["name"]`` is a variable of the lesson, ``printed`` the last cell's text."""
+
+    def __init__(self, lesson, pause=0):
+        self.cells, self.pause, self.printed = cells_of(lesson), pause, ""
+        self.names = {"__name__": "lesson", "display": lambda widget: None}
+        answers = ANSWERS.split(f"\n## {lesson:02} ")[1].split("\n## ")[0]
+        self.text = " ".join(" ".join([answers, *(cell.source for cell in self.cells)]).split())
+
+    def __getitem__(self, name):
+        return self.names[name]
+
+    def reads(self, *quotations):
+        """Checks that the lesson or its answers say this, so that a changed sentence leads to its test."""
+        for quotation in quotations:
+            assert quotation in self.text, quotation
+
+    async def run(self, fragment):
+        """Runs the one cell that has this code, and then waits. Returns the value of the cell's last line."""
+        (source,) = [cell.source for cell in self.cells if cell.cell_type == "code" and fragment in cell.source]
+        tree = ast.parse(source)
+        if isinstance(tree.body[-1], ast.Expr):
+            tree.body[-1] = ast.Assign([ast.Name("cell_value", ast.Store())], tree.body[-1].value)
+        code = compile(ast.fix_missing_locations(tree), "cell", "exec", flags=ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
+        with redirect_stdout(io.StringIO()) as printed:
+            if inspect.iscoroutine(result := eval(code, self.names)):
+                await result
+        self.printed = printed.getvalue()
+        await self.wait()
+        return self.names.pop("cell_value", None)
+
+    async def wait(self):
+        if self.pause and not self["cluster"].clock.paused:
+            await self["cluster"].clock.advance(self.pause)
+
+    def press_write(self, peer=None):
+        Actions().do(self["cluster"], {"do": "write", "peer": peer})
+
+    def last_command(self):
+        return self["cluster"].timeline.commands().iloc[-1]

@@ -1,0 +1,347 @@
+"""The sentences of lessons 1, 2, 3 and 13 hold for quick and slow readers, who do each section twice.
+
+The clocks of these lessons run between the cells, so each reader has another run.
+"""
+
+import re
+from itertools import combinations
+
+import matplotlib.pyplot as plt
+import pytest
+
+from groupkit import Counter
+from tests.helpers import virtual
+from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
+
+pytestmark = pytest.mark.slow
+OTHER_PAUSES = [0, *(round(0.13 * number**1.5, 2) for number in range(1, 25))]
+each_pause = pytest.mark.parametrize(
+    "pause",
+    [
+        pytest.param(60, marks=pytest.mark.in_ci),
+        *(pytest.param(pause, marks=pytest.mark.exhaustive) for pause in OTHER_PAUSES),
+    ],
+)
+TWICE = range(2)
+ONE = Counter.Increment(1)
+
+
+async def begin(lesson, pause):
+    """Runs the first cell of a lesson. Returns the reader and the cluster."""
+    reader = SlowReader(lesson, pause)
+    await reader.run("cluster = Cluster(")
+    return reader, reader["cluster"]
+
+
+def counters(cluster):
+    return [peer.node.machine.query(Counter.Value()) for peer in cluster if peer.alive]
+
+
+def leaders(cluster):
+    return [peer.id for peer in cluster if peer.alive and peer.group.role() == "leader"]
+
+
+def followers(cluster):
+    return [peer.id for peer in cluster if peer.id != cluster.leader()]
+
+
+async def step_to_commit(cluster):
+    """Steps until the leader commits. Returns how many peers have this entry, and how many know of the commit."""
+    leader = cluster[cluster.leader()].group
+    index = leader.status().committed + 1
+    cluster.clock.pause()
+    while leader.status().committed < index:
+        await cluster.clock.step()
+    statuses = [peer.group.status() for peer in cluster]
+    return sum(one.log_position.index >= index for one in statuses), sum(one.committed >= index for one in statuses)
+
+
+@each_pause
+@virtual
+async def test_01_the_election_and_a_write(pause):
+    reader, cluster = await begin(1, pause)
+    reader.reads("`e` has the shortest arc", "So no follower begins another election", "e leads term 1")
+    assert cluster.timeline.timers().set_index("peer")["due"].idxmin() == "e"
+    reader.reads("rules off: pre_vote")
+    assert "rules off: pre_vote" in repr(cluster.timeline)
+    for _ in TWICE:
+        assert await reader.run("leader_elected()") == "e"
+    assert cluster.timeline.elections()["term"].tolist() == [1]
+
+    reader.reads("It commits at the second answer", "The client still waits, too", "Each click adds 1")
+    for index, value in [(1, 0), (3, 4)]:
+        await reader.run("Increment(3)")
+        have, know = await step_to_commit(cluster)
+        assert have >= 3 and know == 1 and not reader["write"].done()
+        assert counters(cluster) == [value] * 4 + [value + 3]
+        assert await reader.run("await write") == index
+        reader.press_write()
+        await cluster.clock.advance(1)
+        assert counters(cluster) == [value + 4] * 5
+
+
+@each_pause
+@virtual
+async def test_01_the_leader_fails_and_comes_back(pause):
+    reader, cluster = await begin(1, pause)
+    reader.reads("There is a new leader, in a higher term. Four of the five peers are left", "go on from their old")
+    for _ in TWICE:
+        await reader.run("cluster.client(")
+        term, value, crash = reader["group"].term(), max(counters(cluster)), cluster.clock.now
+        changed = reader["group"].when().leader_changed()  # only a kernel lets the lesson call it afterwards
+        await reader.run("cluster.kill(")
+        assert await changed != reader["leader"] and reader["group"].term() > term
+        await cluster.clock.advance(3)
+        assert len(counters(cluster)) == 4 and min(counters(cluster)) > value
+        assert len(cluster.timeline.outages().query("start >= @crash", local_dict={"crash": crash})) == 1
+
+    reader.reads("It stays a follower", "The five counters agree again", "It stays flat while this peer is down")
+    restart = cluster.clock.now
+    for _ in TWICE:
+        assert await reader.run("client.stop()") == "follower"
+        assert counters(cluster) == counters(cluster)[:1] * 5
+    await reader.run("committed = ")
+    old, other = reader["committed"][reader["leader"]], reader["committed"][reader["follower"]]
+    assert old.is_monotonic_increasing and old.iloc[-1] == other.iloc[-1]
+    assert old.loc[crash:restart].nunique() == 1 < other.loc[crash:restart].nunique()
+
+
+@pytest.mark.parametrize("stopped", ["abc", "cde"])
+@each_pause
+@virtual
+async def test_01_two_of_five_accept_no_write(pause, stopped):
+    reader, cluster = await begin(1, pause)
+    reader.reads("gives up after four seconds", "it has never accepted it", "their terms go up, but neither wins")
+    await reader.run("leader_elected()")
+    for name in stopped:
+        cluster.kill(name)
+    while leaders(cluster):
+        await cluster.clock.advance(0.1)
+    await reader.wait()
+    for _ in TWICE:
+        reader.press_write()
+        await cluster.clock.advance(10)
+        assert reader.last_command()["waited"] == pytest.approx(4)
+    assert all(peer.group.term() > 5 for peer in cluster if peer.alive) and len(cluster.timeline.leadership()) == 1
+    cluster.recover()
+    await cluster.clock.advance(10)
+    assert cluster.leader() and cluster.timeline.entries().empty
+
+
+@each_pause
+@virtual
+async def test_02_writes_with_and_without_a_leader(pause):
+    reader, cluster = await begin(2, pause)
+    reader.reads("Three or more have it", "The followers get the full colour later")
+    for _ in TWICE:
+        await reader.run("pace = 0.1")
+        await reader["repair"]()
+        reader.press_write()
+        have, know = await step_to_commit(cluster)
+        assert have >= 3 and know == 1
+    reader.reads("keeps it, and sends it to the next leader")
+    for _ in TWICE:
+        cluster.kill(await reader["repair"]())
+        reader.press_write()
+        await cluster.clock.advance(10)
+        assert reader.last_command()["outcome"] == "committed"
+        assert await reader.run("follower = next(")
+
+
+@each_pause
+@virtual
+async def test_02_one_cut_link(pause):
+    reader, cluster = await begin(2, pause)
+    reader.reads("They refuse, because they still get heartbeats", "there is no election, and the leader stays")
+    await reader["repair"]()
+    start = cluster.clock.now
+    for _ in TWICE:
+        assert await reader.run("cluster.cut(") is True
+    votes = cluster.timeline.votes().query(f"time > {start} and voter != candidate")
+    assert len(votes) and votes["pre"].all() and not votes["granted"].any()
+
+
+@each_pause
+@virtual
+async def test_02_the_minority_discards_its_write(pause):
+    reader, cluster = await begin(2, pause)
+    reader.reads("It is never committed", "**discards** the entry", "its client hears `CommandLost`")
+    for _ in TWICE:
+        old = await reader["repair"]()
+        changed = cluster.when().leader_changed()
+        cluster.partition({old, followers(cluster)[0]})
+        reader.press_write(old)
+        new = await changed
+        await reader.wait()
+        cluster.recover()
+        await cluster.clock.advance(5)
+        assert cluster[old].group.leader() == new and reader.last_command()["outcome"] == "lost"
+
+        await reader.run("cluster.partition(")
+        discarded = await reader.run("await write")
+        assert reader.printed.startswith("CommandLost") and "n=100" in discarded["command"].iloc[-1]
+
+
+@each_pause
+@virtual
+async def test_02_two_crowns(pause):
+    reader, cluster = await begin(2, pause)
+    reader.reads("There are two leaders, but in different terms", "and becomes a follower")
+    for _ in TWICE:
+        cluster.freeze(await reader["repair"]())
+        await cluster.when().leader_changed()
+        await reader.wait()
+        assert len({cluster[name].group.term() for name in leaders(cluster)}) == 2
+        await reader.run("cluster.freeze(")
+        assert "was leader and is follower" in reader.printed
+
+
+@each_pause
+@virtual
+async def test_02_a_split_vote(pause):
+    reader, cluster = await begin(2, pause)
+    reader.reads("No peer wins: each has one vote")
+    for by_mouse in [True, False] * 2:
+        await reader.run("in_flight()")
+        term = cluster[cluster.leader()].group.term()
+        if by_mouse:
+            cluster.kill(cluster.leader())
+            cluster.align_timers()
+            cluster.clock.resume()
+            await cluster.when().leader_changed()
+        else:
+            await reader.run("align_timers()")
+        elections = cluster.timeline.elections().query(f"term > {term} and not pre")
+        assert elections.query(f"term == {term + 1}")["votes_for"].tolist() == [1] * 4
+        assert elections.query("outcome == 'won'")["term"].tolist() == [term + 2]
+
+
+@each_pause
+@virtual
+async def test_02_faults_cost_only_liveness(pause):
+    reader, cluster = await begin(2, pause)
+    reader.reads("**Look for** a red band", "The write fails, but there is no violation")
+    for _ in TWICE:
+        start = cluster.clock.now
+        await reader.run("random_faults(")
+        assert cluster.timeline.outages()["start"].max() > start
+    for _ in TWICE:
+        await reader.run("cluster.violations")
+        assert re.fullmatch(r"The write fails: \w+\nviolations: 0\n", reader.printed)
+
+
+async def commits_with(cluster, kept):
+    """Cuts all other links. Returns whether any peer can then commit a command."""
+    for one, other in combinations("abcde", 2):
+        if one + other not in kept:
+            cluster.cut(one, other)
+    await cluster.clock.advance(20)
+    before = max(counters(cluster))
+    for name in leaders(cluster):
+        await cluster[name].group.execute(ONE, timeout=5)
+    return max(counters(cluster)) > before
+
+
+@pytest.mark.parametrize(
+    "stride", [pytest.param(12, marks=pytest.mark.in_ci), pytest.param(1, marks=pytest.mark.exhaustive)]
+)
+@virtual
+async def test_02_the_question_needs_eight_cuts_or_seven_with_an_old_log(stride):
+    reader = SlowReader(2)
+    reader.reads("Eight, if all logs are equal", "a–b and c–d", "Then the other four elect a new leader")
+
+    async def new_cluster():
+        await reader.run("cluster = Cluster(")
+        assert await reader["repair"]() == "e"
+        return reader["cluster"]
+
+    links = [one + other for one, other in combinations("abcde", 2)]
+    for three in [*combinations(links, 3)][::stride]:
+        assert await commits_with(await new_cluster(), three), three
+    assert await commits_with(await new_cluster(), [link for link in links if "e" not in link])
+    assert not await commits_with(await new_cluster(), ["ab", "cd"])
+
+    reader.reads("Cut a–d and a–e, and write. Then keep only a–b, a–c and d–e")
+    cluster = await new_cluster()
+    cluster.cut("a", "d")
+    cluster.cut("a", "e")
+    await cluster["e"].group.execute(ONE)
+    assert not await commits_with(cluster, ["ab", "ac", "de"])
+
+
+@each_pause
+@virtual
+async def test_03_each_wait_shows_what_was_predicted(pause):
+    reader, cluster = await begin(3, pause)
+    reader.reads("so it is not `online`", "It ends at once")
+    for _ in TWICE:
+        await reader.run("when().online()")
+        assert re.match(r"online: False, waited (?!0\.00).*\nonline: True, waited 0\.00 s", reader.printed)
+
+    reader.reads("At that moment `b` knows no leader", "A healthy group keeps its leader")
+    await reader.run("def prepare")
+    for _ in TWICE:
+        await reader.run("when().changed()")
+        assert reader.printed == f"first: term {cluster['c'].group.term()} leader None\nthen: c leads\n"
+        await reader.run("timeout=1")
+        assert "nothing within 1 virtual seconds" in reader.printed
+
+    reader.reads("Not yet. `b` learns of the commit only from a later message")
+    for value in TWICE:
+        await reader.run("async for status")
+        index = int(reader["index"])
+        assert reader.printed.splitlines()[-2:] == [
+            f"log: {index}, committed: {index - 1}, counter: {value}",
+            f"log: {index}, committed: {index}, counter: {value + 1}",
+        ]
+
+    reader.reads("It stays online for more than a second", "The 1000 is not in the counter")
+    for value in (3, 4):
+        await reader.run("cluster.isolate(")
+        assert re.fullmatch(r"online after the cut: True\noffline after [1-9]\.\d s\n", reader.printed)
+        await reader.run("cluster.heal()")
+        assert reader.printed == f"the counter of c is {value}\n"
+    assert cluster.timeline.entries().query("command.str.contains('1000')")["outcome"].tolist() == ["discarded"] * 2
+
+
+@each_pause
+@virtual
+async def test_13_only_a_pause_makes_a_stale_write_and_the_fence_refuses_it(pause):
+    reader, cluster = await begin(13, pause)
+
+    def count(words):
+        return cluster.timeline.events()["text"].str.contains(words).sum()
+
+    async def experiment(fragment):
+        """Returns the terms of the lines in the cell's plot."""
+        plt.close("all")
+        await reader.run(fragment)
+        return {line.get_label(): [*line.get_ydata()] for line in plt.gca().lines}
+
+    reader.reads("It prints its line once more")
+    await reader.run("def greet")
+    for lines in (4, 5):
+        follower = followers(cluster)[0]
+        cluster.kill(follower)
+        cluster.restart(follower)
+        await cluster.clock.advance(2)
+        assert count("has started;") == lines
+    for fragment in ("class Store", "def plot_writes"):
+        await reader.run(fragment)
+
+    reader.reads("The job ended with its server", "The job was on two peers, and the line falls for one write")
+    for _ in TWICE:
+        (kept,) = (await experiment("after a crash")).values()
+        assert kept == sorted(kept) and len(set(kept)) == 2 and re.match(r"the job is on \('.',\)", reader.printed)
+    for _ in TWICE:
+        (kept,) = (await experiment("after a pause")).values()
+        assert kept[kept.index(max(kept)) :].count(min(kept)) == 1 == reader["stale"]
+        assert re.match(r"the job is on \('.', '.'\)", reader.printed)
+
+    reader.reads("The old leader still tried to write: that is the red cross")
+    for fragment in ("class MyStore", "def check_store", "class FencedStore"):
+        await reader.run(fragment)
+    for refusals in (1, 2):
+        lines = await experiment("with fencing")
+        assert lines["kept"] == sorted(lines["kept"]) and lines["refused"] == lines["kept"][:1]
+        assert count("fenced") == refusals

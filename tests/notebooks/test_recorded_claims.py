@@ -1,0 +1,176 @@
+"""What lessons 4, 5, 12 and 15 and their answers say about runs, where no output of a cell shows it.
+
+``claims/`` has the sentences about outputs, and ``test_outages.py`` more about lesson 15.
+"""
+
+from dataclasses import replace
+
+import pytest
+
+from groupkit import fork, storm
+from groupkit.check import Linearizable
+from tests.helpers import virtual
+from tests.notebooks.definitions import definitions
+from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
+
+pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
+
+
+async def bad_day():
+    reader = SlowReader(4)
+    await reader.run("quick = ")
+    await reader.run("def bad_day")
+    return reader, reader["timeline"]
+
+
+@virtual
+async def test_04_an_outage_costs_an_election_timeout():
+    reader, run = await bad_day()
+    reader.reads("Both together took 0.05 seconds", "The election timeout is 0.8 to 1.2 seconds")
+    assert round(run.elections().query("5 < start < 10 and peer == 'b'")["duration"].sum(), 2) == 0.05
+    assert run.timers()["timeout"].between(0.8, 1.2).all()
+
+    reader.reads("only the heartbeat gets shorter. The followers still wait for the whole election timeout")
+    (crash,) = (await reader["bad_day"](replace(reader["quick"], heartbeat_interval=0.05))).outages()["duration"]
+    assert crash > 0.75
+
+    reader.reads("One of them must be the leader, `b`", "elect a new leader after an election timeout")
+    for other in "acde":
+        outages = (await reader["bad_day"](cut_off={"b", other})).outages()
+        (split,) = outages.query("reason == 'partition'")["duration"]
+        assert 0.6 < split < 1.3
+
+
+@virtual
+async def test_04_who_falls_behind_and_who_can_win():
+    reader, run = await bad_day()
+    reader.reads("`a` and `e` during the partition", "They catch up as soon as it ends", "more than 50 writes")
+    start, end = run.faults().query("verb == 'partition'").iloc[0][["time", "end"]]
+    lag = run.status().lag
+    most = lag.loc[start:end].max()
+    assert most[["a", "e"]].min() > 50 and most[["b", "c", "d"]].max() <= 5
+    assert lag.loc[end + 0.5 :].max().max() <= 5
+
+    reader.reads("At its restart, the index of `d` falls to 0", "it is a follower since its restart")
+    restart = run.faults().query("verb == 'kill'")["end"].iloc[0]
+    index = run.committed()["d"].loc[restart : restart + 0.5]
+    assert index.min() == 0 < index.iloc[-1] and run.leadership()["leader"].tolist() == ["d", "b"]
+
+    reader.reads('winners = {"c", "d"}', "loses no write")
+    winners = set()
+    for seed in range(4):
+        async with fork(run, 25, seed=seed) as other:
+            other.kill("b")
+            other.heal()
+            await other.clock.advance(4)
+            winners.add(other.leader())
+            assert not other.violations
+    assert winners <= {"c", "d"}
+
+
+@virtual
+async def test_05_the_forks_that_the_text_invites():
+    reader = SlowReader(5)
+    await reader.run("def story")
+    run = reader["run"]
+    assert reader["cluster"].clock.paused  # so a slow reader sees the same run
+    reader.reads("`d` leads until it crashes. For two seconds nothing is committed")
+    assert run.leadership()["leader"].tolist() == ["d", "c"] and run.outages()["duration"].round().tolist() == [2]
+
+    reader.reads("Until 6 seconds they are the same", "The three others elect a leader")
+    await reader.run("calm = ")
+    assert reader["other"].timeline.until(5.999).committed().equals(run.until(5.999).committed())
+    assert reader["other"].leader() in "ace"
+
+    reader.reads("Now the client is on the side of the majority")
+    other = fork(run, without=reader["crash"])
+    other.partition({"d", "a"})
+    await other.clock.advance(5)
+    assert other.timeline.commands()["committed"].max() > 10.5
+
+    reader.reads("No. The leader and three followers are still a majority", "without `b` its writes fail")
+    for follower in "abce":
+        other = fork(run, 5, without=reader["crash"])
+        other.kill(follower)
+        await other.clock.advance(6)
+        commits = other.timeline.commands().query("committed > 5.1")["committed"]
+        assert commits.empty if follower == "b" else len(commits) > 20 and commits.diff().max() < 0.3
+
+    reader.reads("Without other seeds, these are a hundred copies of one future")
+    again = fork(run, without=reader["crash"])
+    await again.clock.advance(5)
+    assert again.timeline.digest() == reader["calm"].timeline.digest()
+
+    reader.reads("An election takes much less time than that", "`c` drew the shortest `timeout`")
+    assert run.elections().query("start > 6")["duration"].sum() < 0.06
+    assert (await reader.run("timers = ")).set_index("peer")["timeout"].idxmin() == "c"
+
+    reader.reads("that write was on all five peers almost three seconds before the crash")
+    extra = (await reader["story"](3, extra=True)).timeline
+    assert extra.until(3.1).entries()["copies"].tolist() == [5, 5]  # with the client's first write
+
+
+@virtual
+async def test_12_the_log_has_the_retry_and_equal_logs_can_give_different_copies():
+    reader, lesson = SlowReader(12), definitions(12)
+    reader.reads("The logs have the order twice", "the entry without a command that the new leader has written")
+    entries = (await lesson["order_with_a_crash"](lesson["Office"])).entries()
+    assert entries["command"].tolist() == ["('ann', 1)", "BLANK", "('ann', 1)"]
+
+    reader.reads("the one that got the snapshot has sold 26", "The logs are equal")
+    cluster, late = await lesson["fall_behind"](lesson["Thrifty"])
+    await cluster[late].group.execute(("ann", 1))
+    await cluster.clock.advance(1)
+    assert [peer.id for peer in cluster if peer.node.machine.sold == 26] == [late]
+    assert len({peer.group.status().log_position for peer in cluster}) == 1
+
+
+@pytest.mark.parametrize("machine, words", [("Office", "inearizable"), ("Thrifty", "snapshot")])
+def test_12_the_storms_find_the_mistakes_that_the_text_names(machine, words):
+    SlowReader(12).reads("The storms find the double sale of `Office`, and the snapshot of `Thrifty`")
+    lesson = definitions(12)
+    options = {"machine": lesson[machine], "commands": lesson["random_order"], "peers": 3, "seconds": 10}
+    storms = (storm(seed, invariants=[Linearizable(lesson["OneOffice"])], shrink=False, **options) for seed in range(5))
+    assert words in str(next(result for result in storms if not result).harm)
+
+
+@virtual
+async def test_15_the_votes_and_the_cures_at_cloudflare():
+    reader, record = SlowReader(15), definitions(15)["record"]
+    reader.reads("its log is too old to win", "Our group still commits between its elections")
+    run = await record("cloudflare")
+    votes = run.votes().query("candidate == 'b' and voter == 'c'")
+    assert not votes["granted"].any() and votes["reason"].mode().tolist() == ["log_behind"]
+    assert run.commands().query("outcome == 'committed'")["term"].nunique() >= 8
+
+    reader.reads("`c` refuses, so no term rises")
+    cured = await record("cloudflare", pre_vote=True)
+    assert cured.elections().query("not pre")["term"].tolist() == [1]
+    assert set(cured.votes().query("candidate == 'b' and voter == 'c'")["granted"]) == {False}
+
+    reader.reads("The outages become fewer, but longer")
+    short, long = run.outages(), (await record("cloudflare", election_timeout=3)).outages()
+    assert len(long) < len(short) and long["duration"].mean() > short["duration"].mean()
+
+
+@virtual
+async def test_15_with_slow_disks_a_crash_often_costs_a_minute():
+    reader, lesson = SlowReader(15), definitions(15)
+    reader.reads("often costs more than a minute", "an election needs two slow writes", "the votes split")
+    costs, splits = [], 0
+    for moment in range(10, 110, 5):
+        async with await lesson["start"](election_timeout=5) as cluster:
+            cluster.client(every=0.2, peer="c", timeout=20)
+            for peer in cluster:
+                cluster.slow_disk(peer, 4)
+            await cluster.clock.advance(moment)
+            cluster.kill("a")
+            crash = cluster.clock.now
+            await cluster.when().leader_changed()
+            costs.append(cluster.clock.now - crash)
+            splits += len(cluster.timeline.elections().query("term == 2")) == 2
+    assert min(costs) > 2 * 4 and sum(cost > 60 for cost in costs) >= 5 and splits >= 10, sorted(costs)
+
+    reader.reads("The leader really is silent, so the others agree to an election")
+    votes = (await lesson["record"]("etcd", pre_vote=True)).votes()
+    assert votes.query("pre and term == 2 and voter != candidate")["granted"].any()
