@@ -10,6 +10,8 @@ import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Counter
+from groupkit.timeline.pictures.health import HURT
+from groupkit.timeline.pictures.still import health_of
 from tests.helpers import virtual
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
 
@@ -93,7 +95,9 @@ async def test_01_the_leader_fails_and_comes_back(pause):
         assert await changed != reader["leader"] and reader["group"].term() > term
         await cluster.clock.advance(3)
         assert len(counters(cluster)) == 4 and min(counters(cluster)) > value
-        assert len(cluster.timeline.outages().query("start >= @crash", local_dict={"crash": crash})) == 1
+        assert len(cluster.timeline.outages().query(f"start >= {crash}")) == 1
+        reader.reads("The health line is amber now")
+        assert health_of(cluster.timeline).level == HURT
 
     reader.reads("It stays a follower", "The five counters agree again", "It stays flat while this peer is down")
     restart = cluster.clock.now
@@ -102,8 +106,25 @@ async def test_01_the_leader_fails_and_comes_back(pause):
         assert counters(cluster) == counters(cluster)[:1] * 5
     await reader.run("committed = ")
     old, other = reader["committed"][reader["leader"]], reader["committed"][reader["follower"]]
-    assert old.is_monotonic_increasing and old.iloc[-1] == other.iloc[-1]
-    assert old.loc[crash:restart].nunique() == 1 < other.loc[crash:restart].nunique()
+    assert old.loc[crash : restart - 0.001].nunique() == 1 < other.loc[crash:restart].nunique()
+    reader.reads("falls to 0 for a moment. **No command is lost:** the log is on the disk")
+    assert old.loc[restart:].min() == 0 and old.iloc[-1] == other.iloc[-1]
+    assert cluster.timeline.log()[reader["leader"]].loc[restart:].min() >= old.loc[:crash].max()
+
+
+@each_pause
+@virtual
+async def test_01_three_of_five_accept_a_write_and_the_health_line_warns(pause):
+    reader, cluster = await begin(1, pause)
+    reader.reads("Any two peers may fail now", "It also warns when one more failure would stop the group")
+    await reader.run("leader_elected()")
+    for name, is_last in [("a", False), ("e", True)]:
+        cluster.kill(name)
+        await cluster.clock.advance(10)
+        reader.press_write()
+        await cluster.clock.advance(1)
+        assert ("one more failure" in health_of(cluster.timeline).rests[0]) == is_last
+    assert counters(cluster) == [2, 2, 2]
 
 
 @pytest.mark.parametrize("stopped", ["abc", "cde"])

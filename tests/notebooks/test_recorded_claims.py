@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from groupkit import fork, storm
+from groupkit import Cluster, fork, storm
 from groupkit.check import Linearizable
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
@@ -31,7 +31,8 @@ async def test_04_an_outage_costs_an_election_timeout():
     assert run.timers()["timeout"].between(0.8, 1.2).all()
 
     reader.reads("only the heartbeat gets shorter. The followers still wait for the whole election timeout")
-    (crash,) = (await reader["bad_day"](replace(reader["quick"], heartbeat_interval=0.05))).outages()["duration"]
+    outages = (await reader["bad_day"](replace(reader["quick"], heartbeat_interval=0.05))).outages()
+    (crash,) = outages.query("reason == 'kill'")["duration"]
     assert crash > 0.75
 
     reader.reads("One of them must be the leader, `b`", "elect a new leader after an election timeout")
@@ -123,6 +124,29 @@ async def test_12_the_log_has_the_retry_and_equal_logs_can_give_different_copies
     await cluster.clock.advance(1)
     assert [peer.id for peer in cluster if peer.node.machine.sold == 26] == [late]
     assert len({peer.group.status().log_position for peer in cluster}) == 1
+
+
+@virtual
+async def test_12_an_office_that_forgets_by_its_clock_has_different_copies():
+    SlowReader(12).reads("a peer that restarts applies its log much later", "and the copies differ")
+
+    class Forgetful(definitions(12)["Once"]):
+        last_order_at = 0
+
+        def apply(self, order, ctx):
+            if cluster.clock.now > self.last_order_at + 10:  # in place of an hour
+                self.answers.clear()
+            self.last_order_at = cluster.clock.now
+            return super().apply(order, ctx)
+
+    cluster = Cluster(3, machine=Forgetful)
+    for _ in range(2):
+        await cluster["a"].group.execute(("ann", 1))
+        await cluster.clock.advance(11)
+    cluster.kill("c")
+    cluster.restart("c")
+    await cluster.clock.advance(5)
+    assert [peer.node.machine.sold for peer in cluster] == [2, 2, 1]
 
 
 @pytest.mark.parametrize("machine, words", [("Office", "inearizable"), ("Thrifty", "snapshot")])
