@@ -77,6 +77,11 @@ class LeftOut:
         self._changes.learn(tree)
         self._doubt(tree, f"the grader has left out {what}", failed=True)
 
+    def note_missing_module(self, statement: ast.stmt, place: str, error: ModuleNotFoundError) -> None:
+        """Notes a statement that needs a module which the student may have had. Its names may still have old values."""
+        for name in self._all_changes(statement):
+            self.doubtful[name] = f"{place} raised ModuleNotFoundError: {error}"
+
     def note_text(self, text: str, what: str) -> None:
         """Notes the text of code that the grader has left out. IPython takes it with prompts or indented, too."""
         text = without_magics(dedent(re.sub(r"(?m)^(?:>>>|\.\.\.) ", "", text)))

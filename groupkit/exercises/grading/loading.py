@@ -157,6 +157,8 @@ class LoadedFile:
                 failed = True
                 if str(error) in (NO_EXPERIMENTS, ENDLESS_SLEEP):
                     why_left_out = str(error)
+                elif isinstance(error, ModuleNotFoundError):
+                    self.left_out.note_missing_module(statement, place, error)
             if why_left_out:
                 self.left_out.note_code(statement, f"{place} ({why_left_out})")
             else:

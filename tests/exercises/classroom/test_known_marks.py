@@ -111,6 +111,22 @@ def test_the_experiments_of_a_lesson_leave_its_templates_their_mark(path, load):
         assert grading_process.judge(getattr(exercises, name), loaded, path.name).grade["score"] == 0
 
 
+@pytest.mark.parametrize(
+    "low, cell",
+    [
+        (None, "from absent import Mine"),
+        (None, "import absent\nMine.election_timeout = absent.rule"),
+        ("LOW", "from absent import LOW"),
+        ("LOW", "import absent\nLOW = absent.measure()"),
+        (0, f"import absent\n@absent.traced\n{solution(1.5, 'Answer')}"),
+    ],
+)
+def test_a_missing_module_costs_no_points_and_excuses_no_other_mistake(low, cell, graded):
+    grade = graded("LOW = 0", solution(low), cell)
+    assert grade["score"] is None and "No module named 'absent'" in grade["error"]
+    assert graded("import absent\nLOW = 0", solution(low), "absent.draw(Mine, LOW)")["score"] == 0
+
+
 def test_a_named_class_that_is_the_template_does_not_hide_the_work(graded):
     assert "has not written Mine, but Answer" in graded(solution(None), solution(1.5, "Answer"), names="Mine")["error"]
     assert graded(solution(1.5), solution(None), names="Mine")["score"] == 1
