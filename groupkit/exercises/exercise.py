@@ -43,6 +43,7 @@ from groupkit.exercises.trial import Mistake, NotReached, Trial
 from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.storm.unchecked import cannot_fail
 from groupkit.internal.arguments import whole
+from groupkit.internal.bases import GroupkitError
 from groupkit.internal.formulas import without_formulas
 from groupkit.internal.printing import silence
 from groupkit.internal.signal_errors import signals_end_it
@@ -475,7 +476,12 @@ async def _mistake_in_run(trial: Trial, steps: Steps) -> str:
     except Exception as error:
         errors.append(error)
     # An assert also counts in a callback, or in a task that the run has never awaited.
-    errors += [error for error in unread.take() if isinstance(error, AssertionError | Mistake)]
+    # So does an exception that keeps such a task from its assert. But a client that only makes load may get no answer.
+    for unseen in unread.take():
+        is_verdict = isinstance(unseen, AssertionError | Mistake | NotReached)
+        may_be_expected = isinstance(unseen, GroupkitError | TimeoutError | ExceptionGroup | asyncio.CancelledError)
+        if is_verdict or not may_be_expected:
+            errors.append(unseen)
     if text := first_mistake(errors):
         return text if text.endswith((".", "?")) else f"{text}."
     if errors:

@@ -44,6 +44,32 @@ def test_the_asserts_of_a_run_count_wherever_they_stand(steps, number):
     assert exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=parts).check(Mine).score == number
 
 
+def test_a_task_that_has_not_come_to_its_check_gives_no_points():
+    class Mine(Node):
+        def on_client_request(self, request, value):
+            if value:
+                self.answer(request, None)
+
+    def checked(task):
+        async def steps(run):
+            run.start()
+            await asyncio.wait([asyncio.create_task(task(run))])
+
+        parts = [exercises.Section("one", "the notes", [steps])]
+        return exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=parts).check(Mine)
+
+    async def compares(run):
+        assert await run.cluster["a"].request(1) > 0
+
+    async def only_asks(run):
+        await run.cluster["a"].request(0, timeout=1)
+
+    with pytest.raises(TypeError, match="NoneType"):
+        checked(compares)
+    assert "never reached: a leader" in checked(lambda run: run.reach("a leader", lambda nodes: False)).doubt
+    assert checked(only_asks)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("timeout", [None, 120, 86_400])
 def test_no_timeout_of_a_prepared_worker_is_long_enough(timeout):
