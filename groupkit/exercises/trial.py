@@ -95,7 +95,7 @@ class Trial:
         """Does nothing. A subclass overrides it to raise ``Mistake`` if a client has got a wrong answer."""
 
     def start(self, peers: int = 3, *, most_events: int | None = None, **options: Any) -> Cluster:
-        """Starts the next cluster of this run. The run fails at the first violation in it.
+        """Starts the next cluster of this run. The run fails at the first violation in it, up to the next ``start``.
 
         Parameters
         ----------
