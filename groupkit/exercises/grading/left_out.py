@@ -68,7 +68,11 @@ class LeftOut:
         for name in changed:
             self._uses[name] |= uses
             self._effects[name] |= effects
-        if isinstance(statement, ast.If) and "__name__" in read_names(statement.test):
+        if (
+            isinstance(statement, ast.If)
+            and "__name__" in read_names(statement.test)
+            and not _runs_on_import(statement)
+        ):
             self.note_code(statement, f"{place} (if __name__ ...)")
         self.note_magics(statement, list(_exported_magics(statement)), place)
 
@@ -153,6 +157,10 @@ class LeftOut:
             found += sorted(self._uses[name] - seen)
             seen |= self._uses[name]
         return found
+
+
+def _runs_on_import(statement: ast.If) -> bool:
+    return ast.unparse(statement.test) == "__name__ != '__main__'" and not statement.orelse
 
 
 def _exported_magics(statement: ast.stmt) -> Iterator[str]:

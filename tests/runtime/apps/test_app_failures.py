@@ -10,6 +10,7 @@ from collections import Counter
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 from functools import partial
+from unittest.mock import Mock
 
 import pytest
 
@@ -250,12 +251,12 @@ def test_reading_the_failure_of_a_second_cluster_hides_no_first():
 
 
 def test_reading_the_violations_of_one_cluster_hides_no_others():
-    unread, of_first, of_second = UnreadViolations(), ["x"], ["y"]
+    unread, of_first, of_second = UnreadViolations(), [Mock(property="x")], [Mock(property="y")]
     unread.begin()
     unread.added(of_first)
     unread.added(of_second)
     unread.read(of_second)
-    assert unread.end() == ["x"]
+    assert unread.end() == of_first
 
 
 @pytest.mark.slow
