@@ -64,3 +64,21 @@ async def test_a_leader_that_still_recovers_ends_no_wait_and_the_status_says_why
     assert not elected.done() and cluster.leader() is None
     assert "a is its own leader, but its role is 'recovering'" in repr(cluster.status())
     assert cluster[await elected].node.role == "leader"
+
+
+@pytest.mark.parametrize(("term", "names_itself"), [((1, "a"), True), (1, False)])
+@virtual
+async def test_a_wait_finds_a_leader_with_a_ballot_as_its_term_or_that_does_not_name_itself(term, names_itself):
+    class Late(Node):
+        def __init__(self):
+            self.role, self.term, self.leader = "follower", term, None
+
+        def on_start(self):
+            self.after(2 if self.id == "a" else 1, self.decide)
+
+        def decide(self):
+            self.role = "leader" if self.id == "a" else "follower"
+            self.leader = "a" if names_itself or self.id != "a" else None
+
+    cluster = Cluster(3, node=Late)
+    assert (await cluster.when().leader_elected(timeout=5), cluster.clock.now) == ("a", 2)
