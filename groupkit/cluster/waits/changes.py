@@ -261,10 +261,15 @@ class ClusterChanges(Listener):
         """Returns the state of all live peers in words, for the text of a timeout."""
         peers = [
             f"{host.id} {host.node.role} of term {host.node.term}, leader {host.node.leader}, "
-            f"committed {host.committed}"
+            f"committed {committed_of(host)}"
             for host in self.live()
         ]
         return "; ".join(peers) or "no peer is alive"
+
+
+def committed_of(host: Any) -> Any:
+    """Returns how far a peer has committed. A user's node is read itself, since its host has only what was recorded."""
+    return host.committed if isinstance(host, RaftHost) else getattr(host.node, "committed", 0)
 
 
 def _leads(host: Any) -> bool:

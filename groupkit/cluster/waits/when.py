@@ -30,6 +30,7 @@ from groupkit.cluster.errors import GroupTerminated
 from groupkit.cluster.groups.group import Group, member_of
 from groupkit.cluster.invariants import check_condition
 from groupkit.cluster.waits import futures, missed_changes
+from groupkit.cluster.waits.changes import committed_of
 from groupkit.cluster.waits.missed_changes import ChangeKind, MissedChangeSearch
 from groupkit.cluster.waits.obstacles import NO_COMMIT, NO_LEADER
 from groupkit.cluster.waits.outlook import Outlook, Writes
@@ -462,7 +463,8 @@ def _converged(changes: ClusterChanges) -> bool:
             linked.append(host)
     if not linked or any(host.node.leader is None for host in linked):
         return False
-    if len({(host.node.leader, host.node.term, host.committed) for host in linked}) > 1:
+    states = [(host.node.leader, host.node.term, committed_of(host)) for host in linked]
+    if any(state != states[0] for state in states):
         return False
     for host in linked:  # a new leader does not know at first how much its predecessor has committed (Raft 8)
         if isinstance(host, RaftHost) and host.node.role == LEADER and host.committed < host.node.read_floor:

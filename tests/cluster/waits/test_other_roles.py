@@ -82,3 +82,22 @@ async def test_a_wait_finds_a_leader_with_a_ballot_as_its_term_or_that_does_not_
 
     cluster = Cluster(3, node=Late)
     assert (await cluster.when().leader_elected(timeout=5), cluster.clock.now) == ("a", 2)
+
+
+@pytest.mark.parametrize(("first", "record"), [(-1, True), (0, False)])
+@virtual
+async def test_nodes_converge_only_when_the_last_one_has_committed(first, record):
+    class Slow(Node):
+        def __init__(self):
+            self.role, self.term, self.leader, self.committed = "follower", 1, "a", first
+
+        def on_start(self):
+            self.after(1 + self.peers.index(self.id), self.commit)
+
+        def commit(self):
+            self.committed += 1
+
+    cluster = Cluster(3, node=Slow, record=record)
+    await cluster.clock.sleep(1.5)
+    await cluster.when().converged(timeout=5)
+    assert cluster.clock.now == 3
