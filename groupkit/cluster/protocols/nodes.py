@@ -78,9 +78,6 @@ class NodeProtocol:
             own_group = next((names for names in self._groups.values() if name in names), Names(self._factories))
             host = NodeHost(world, world.processes[name], make, own_group, self._shared, recorder)
             self.hosts[name] = world.processes[name].hosts[GROUP] = host
-        self._election_hosts = [
-            host for host in self.hosts.values() if all(hasattr(host.node, name) for name in ELECTION_ATTRIBUTES)
-        ]
         if recorder is not None:
             recorder.meta["attributes"] = sorted(
                 {name for host in self.hosts.values() for name in _drawn_attributes(host)}
@@ -90,6 +87,10 @@ class NodeProtocol:
         for host in self.hosts.values():
             if host.running:
                 host.begin()
+        # Only now, since ``on_start`` may be the first to set these attributes.
+        self._election_hosts = [
+            host for host in self.hosts.values() if all(hasattr(host.node, name) for name in ELECTION_ATTRIBUTES)
+        ]
         for name in given.down if given else ():
             faults.kill(world, name)
 

@@ -101,3 +101,16 @@ async def test_nodes_converge_only_when_the_last_one_has_committed(first, record
     await cluster.clock.sleep(1.5)
     await cluster.when().converged(timeout=5)
     assert cluster.clock.now == 3
+
+
+@virtual
+async def test_nodes_may_get_their_role_in_on_start():
+    class Fixed(Node):
+        def on_start(self):
+            self.role, self.term, self.leader = "leader" if self.id == "a" else "follower", 1, "a"
+
+    cluster = Cluster(3, node=Fixed)
+    assert cluster.leader() == "a"
+    cluster.kill("a")
+    cluster.at(1, "restart", "a")
+    assert (await cluster.when().leader_elected(timeout=5), cluster.clock.now) == ("a", 1)
