@@ -264,7 +264,10 @@ class ClusterChanges(Listener):
             f"committed {committed_of(host)}"
             for host in self.live()
         ]
-        return "; ".join(peers) or "no peer is alive"
+        if peers:
+            return "; ".join(peers)
+        alive = [node.id for node in self.protocol.nodes()]  # these take no part in elections
+        return f"alive: {', '.join(alive)}" if alive else "no peer is alive"
 
 
 def committed_of(host: Any) -> Any:

@@ -114,3 +114,14 @@ async def test_nodes_may_get_their_role_in_on_start():
     cluster.kill("a")
     cluster.at(1, "restart", "a")
     assert (await cluster.when().leader_elected(timeout=5), cluster.clock.now) == ("a", 1)
+
+
+@virtual
+async def test_a_timeout_names_the_live_peers_of_a_protocol_without_roles():
+    class Idle(Node):
+        pass
+
+    cluster = Cluster(3, node=Idle)
+    cluster.kill("b")
+    with pytest.raises(TimeoutError, match=r"seconds; alive: a, c$"):
+        await cluster.when().holds(lambda nodes: False, timeout=1)
