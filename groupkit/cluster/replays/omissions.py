@@ -169,9 +169,15 @@ def _without_effect(given: list[Fault], recorded: list[Fault], calls: Sequence[C
         if verb not in VERBS or not _can_last(verb) or any(_fits(call, fault) for fault in by_verb[verb]):
             continue
         lasting = [fault for fault, until in periods if fault.start - SAME <= call.due <= until + SAME]
-        if any(all_are_given or (fault.verb == verb and _concerns(call, fault)) for fault in lasting):
+        if any(all_are_given or (fault.verb == verb and _repeats(call, fault)) for fault in lasting):
             places.append(place)
     return places
+
+
+def _repeats(call: Call, fault: Fault) -> bool:
+    """Whether a call with the verb of ``fault`` gives it again, as ``cut("b", "a")`` does after ``cut("a", "b")``."""
+    is_reversed = fault.verb == "cut" and call.action.arguments[:2] == (*fault.args, fault.peer)  # never if "one way"
+    return is_reversed or _concerns(call, fault)
 
 
 def _sets_value(verb: str) -> bool:

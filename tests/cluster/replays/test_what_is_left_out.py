@@ -101,3 +101,9 @@ async def test_a_run_without_any_event_is_replayed_without_any():
     cluster = Cluster(3, machine=Counter)
     cluster.client()
     assert replay(cluster.timeline).timeline.digest() == cluster.timeline.digest()
+
+
+@virtual
+async def test_a_cut_that_was_repeated_from_its_other_end_is_left_out_too():
+    timeline = await with_calls([("cut", "a", "b"), ("cut", "b", "a"), ("kill", "c")])
+    assert await verbs_without(timeline, timeline.faults().query("verb == 'cut'")) == ["kill"]
