@@ -116,4 +116,7 @@ def _checked_names(member: Member, peers: Any, argument: str) -> tuple[str, ...]
         raise TypeError(
             f"{argument} takes a list of peers, such as {argument}=[{str(peers)!r}], not {short_repr(peers)}"
         )
-    return tuple(dict.fromkeys([member.name(peer) for peer in peers]))
+    names = [member.name(peer) for peer in peers]
+    if isinstance(peers, set | frozenset):
+        names.sort()  # a set has no order, and a run must be repeatable
+    return tuple(dict.fromkeys(names))

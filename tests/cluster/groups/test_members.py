@@ -224,3 +224,13 @@ async def test_a_peer_that_is_added_during_a_partition_stands_on_its_largest_sid
     cluster.heal()
     await cluster.clock.advance(1)
     assert len(cluster["f"].group.bonds()) == 5
+
+
+@virtual
+async def test_a_set_of_voters_gives_the_same_run_as_their_sorted_list():
+    digests = set()
+    for leaving in (list("defgh"), set("defgh")):
+        cluster = Cluster(8)
+        await cluster["a"].group.change_voters(remove=leaving)
+        digests.add(cluster.timeline.digest())
+    assert len(digests) == 1
