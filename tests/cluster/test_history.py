@@ -124,3 +124,14 @@ async def test_a_compare_and_set_without_a_result_is_not_a_failed_one() -> None:
     cluster = Cluster(1, machine=QuietRegister)
     await cluster["a"].group.execute(Register.CompareAndSet(None, 1))
     assert cluster.history()[0].ret is None
+
+
+@virtual
+async def test_a_machine_that_takes_its_query_apart_changes_no_history() -> None:
+    class Echo(Counter):
+        def query(self, query: Any) -> Any:
+            return query.pop("say")
+
+    cluster = Cluster(1, machine=Echo)
+    await cluster["a"].group.query({"say": 7})
+    assert [(call.input, call.output) for call in cluster.history()] == [({"say": 7}, 7)]

@@ -53,7 +53,7 @@ def ask_machine(host: RaftHost, clocks: Clocks, number: int, query: Any) -> Quer
     world.busy = True  # the machine runs as if inside an event
     try:
         step = "the machine"
-        result = clocks.query(host.id, replica.machine.query, query)
+        result = clocks.query(host.id, replica.machine.query, copied(query))  # the recording holds ``query``
         step = "the answer must be plain data, such as a list: to copy it"
         result = copied(result)
     except Exception as error:
