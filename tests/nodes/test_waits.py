@@ -386,3 +386,19 @@ def test_what_belongs_to_raft_says_so() -> None:
             ask()
     with pytest.raises(UnknownPeer, match=r"^there is no peer 'z' here; the peers are: a, b$"):
         cluster.peer("z")
+
+
+@virtual
+async def test_private_methods_and_class_methods_work_on_the_copy_of_a_node() -> None:
+    class Hall(Node):
+        SEATS = 5
+
+        @classmethod
+        def _seats(cls) -> int:
+            return cls.SEATS
+
+        @property
+        def free(self) -> int:
+            return self._seats() - len(self.peers)
+
+    assert Cluster(3, node=Hall)["a"].node.free == 2

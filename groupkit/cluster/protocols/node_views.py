@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 class ReadOnly:
     """A read-only copy of a node's attributes at one moment, as ``peer.node`` returns it.
 
-    The methods and properties of the node's class work on the copy.
+    The methods and properties of the node's class work on the copy, unless they call ``super()``.
     """
 
     _name: str
@@ -27,11 +27,11 @@ class ReadOnly:
     def __getattr__(self, name: str) -> Any:
         if "_class" not in self.__dict__:  # copy and pickle ask before they have set any attribute
             raise AttributeError(name)
-        if not name.startswith("_"):
+        if not name.startswith("__"):
             for owner in self._class.__mro__:
                 if name in vars(owner) and owner is not Node:
                     member = vars(owner)[name]
-                    return member.__get__(self, type(self)) if hasattr(member, "__get__") else member
+                    return member.__get__(self, self._class) if hasattr(member, "__get__") else member
         raise AttributeError(f"{self._name} has no {name}: this is a copy of its attributes")
 
     def __setattr__(self, name: str, value: object) -> NoReturn:
