@@ -56,6 +56,8 @@ class Peer(HelpfulHandle):
         With groupkit's Raft it has ``role``, ``term``, ``leader``, ``log``, ``committed`` and ``machine``. With a
         protocol of your own it has the attributes of your node. An object from outside the node, such as a constant or
         a database that all peers share, is not copied. Nor is an open file or a lock.
+
+        While the peer is down, this is its last state before the crash, so its ``role`` may still be "leader".
         """
         self._run.pump.reactions.note_read()
         text, attributes, cls = self._protocol.node(self.id)
