@@ -96,7 +96,7 @@ class InvariantMonitor:
 
     Two invariants get special treatment:
 
-    - ``Linearizable`` has ``after_answers = True``: only a new answer to a client can change its result, so it is
+    - ``Linearizable`` has ``after_answers = True``: it is called after each new answer to a client, and is
       skipped after all other events. It is also replaced by a faster check, see ``_continued_check``.
     - ``committed_entries_equal`` has a second half, ``_check_step``, which compares each node before and after an
       event. ``checks_each_step(functions)`` only says whether this invariant is among the functions.
