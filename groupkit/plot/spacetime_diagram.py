@@ -45,6 +45,7 @@ if TYPE_CHECKING:
 # Kinds of messages that have a style of their own.
 VOTES = ("prevote", "vote", "vote_reply")
 ENTRIES = ("append", "snapshot", "fetched", "forward")
+WITH_KEY = ("client_request", "answer", "refusal")  # between users' nodes. A retry has the key of its first attempt
 # If there are more than ``MOST_ARROWS``, these kinds are left out, one group after the other.
 LEFT_OUT_FIRST = (("heartbeat",), ("append_reply",), ("commit", "read", "read_reply", "forward_reply"))
 MOST_ARROWS = 700
@@ -88,8 +89,8 @@ def spacetime(
     The call of a client stands above the line of its peer, and the answer below it.
 
     In your own protocol, the line of a peer shows its ``role``, such as "primary", and new values of the attributes
-    that its class ``shows``. Messages have their kind as a label, where there is room. Repeated messages without
-    content, such as "alive", are pale, and only the legend names them.
+    that its class ``shows``. Messages have their kind as a label, where there is room. Requests and their replies also
+    have their key. Repeated messages without content, such as "alive", are pale, and only the legend names them.
 
     Parameters
     ----------
@@ -270,7 +271,8 @@ def _arrows(scene: Scene, lane_of: dict[str, int]) -> list[MessageArrow]:
 def _arrow_text(message: Any, kind: str, family: str, explained: Sequence[str]) -> str:
     """Returns the label of a message's arrow, or "" if the legend says enough."""
     if kind not in explained:
-        return kind
+        has_key = kind in WITH_KEY and "key" in message.payload
+        return f"{kind.removeprefix('client_')}, key {value_text(message.payload['key'])}" if has_key else kind
     if kind == "snapshot":
         return f"snapshot up to {message.payload.get('index')}"
     if family == "refusal":

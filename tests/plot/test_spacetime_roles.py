@@ -110,3 +110,29 @@ async def test_no_label_covers_another(seed):
     assert len(ax.texts) > len(cluster.timeline.peers)
     for one, other in combinations(ax.texts, 2):
         assert not one.get_window_extent().overlaps(other.get_window_extent()), (one, other)
+
+
+@virtual
+async def test_requests_and_their_replies_have_their_key():
+    class Asking(Node):
+        def on_start(self):
+            if self.id == "a":
+                self.send_request("b", "x", key=1)
+
+        def on_client_request(self, request, value):
+            reply = self.answer if request.key == 1 else self.refuse
+            reply(request, "y")
+
+        def on_answer(self, sender, key, result):
+            self.send_request("b", "x", key="next")
+
+        def on_refusal(self, sender, key, reason):
+            self.send("b", "note", key=key)
+
+        def on_note(self, sender, key):
+            pass
+
+    cluster = Cluster(2, node=Asking, latency=0.1)
+    await cluster.clock.advance(1)
+    labels = [label.get_text() for label in plot.spacetime(cluster.timeline).texts]
+    assert labels == ["request, key 1", "answer, key 1", "request, key next", "refusal, key next", "note"]
