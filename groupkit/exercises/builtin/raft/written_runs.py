@@ -15,6 +15,7 @@ The argument ``run`` has the steps (see ``steps.py`` and ``../directed.py``). Th
 
 from __future__ import annotations
 
+from math import inf
 from random import Random
 from typing import Any, Final
 
@@ -1023,12 +1024,11 @@ async def _check_timeouts(run: Servers, latency: tuple[float, float], within: fl
     where = f"where messages take {fastest * 1000:g} to {slowest * 1000:g} ms"
     cluster = run.start(5, latency=latency)
     if not await run.until(leads, within):
-        timeout = cluster["a"].node.election_timeout()
-        if is_number(timeout):
-            raise Mistake(f"election_timeout returned {timeout!r}; it must return two times in seconds, (low, high)")
-        low, high = timeout
-        units = f": the servers wait {low:g} to {high:g} seconds. These are seconds, not milliseconds"
-        why = units if low >= LONGEST_TIMEOUT else _too_short(cluster)
+        for timeout in _timeouts(cluster):
+            if is_number(timeout):
+                text = f"election_timeout returned {timeout!r}; it must return two times in seconds, (low, high)"
+                raise Mistake(text)
+        why = _why_no_leader(cluster, slowest, within)
         raise Mistake(f"{where}, no leader was elected within {within:g} s{why}")
     await run.wait(2.0)
     term = max(peer.node.term for peer in cluster)
@@ -1036,22 +1036,61 @@ async def _check_timeouts(run: Servers, latency: tuple[float, float], within: fl
     now = max(peer.node.term for peer in cluster)
     if now > term:
         terms = f"term {term} became term {now} within 12 s"
-        raise Mistake(f"{where}, elections went on without any fault: {terms}{_too_short(cluster)}")
+        raise Mistake(f"{where}, elections went on without any fault: {terms}{_too_short(cluster, slowest)}")
     leader = cluster.leader()
     cluster.kill(leader)
     if not await run.until(leads, within):
-        raise Mistake(f"{where}, no new leader was elected within {within:g} s after {leader} had crashed")
+        why = _why_no_leader(cluster, slowest, within)
+        raise Mistake(f"{where}, no new leader was elected within {within:g} s after {leader} had crashed{why}")
 
 
-def _too_short(cluster: Cluster) -> str:
-    """Returns a sentence if an election timer can run out between two heartbeats, or else ""."""
-    node = cluster["a"].node
-    timeout = node.election_timeout()
-    low = timeout if is_number(timeout) else timeout[0]
-    if low > node.heartbeat:
+def _timeouts(cluster: Cluster) -> list[Any]:
+    """Returns the result of ``election_timeout`` for each running server, or [] if it works only inside a handler."""
+    try:
+        return [peer.node.election_timeout() for peer in cluster if peer.alive]
+    except AttributeError:  # ``peer.node`` is a copy, which has no ``self.random``
+        return []
+
+
+def _timeout_bounds(cluster: Cluster) -> list[float]:
+    """Returns the lower and upper bounds of all ``_timeouts`` in one list."""
+    bounds: list[float] = []
+    for timeout in _timeouts(cluster):
+        bounds += [timeout] if is_number(timeout) else timeout
+    return [float(bound) for bound in bounds]
+
+
+def _why_no_leader(cluster: Cluster, slowest: float, within: float) -> str:
+    """Returns a sentence for each flaw of the timeouts: too short, too long, or not random enough."""
+    bounds = _timeout_bounds(cluster)
+    if not bounds:
         return ""
-    relation = "shorter than" if low < node.heartbeat else "as short as"
-    return f". A timeout of {low:g} s is {relation} the heartbeat: a leader sends only every {node.heartbeat:g} s"
+    low, high = min(bounds), max(bounds)
+    if low >= LONGEST_TIMEOUT:
+        return f": the servers wait {low:g} to {high:g} seconds. These are seconds, not milliseconds"
+    why = _too_short(cluster, slowest)
+    if high + 3 * slowest > within:  # a request, a vote, and the first heartbeat
+        why += f". A timeout of up to {high:g} s is too long for this network"
+    if high - low < slowest:
+        why += (
+            f". Timeouts from {low:g} to {high:g} s are not random enough, so the votes split: "
+            "the two times must differ by several latencies"
+        )
+    return why
+
+
+def _too_short(cluster: Cluster, slowest: float) -> str:
+    """Returns a sentence if an election timer can run out before a heartbeat or a vote arrives, or else ""."""
+    low = min(_timeout_bounds(cluster), default=inf)
+    heartbeat = next(peer.node.heartbeat for peer in cluster if peer.alive)
+    if low <= heartbeat:
+        relation = "shorter than" if low < heartbeat else "as short as"
+        return f". A timeout of {low:g} s is {relation} the heartbeat: a leader sends only every {heartbeat:g} s"
+    if low < 2 * slowest:
+        return f". A timeout of {low:g} s is too short: a request and its vote take up to {2 * slowest:g} s"
+    if low < heartbeat + slowest:
+        return f". A timeout of {low:g} s is too short: a heartbeat can be late"
+    return ""
 
 
 def leads(nodes: Any) -> bool:
