@@ -15,7 +15,7 @@ def cells_of(number):
 
 def definitions(number):
     """The imports, classes, functions and plain data of a lesson, by name. Each task is solved."""
-    names = {"__name__": "lesson"}
+    names = {"__name__": "lesson", "verdict": "Right"}
     cells = cells_of(number)
     for place, cell in enumerate(cells):
         if cell.cell_type != "code":
@@ -37,5 +37,9 @@ def is_data(statement):
     """Whether a statement only gives a name to data, such as ``READ = ("read",)``."""
     if not isinstance(statement, ast.Assign) or isinstance(statement.targets[0], ast.Attribute):
         return False
+    if ast.unparse(statement.targets[0]) == "verdict":
+        return False
+    if isinstance(statement.value, ast.IfExp) and "verdict" in ast.unparse(statement.value.test):
+        return True  # the choice between the student's class and the solution
     used = {node.id for node in ast.walk(statement.value) if isinstance(node, ast.Name)}
     return used <= {"Op", "READ", "write", "range", "number"}

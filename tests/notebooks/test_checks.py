@@ -166,3 +166,23 @@ def test_a_mutant_that_passes_is_right(lesson, number, tmp_path, monkeypatch):
     assert {change for change, source in written if PASSED.search(task.feedback(source))} == {
         *SURVIVORS[lesson, number]
     }
+
+
+@pytest.mark.parametrize("lesson, name", [(7, "MyPair"), (9, "MyQuorum")])
+def test_an_error_names_the_class_of_the_student(lesson, name):
+    task = Task(lesson, 0)
+    feedback = task.feedback(task.solution.replace("self.send", "self.sned"))
+    assert f"'{name}' object has no attribute" in feedback and "Repeating" not in feedback, feedback
+
+
+@pytest.mark.slow
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    "times, is_right",
+    [("1, 2", False), ("self.random.uniform(1, 1.1), 2", False), ("low, self.random.uniform(2, 3) * low", True)],
+)
+def test_an_election_timeout_must_depend_on_the_latency(times, is_right):
+    task = Task(11, 1)
+    task.names["display"] = lambda grade: print(repr(grade))
+    feedback = task.feedback(task.solution.replace("low, 2 * low", times))
+    assert PASSED.search(feedback) if is_right else "Use self.latency" in feedback, feedback

@@ -1,0 +1,187 @@
+"""The sections of lessons 6 to 11, 14, 16 and 17 that keep a cluster from cell to cell do what their text says.
+
+That holds with a minute between the cells, at the second run, and with the student's own classes.
+"""
+
+import re
+from html import unescape
+
+import pytest
+
+from groupkit import KeyValue
+from groupkit.check import RegisterModel, linearizable
+from tests.helpers import virtual
+from tests.notebooks.student import Student, says
+
+pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
+
+READ = ("read",)
+quick_or_slow = pytest.mark.parametrize("reading", [0, 60])
+
+
+@pytest.mark.parametrize("server", ["Once", "Durable"])
+@virtual
+async def test_06_the_value_stays_the_sum_only_if_retries_are_recognised(server):
+    says(6, "the sum of the two `done`, plus at most one open request of each client")
+    student = Student(6, reading=60)
+    for _ in range(2):
+        await student.run('"server": Once', f'"server": {server}')
+        live, surplus = student["live"], set()
+        for step in range(40):
+            if step % 10 == 0:
+                live.kill("server")
+                await live.clock.advance(step)
+                live.restart("server")
+            await live.clock.advance(0.3)
+            surplus.add(live["server"].node.value - live["ann"].node.done - live["bob"].node.done)
+        assert live["bob"].node.done > 10
+        assert surplus <= {0, 1, 2} if server == "Once" else min(surplus) > 2
+
+
+@quick_or_slow
+@virtual
+async def test_07_the_own_pair_needs_no_solution_and_gets_two_primaries(reading):
+    says(7, "Both get the same number", "Repair the link: the two primaries stay")
+    student = Student(7, reading)
+    del student.names["Careful"], student.names["pair"]
+    await student.run("check_pair(MyPair)")
+    assert "with MyPair\na: ('write', 7) -> no answer\nb: ('read',) -> 0" in await student.run("lose_the_copy(pair)")
+    for clicks in (False, True):
+        await student.run("Dashboard(live)")
+        live = student["live"]
+        assert [peer.node.role for peer in live] == ["primary", "backup"]
+        if clicks:
+            live.cut("a", "b")
+            await student.read()
+        for number in (1, 2):
+            assert (await student.run("live.recover()")).count(f"-> {number}\n") == 2
+            live.heal()
+            await live.clock.advance(60)
+            assert [peer.node.role for peer in live] == ["primary", "primary"]
+    assert "no answer" in await student.run("class Patient")
+
+
+@virtual
+async def test_08_the_picture_of_the_weak_read_has_wide_bars_and_all_labels():
+    student = Student(8, reading=60)
+    for _ in range(2):
+        await student.run("machine=Register")
+        for _ in range(2):
+            assert re.match("weak: old\nstrong: .* not answered", await student.run('("weak", "strong")'))
+            assert linearizable(student["cluster"].history(weak=False), RegisterModel())
+            picture = unescape(linearizable(student["cluster"].history(), RegisterModel())._repr_html_())
+            widths, labels = zip(*re.findall(r'<rect [^>]*? width="(.*?)".*?<text .*?>(.*?)</text>', picture))
+            assert labels == ("write 'old'", "write 'new'", "read -> 'new'", "✗ read -> 'old'")
+            assert min(map(float, widths[:3])) > 30  # a weak read takes no time
+
+
+@quick_or_slow
+@virtual
+async def test_09_the_own_servers_need_no_solution_and_a_read_repairs_the_copy_of_c(reading):
+    says(9, "It gets no answer", "watch the copy of `c`", "Both get 1")
+    student = Student(9, reading)
+    del student.names["WriteBack"], student.names["mine"]
+    await student.run("check_read(MyQuorum)")
+    assert re.search("with MyQuorum\n.* 7\n.* 7\nLinearizable", await student.run("two_reads(mine)"))
+    for _ in range(2):
+        await student.run("Dashboard(live)")
+        live = student["live"]
+        for version in (1, 2):
+            assert await student.run("live.recover()") == "a: ('write', 7) -> ok\nc: ('read',) -> no answer\n"
+            live.recover()
+            await student.read()
+            assert live["c"].node.copy < (version, 7)
+            assert await live["c"].request(READ, timeout=2) == 7 and live["c"].node.copy == (version, 7)
+        assert "answers: 1 1" in await student.run("await first")
+
+
+@pytest.mark.parametrize("seed", [7, *range(6)])
+@virtual
+async def test_10_the_new_leader_copies_its_log_and_commits_only_with_a_command(seed):
+    says(10, "No peer leads at first", "The new leader copies its log to all, but commits nothing")
+    student = Student(10, reading=3)  # a minute at its pace
+    await student.run("seed=7", f"seed={seed}")
+    entries = student["question"].entries()
+    assert any(len(peers.split()) >= 3 for peers in entries[entries["fate"] != "safe"]["stored by"])
+    for steps_to_a_leader in (True, False):
+        await student.run("Cluster(question")
+        cluster = student["cluster"]
+        assert cluster.leader() is None
+        if steps_to_a_leader:
+            await cluster.clock.advance(3)
+            assert student["question"].elections()["can win"][cluster.leader()]
+            log = cluster[cluster.leader()].node.log
+            assert all(peer.node.log[: len(log)] == log for peer in cluster)  # a longer log keeps its end
+            assert all(peer.node.committed == 0 for peer in cluster)
+        for _ in range(2):
+            await student.run('request("x")')
+            log = cluster[student["leader"]].node.log
+            assert all(peer.node.log == log and peer.node.committed == len(log) for peer in cluster)
+
+
+@pytest.mark.parametrize("is_right", [True, False])
+@virtual
+async def test_11_the_finale_says_if_it_does_not_run_the_own_raft(is_right):
+    student = Student(11)
+    student.names["grade"] = is_right
+    for _ in range(2):
+        printed = await student.run("Replicated = ")
+        assert re.search(r"(\w) is behind, and (?!\1)\w wins\nanswers: 8 9", printed)
+        assert issubclass(student["Replicated"], student["MyRaft"]) == is_right
+        assert ("finished Raft runs instead" in printed) != is_right
+
+
+@quick_or_slow
+@virtual
+async def test_14_a_new_peer_receives_the_log_and_has_no_vote_until_it_gets_one(reading):
+    says(14, "It receives the log, but it has no vote yet")
+    student = Student(14, reading)
+    await student.run("cluster = Cluster(3")
+    for voters in ("abcd", "abcde"):
+        await student.run("execute_many")
+        assert await student.run("new = cluster.add_peer()") == f"{voters[-1]} is an observer\n"
+        new = student["new"].group
+        assert new.role() == "observer" and new.committed() == (student["group"].committed() if reading else 0)
+        for _ in range(2):
+            assert await student.run("add_voter(new)") == f"voters: {' '.join(voters)}\n"
+
+
+@virtual
+async def test_14_only_a_bonded_quorum_reverts_a_commit():
+    says(14, "all confirmed orders stay", "In Raft it never ends")
+    student = Student(14, reading=60)
+    for _ in range(2):
+        assert "falls to 0\nin the end: bread rice\n" in await student.run('split_shop("bonded")')
+    shop = await student["split_shop"]("members")
+    waits = [peer.group.when().committed().reverted() for peer in shop]
+    await shop.clock.advance(60)
+    assert all(wait.cancel() for wait in waits)
+    assert [*(await shop["a"].group.query(KeyValue.Items())).result] == ["bread", "rice"]
+
+
+@quick_or_slow
+@virtual
+async def test_16_a_payment_has_three_rounds_and_blocks_at_the_worst_moment(reading):
+    says(16, "three rounds of messages", "After an hour, no worker has decided", "Here it had decided nothing")
+    student = Student(16, reading)
+    for _ in range(2):
+        await student.run("workers = {")
+        assert [*student["cluster"].timeline.messages()["kind"]] == ["prepare"] * 3 + ["vote"] * 3 + ["decided"] * 3
+        await student.run("until the worst moment")
+        cluster = student["cluster"]
+        for _ in range(2):
+            await student.run("advance(3600)")
+            assert {(cluster[name].node.vote, cluster[name].node.decision) for name in "abc"} == {("yes", None)}
+            assert "may have taken effect" in await student.run("await answer")
+        cluster.restart("boss")
+        assert cluster["boss"].node.asked and cluster["boss"].node.decision is cluster["boss"].node.request is None
+
+
+@quick_or_slow
+@virtual
+async def test_17_both_clients_get_the_first_value_and_only_the_proposers_learn_it(reading):
+    says(17, "`c` still shows none")
+    student = Student(17, reading)
+    for _ in range(2):
+        assert await student.run("node=Paxos") == "x\nx\n"
+        assert [peer.node.chosen for peer in student["cluster"]] == ["x", "x", None]

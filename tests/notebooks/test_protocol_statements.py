@@ -1,0 +1,484 @@
+"""What lessons 6 to 11, 14, 16 and 17 and their answers say about runs that no cell shows.
+
+``test_part_two.py`` has the searches and storms of the printed protocols, and ``wrong_answers/`` the mistakes in tasks.
+"""
+
+import inspect
+from itertools import combinations, product
+
+import pytest
+
+from groupkit import (
+    Cluster,
+    Counter,
+    KeyValue,
+    Node,
+    OutcomeUnknown,
+    Situation,
+    exercises,
+    explore,
+    schedules,
+)
+from groupkit.check import Linearizable, Operation, linearizable
+from groupkit.textbook import Raft
+from tests.helpers import INC, led, others, virtual
+from tests.notebooks.student import lesson, says
+
+READ, ADD = ("read",), ("add", 1)
+
+
+async def answer(peer, call, timeout=3):
+    """The answer to a request, or None if none comes."""
+    try:
+        return await peer.request(call, timeout=timeout)
+    except OutcomeUnknown:
+        return None
+
+
+async def succeeds(cluster, call):
+    """Whether this future has a result within a minute."""
+    await cluster.clock.advance(60)
+    return not call.cancel() and call.exception() is None
+
+
+def variant(node, **attributes):
+    return type(node.__name__, (node,), attributes)
+
+
+# -- lesson 6
+
+
+@pytest.mark.parametrize("silence, is_fooled", [(1.5, True), (5, False)])
+@virtual
+async def test_a_longer_timeout_makes_fewer_mistakes_and_notices_a_crash_later(silence, is_fooled):
+    says(6, "A longer timeout makes fewer mistakes, but it notices a real crash later")
+    cluster = Cluster(2, node=variant(lesson(6)["Detector"], silence=silence))
+    cluster.freeze("b")
+    await cluster.clock.advance(3)
+    assert bool(cluster["a"].node.suspects) == is_fooled
+    cluster.thaw("b")
+    await cluster.clock.advance(7)
+    cluster.kill("b")
+    await cluster.when().holds(lambda nodes: nodes["a"].suspects)
+    assert cluster.clock.now == pytest.approx(10 + silence, abs=0.5)
+
+
+@virtual
+async def test_an_empty_disk_forgets_the_number():
+    says(6, "With an empty disk, even `Once` forgets the number")
+    cluster = Cluster(1, node=lesson(6)["Once"])
+    await cluster["a"].request(("write", 7))
+    cluster.kill("a")
+    cluster.restart("a", wipe=True)
+    assert await cluster["a"].request(READ) == 0
+
+
+@pytest.mark.parametrize("two_clients, ordered", [(False, True), (False, False), (True, True)])
+def test_a_repeated_write_is_harmless_only_with_one_client_and_ordered_links(two_clients, ordered):
+    says(6, "it is harmless as long as the link keeps the order", "With two clients it is not harmless")
+
+    class Client(Node):
+        calls, done = (("write", 7), ("write", 8), READ), 0
+
+        def on_start(self):
+            if self.done < len(self.calls):
+                self.send_request("server", self.calls[self.done], key=self.done + 1)
+                self.after(1, self.on_start)
+
+        def on_answer(self, sender, key, result):
+            if key > self.done:
+                self.done = key
+                self.on_start()
+
+    peers = {"server": lesson(6)["Durable"], "ann": Client}
+    if two_clients:
+        peers["ann"] = variant(Client, calls=(("write", 7),))
+        peers["bob"] = variant(Client, calls=(READ, ("write", 8), READ))
+    result = explore(peers=peers, invariants=[Linearizable(lesson(8)["OneServer"])], timers=1, ordered=ordered)
+    assert result.verdict == ("holds" if ordered and not two_clients else "broken")
+
+
+# -- lesson 7
+
+
+@pytest.mark.parametrize("name, primaries", [("Quick", 2), ("Careful", 2), ("Patient", 1)])
+@virtual
+async def test_what_each_pair_does_when_its_link_is_cut(name, primaries):
+    says(7, "writes | two primaries |", "| goes on | two primaries |", "| `Patient` | stops | stops |")
+    cluster = Cluster(2, node=lesson(7)[name])
+    cluster.cut("a", "b")
+    await cluster.clock.advance(2)
+    assert sum(peer.node.role == "primary" for peer in cluster) == primaries
+    assert await answer(cluster["a"], ADD) == (1 if primaries == 2 else None)
+
+
+@pytest.mark.parametrize(
+    "faults, confirming",
+    [
+        (["cut a b"], 1),
+        (["cut a witness", "cut a b", "kill witness", "restart witness", "heal", "cut a b"], 1),
+        (["cut a witness", "cut a b", "heal"], 1),
+        (["kill witness"], 1),
+        (["kill witness", "kill a"], 0),
+        (["kill witness", "kill b"], 0),
+        (["kill a", "kill witness"], 1),
+    ],
+)
+@virtual
+async def test_a_pair_with_a_witness_needs_two_of_three_for_each_step(faults, confirming):
+    says(7, "At most one server goes on alone", "unless the one that is left had the permission before")
+
+    class Witness(Node):
+        durable, chosen = ("chosen",), None
+
+        def on_may_i(self, sender):
+            self.chosen = self.chosen or sender
+            self.send(self.chosen, "permitted")
+
+    class Asking(lesson(7)["Careful"]):
+        def go_alone(self):
+            self.send("witness", "may_i")
+
+        def on_permitted(self, sender):
+            super().go_alone()
+
+    cluster = Cluster({"pair": {"a": Asking, "b": Asking}, "third": {"witness": Witness}})
+    for fault in faults:
+        cluster.at(0, *fault.split())
+        await cluster.clock.advance(2)
+    primaries = [cluster[name] for name in "ab" if cluster[name].alive and cluster[name].node.role == "primary"]
+    assert [await answer(peer, ("write", 7)) for peer in primaries].count("ok") == confirming
+
+
+# -- lessons 8 and 9
+
+
+def test_a_write_without_an_answer_may_happen_a_minute_later():
+    says(8, 'If Ann had got "ok" after one second, the first read would have to return 7')
+    reads = [Operation("bob", 60, 61, READ, 0), Operation("bob", 120, 121, READ, 7)]
+    assert linearizable([Operation("ann", 0, None, ("write", 7)), *reads], lesson(8)["OneServer"])
+    assert not linearizable([Operation("ann", 0, 1, ("write", 7), "ok"), *reads], lesson(8)["OneServer"])
+
+
+@pytest.mark.parametrize("servers, r, w, crashes", [(3, 1, 3, 0), (3, 2, 2, 1), (4, 3, 3, 1), (5, 3, 3, 2)])
+@virtual
+async def test_how_many_crashes_the_quorums_survive(servers, r, w, crashes):
+    says(9, "one crash stops all writes", "three servers survive one crash, and five survive two", "survive only one")
+    cluster = Cluster(servers, node=variant(lesson(9)["WriteBack"], R=r, W=w))
+    for name in others(cluster, "a")[: crashes + 1]:
+        assert await answer(cluster["a"], ("write", 7)) == "ok"
+        cluster.kill(name)
+    assert await answer(cluster["a"], ("write", 7)) is None
+
+
+# -- lesson 10
+
+
+def test_b_refuses_the_first_entries_of_e_and_takes_the_next():
+    says(10, "(`prev_index=2, prev_term=3`), and `b` has term 2 there. So `e` tries one entry earlier")
+    story = Situation(["1 2 4", "1 2", "1 2", "1", "1 3"], leader="a").overwrite(index=2, term=2)
+    steps = [str(step) for step in story.steps if str(step).startswith(("e -> b: append", "b -> e: append"))]
+    expected = ["prev_index=2, prev_term=3", "ok=False", "prev_index=1, prev_term=1, entries=[(3,", "ok=True, index=2"]
+    assert all(words in step for words, step in zip(expected, steps, strict=True))
+
+
+def test_an_entry_that_reached_a_majority_in_its_own_term_is_safe():
+    says(10, "`1 2`, `1 2`, `1 2`, `1` and `1`", "It is safe. Each majority has one of the three peers")
+    given = Situation(["1 2", "1 2", "1 2", "1", "1"])
+    assert [*given.entries()["fate"]] == ["safe", "safe"]
+    assert [*given.elections()["can win"]] == [True, True, True, False, False]
+
+
+# -- lesson 11
+
+
+def rules(terms, **attributes):
+    """The student's five rules, on a server whose log has these terms."""
+    methods = {name: getattr(lesson(11)["MyRaft"], name) for name in ("fits", "take", "can_commit", "term_at")}
+    return type("Server", (), {"log": [(term, "x") for term in terms], **methods, **attributes})()
+
+
+def test_the_predictions_about_the_log_and_the_commit():
+    says(11, "| A | 3 | 2 | | B | 4 | 2 | | C | 3 | 1 | | D | 1 | 1 |", "The same three entries")
+    follower = rules([1, 1, 2])
+    assert [follower.fits(*message) for message in [(3, 2), (4, 2), (3, 1), (1, 1)]] == [True, False, False, True]
+    follower.take(1, [(1, "x")])
+    assert [term for term, _ in follower.log] == [1, 1, 2]
+
+    says(11, "| 4 | 4 | 3 | 3 | 1 |", "None now")
+    leader = rules([1, 2, 2, 4], term=4, peers="abcde", match=dict(zip("abcde", [4, 4, 3, 3, 1])))
+    assert not any(leader.can_commit(index) for index in (1, 2, 3, 4))
+    leader.match["c"] = 4
+    assert leader.can_commit(4)
+
+
+def test_the_size_of_the_finished_raft():
+    says(11, "of about 200 lines")
+    assert 160 < len(inspect.getsource(Raft).splitlines()) < 240
+
+
+@pytest.mark.slow
+def test_the_second_row_shows_two_votes_of_c():
+    says(11, "`c` sends a vote to each of them. So `a` becomes the leader. At the red line `b` becomes a leader")
+    timeline = exercises.vote.check(lesson(11)["AlwaysYes"]).parts[1].timeline
+    assert [*timeline.messages().query("src == 'c' and kind == 'vote'")["dst"]] == ["a", "b"]
+    assert timeline.leadership()[["leader", "term"]].to_numpy().tolist() == [["a", 1], ["b", 1]]
+
+
+@virtual
+async def test_equal_timeouts_split_every_vote():
+    says(11, "exactly 200 ms", "each votes for itself. Nobody gets a majority")
+    cluster = Cluster(5, node=variant(Raft, election_timeout=lambda self: (0.2, 0.2)))
+    await cluster.clock.advance(4.1)
+    assert all((peer.node.role, peer.node.term, peer.node.vote) == ("candidate", 20, peer.id) for peer in cluster)
+
+
+@virtual
+async def test_one_lost_disk_gives_a_leader_without_a_committed_entry():
+    says(11, "one disk that loses its data can break Leader Completeness")
+    cluster = Cluster(3, node=Raft, invariants=[])
+    leader = await cluster.when().leader_elected()
+    behind, wiped = others(cluster, leader)
+    cluster.isolate(behind)
+    await cluster[leader].request("x")
+    cluster.kill(leader)
+    cluster.kill(wiped)
+    await cluster.clock.advance(1)
+    cluster.restart(wiped, wipe=True)
+    cluster.heal()
+    assert cluster[await cluster.when().leader_elected()].node.log == []
+
+
+@virtual
+async def test_a_saved_role_gives_a_leader_without_heartbeats():
+    says(11, "comes back as a leader that sends no heartbeats")
+    cluster = Cluster(3, node=variant(Raft, durable=(*Raft.durable, "role")))
+    leader = await cluster.when().leader_elected()
+    cluster.kill(leader)
+    await cluster.clock.advance(0.04)  # answers to its last heartbeats are lost
+    cluster.restart(leader)
+    restarted = cluster.clock.now
+    await cluster.clock.advance(2 * Raft.heartbeat)
+    messages = cluster.timeline.messages()
+    assert cluster[leader].node.role == "leader" and messages[messages["src"] == leader]["sent"].max() <= restarted
+
+
+@pytest.mark.long
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("name", ["committed", "role", "leader", "applied", "votes", "next", "match", "requests"])
+def test_only_the_committed_index_may_be_saved_too(name):
+    says(11, "`committed` may be saved. Each other attribute costs a part")
+    grade = exercises.disk.check(variant(exercises.disk.Start, durable=(*Raft.durable, name)))
+    assert bool(grade) == (name == "committed")
+
+
+# -- lesson 14
+
+
+@pytest.mark.parametrize("removes", [True, False])
+@virtual
+async def test_a_dead_voter_that_stays_leaves_no_room_for_another_failure(removes):
+    says(14, "with four voters three are needed, and only three run")
+    cluster, leader = await led()
+    group, (dead, second) = cluster[leader].group, others(cluster, leader)
+    cluster.kill(dead)
+    await group.add_voter(cluster.add_peer())
+    if removes:
+        await group.remove_voter(dead)
+    cluster.kill(second)
+    assert await succeeds(cluster, group.execute(INC(1))) == removes
+
+
+@virtual
+async def test_a_new_voter_without_the_log_would_stop_the_group_at_the_next_failure():
+    says(14, "nothing can be committed until the new one has received the whole log")
+    assert "commit nothing" in (await schedules.newcomers_catch_up.play()).harm
+    assert not (await schedules.newcomers_catch_up.play(rule=True)).harm
+
+
+@virtual
+async def test_an_heir_that_is_updated_already_needs_fewer_transfers():
+    says(14, "Then there are fewer transfers")
+
+    async def transfers(heirs):
+        cluster, _ = await led(5)
+        await cluster["a"].group.transfer_leadership("a")
+        first_term = cluster["a"].group.term()
+        for peer, heir in zip("abcde", heirs):
+            if cluster.leader() == peer:
+                await cluster[peer].group.transfer_leadership(heir)
+            await lesson(14)["update"](cluster, peer)
+        return cluster["a"].group.term() - first_term
+
+    assert (await transfers("baaaa"), await transfers("bcdea")) == (2, 5)
+
+
+def test_three_pairs_of_majorities_have_no_peer_in_common():
+    says(14, "one of three possible answers")
+    pairs = product(combinations("abcde", 3), combinations("bcd", 2))
+    assert sum(set(first).isdisjoint(second) for first, second in pairs) == 3
+
+
+@pytest.mark.parametrize("rule, of_b_and_c", [(False, ("bcd", 101)), (True, ("abcd", 1))])
+@virtual
+async def test_what_each_side_has_committed_in_the_run_of_2015(rule, of_b_and_c):
+    says(14, "`b` and `c` have committed the voters `bcd` and then `+100`", "So `b` cannot remove `a`")
+    cluster = (await schedules.own_term_before_change.play(rule=rule)).cluster
+    for peer in cluster:
+        value = (await peer.group.query(Counter.Value(), "weak")).result
+        assert ("".join(peer.group.voters()), value) == (of_b_and_c if peer.id in "bc" else ("abcde", 11))
+
+
+@pytest.mark.parametrize("d_has_it", [True, False])
+@virtual
+async def test_d_refuses_a_if_it_has_an_entry_of_term_2(d_has_it):
+    says(14, "If `d` gets it, `d` refuses its vote to `a`", "If not, `a` can win")
+    cluster = schedules.own_term_before_change.cluster(rule=True)
+
+    async def wins(name):
+        for _ in range(3):
+            cluster.timeout_now(name)
+            await cluster.clock.advance(1)
+            if cluster[name].group.is_leader():
+                return True
+        return False
+
+    assert await wins("a")
+    await cluster["a"].group.execute(INC(1))
+    await cluster.clock.advance(1)
+    cluster.partition({"a", "e"}, {"b", "c", "d"})
+    adding = cluster["a"].group.add_voter("e")
+    assert await wins("b")
+    if d_has_it:
+        await cluster["b"].group.execute(INC(1))
+    cluster.partition({"a", "d", "e"}, {"b", "c"})
+    await cluster.clock.advance(1)
+    assert await wins("a") != d_has_it
+    adding.cancel()
+
+
+@virtual
+async def test_two_of_five_cannot_change_the_voters_and_may_lack_a_command():
+    says(14, "`change_voters` never succeeds", "Each removal needs a majority", "by the three dead servers alone")
+    cluster, leader = await led(5)
+    left = others(cluster, leader)[:2]
+    dead = others(cluster, *left)
+    cluster.partition(left, dead)
+    await cluster[leader].group.execute(INC(1))
+    for name in dead:
+        cluster.kill(name)
+    await cluster.clock.advance(1)
+    cluster.heal()
+    group = cluster[left[0]].group
+    assert not await succeeds(cluster, group.change_voters(add=[cluster.add_peer() for _ in dead], remove=dead))
+    assert not await succeeds(cluster, group.remove_voter(dead[0]))
+    assert (await group.query(Counter.Value(), "weak")).result == 0
+
+
+@virtual
+async def test_the_small_side_of_a_bonded_group_wins_with_a_higher_term():
+    cluster, leader = await led(5, machine=KeyValue, quorum="bonded")
+    small = others(cluster, leader)[:2]
+    cluster.partition(small, others(cluster, *small))
+    await cluster.clock.advance(20)
+    for peer, thing in [(small[0], "tea"), (leader, "bread"), (leader, "rice")]:
+        await cluster[peer].group.execute(KeyValue.Put(thing, 1))
+    assert cluster[small[0]].group.term() > cluster[leader].group.term()
+    cluster.heal()
+    await cluster.clock.advance(20)
+    assert [*(await cluster[leader].group.query(KeyValue.Items())).result] == ["tea"]
+
+
+@virtual
+async def test_the_largest_part_does_not_lead_without_a_majority():
+    cluster, _ = await led(5)
+    cluster.partition({"a", "b"}, {"c", "d"}, {"e"})
+    await cluster.clock.advance(30)
+    assert not any(peer.group.is_leader() for peer in cluster)
+
+
+# -- lesson 16
+
+
+@pytest.mark.parametrize("moment, decision", [(0.05, "abort"), (0.25, "commit")])  # "prepare" or "decided" is under way
+@pytest.mark.parametrize("boss, worker", [("Coordinator", "Worker"), ("Answering", "Asking")])
+@virtual
+async def test_a_worker_that_is_down_blocks_only_itself_until_it_asks(boss, worker, moment, decision):
+    says(16, 'runs out, and it decides "abort"', "a worker that is down when this message arrives, and restarts")
+    cluster = Cluster({"boss": lesson(16)[boss], **dict.fromkeys("abc", lesson(16)[worker])}, latency=0.1)
+    cluster.at(moment, "kill", "a")
+    cluster["boss"].request([])
+    await cluster.clock.advance(60)
+    assert cluster["b"].node.decision == cluster["c"].node.decision == decision
+    cluster.restart("a")
+    await cluster.clock.advance(60)
+    assert lesson(16)["nobody_waits"]([cluster["a"].node]) == (decision == "abort" or worker == "Asking")
+
+
+@pytest.mark.parametrize("lost, decision", [(["decided"], "commit"), (["vote", "decided"], "abort")])
+@virtual
+async def test_workers_that_all_voted_yes_cannot_know_what_the_client_was_told(lost, decision):
+    says(16, "Perhaps it waited too long for a vote", "Perhaps it got all the votes")
+    cluster = Cluster({"boss": lesson(16)["Coordinator"], **dict.fromkeys("abc", lesson(16)["Worker"])})
+    cluster.drop(lambda message: message.kind in lost)
+    assert await cluster["boss"].request([]) == decision
+    await cluster.clock.advance(60)
+    assert {(cluster[name].node.vote, cluster[name].node.decision) for name in "abc"} == {("yes", None)}
+
+
+# -- lesson 17
+
+
+def search_two_values(node, **limits):
+    return explore(node, invariants=[lesson(17)["agreement"]], requests=lesson(17)["two_clients"], **limits).verdict
+
+
+def test_peers_that_keep_their_first_value_never_choose_two():
+    says(17, "Then two values can never be chosen")
+    assert search_two_values(lesson(17)["FirstOnly"], ordered=False) == "holds"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("saved", ["promised", "accepted"])
+def test_an_acceptor_must_save_both_and_only_a_crash_shows_it(saved):
+    says(17, "Both `promised` and `accepted`", "is found only with `crashes=1`")
+    node = variant(lesson(17)["Paxos"], durable=(saved,))
+    assert (search_two_values(node), search_two_values(node, crashes=1)) == ("holds", "broken")
+
+
+@pytest.mark.parametrize("reading", [0, 60])
+@virtual
+async def test_a_proposer_that_has_missed_a_ballot_needs_a_higher_one(reading):
+    says(17, "The second client never gets an answer", "`c` uses ballot 3", "uses ballot 1", "1 + 3 = 4")
+    cluster = Cluster(3, node=lesson(17)["Paxos"], seed=1)
+    cluster.isolate("a")
+    await cluster["c"].request("x")
+    await cluster.clock.advance(reading)
+    cluster.heal()
+    assert await answer(cluster["a"], "y", timeout=3600) is None
+    assert (cluster["c"].node.ballot, cluster["a"].node.ballot) == (3, 1)
+    assert await answer(cluster["a"], "y") == "x" and cluster["a"].node.ballot == 4
+
+
+@pytest.mark.parametrize("pause, chooses", [(0.45, False), ((0.45, 0.9), True)])
+@virtual
+async def test_two_proposers_outbid_each_other_unless_they_wait_for_a_random_time(pause, chooses):
+    says(17, "again and again, and no value is chosen. Random waiting times help")
+
+    class Retrying(lesson(17)["Paxos"]):
+        def on_prepare(self, sender, ballot):
+            super().on_prepare(sender, ballot)
+            if self.requests and sender != self.id:  # it is outbid
+                self.after(pause, self.retry)
+
+        def retry(self):
+            if self.chosen is None:
+                self.on_client_request(self.requests.pop(), self.value)
+
+    cluster = Cluster(3, node=Retrying, latency=0.5)
+    cluster["a"].request("x")
+    await cluster.clock.advance(0.6)
+    cluster["b"].request("y")
+    await cluster.clock.advance(60)
+    assert any(peer.node.chosen for peer in cluster) == chooses
+    assert chooses or cluster["a"].node.ballot > 50
