@@ -9,6 +9,7 @@ import pytest
 from groupkit import Cluster, Counter, NotInFlight
 from groupkit.sim import links
 from groupkit.sim.world import World
+from tests.helpers import virtual
 
 
 def sending(**options: Any) -> tuple[Cluster, World]:
@@ -94,3 +95,12 @@ def test_a_timer_that_is_set_later_lets_the_early_event_pass() -> None:
     assert host.election_due == later and stood() == []
     world.run(later + 1, 10_000)
     assert stood() == [later]
+
+
+@virtual
+async def test_a_drop_rule_that_raises_ends_in_the_recording_too() -> None:
+    cluster = Cluster(3, seed=1)
+    cluster.drop(lambda message: message.payload["missing"])
+    with pytest.warns(Warning, match="switched off"):
+        await cluster.clock.sleep(5)
+    assert [row[3] for row in cluster.recorder.rows if row[1] == "fault"] == ["drop", "undrop"]
