@@ -178,7 +178,7 @@ class ConsensusConfig:
 
     def as_dict(self) -> dict[str, Any]:
         """Returns the configuration as plain data, for files and the ``GroupId``. ``pipelining`` is in it if on."""
-        plain = {setting.name: getattr(self, setting.name) for setting in fields(self) if setting.init}
+        plain = {setting.name: getattr(self, setting.name) for setting in fields(ConsensusConfig) if setting.init}
         plain["quorum"] = self.quorum.value if isinstance(self.quorum, Quorum) else self.quorum
         plain["voters"] = None if self.voters is None else [str(voter) for voter in self.voters]
         if not self.pipelining:

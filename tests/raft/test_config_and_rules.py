@@ -160,3 +160,12 @@ def test_a_config_is_a_field_of_pydantic(named: dict[str, Any]) -> None:
             assert (one, one.quorum_named, one.delay_named) == (plain, plain.quorum_named, plain.delay_named)
         assert adapter.validate_json(adapter.dump_json(config)) == plain
     assert not [name for name in dir(plain) if name.endswith("_named")]
+
+
+def test_a_subclass_with_a_field_of_its_own_configures_a_cluster() -> None:
+    @dataclasses.dataclass(frozen=True)
+    class Labelled(ConsensusConfig):
+        label: str = "fast"
+
+    plain, labelled = (Cluster(3, seed=1, config=kind(election_timeout=1)) for kind in (ConsensusConfig, Labelled))
+    assert labelled["a"].group.id() == plain["a"].group.id()
