@@ -72,7 +72,9 @@ class Seeds:
 
 
 class PeerRandom(Random):
-    """A ``random.Random`` that sorts sets first, so that a choice from a set is the same in each run."""
+    """A ``random.Random`` that sorts sets first, so that a choice from a set is the same in each run.
+
+    ``dict.keys()`` is a set, too. Weights belong to the sorted elements: pass ``list(d)`` beside ``d.values()``."""
 
     def choice(self, seq: Any) -> Any:
         return super().choice(_ordered(seq))
