@@ -127,8 +127,8 @@ class Append(Frequent):
 class AppendReply(Frequent):
     """The reply to an append or a snapshot.
 
-    ``ok``: the follower's log agrees with the leader's up to ``index``. If it holds more entries, they end at
-    ``hint_index``.
+    ``ok``: the follower's log agrees with the leader's up to ``index``. If it holds or awaits more entries, they end
+    at ``hint_index``.
 
     Not ``ok``: the logs do not agree at ``index``. They may agree at ``hint_index``; -1 means that the follower needs a
     snapshot (bonded quorum). ``hint_term`` is the term of the conflicting entry, or 0 (end of Raft 5.3).

@@ -396,6 +396,8 @@ class ClientRequests:
     def new_leader(self) -> None:
         """Send all open requests again, because the term or the leader has changed."""
         self.busy = False
+        if self.corrected:
+            self.node.awaited = max((submission.last for submission in (*self.waiting, *self.astray)), default=0)
         if self.waiting or self.pending or self.admin or self.reads:
             self.cut()
             self.resume()

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
+from groupkit import Cluster, CommandLost, OutcomeUnknown
 from groupkit.plain import Stamp
 from groupkit.raft.bonded import BondedRaft
 from groupkit.raft.config import ALL_RULES, ConsensusConfig
 from groupkit.raft.messages import Append, Forward, VoteReply
 from groupkit.raft.protocol import LEADER
 from groupkit.raft.requests import ClientRequests, ClientSubmission, ReadRequest
+from tests.helpers import virtual
 from tests.raft.nodes import Nodes
 
 
@@ -363,3 +367,20 @@ def test_under_bonded_quorum_an_overwritten_command_may_come_back() -> None:
     desk.cut()
     desk.applied(node.commit)
     assert (node.commit, client.fate) == (1, ["unknown"])
+
+
+@pytest.mark.parametrize("quorum, error", [("members", CommandLost), ("bonded", OutcomeUnknown)])
+@pytest.mark.parametrize("successor", ["b", "c"])
+@virtual
+async def test_a_command_ends_if_only_the_dead_leader_has_its_entry(quorum: str, error: Any, successor: str) -> None:
+    cluster = Cluster(3, seed=1, quorum=quorum)
+    cluster.timeout_now("a")
+    await cluster.clock.sleep(1)
+    cluster.drop(lambda message: message.src == "a" and message.kind == "append")
+    write = cluster["b"].group.execute("x", timeout=30)
+    await cluster.clock.sleep(0.1)  # b has learned the index
+    cluster.kill("a")
+    cluster.timeout_now(successor)
+    with pytest.raises(error):
+        await write
+    assert cluster.clock.now < 2
