@@ -276,7 +276,7 @@ class Network(HelpfulHandle):
         peer : str or Peer
             The peer whose disk fails.
         writes : int, default 0
-            How many more writes succeed before the disk is full.
+            How many more writes succeed before the disk is full. Until ``mend_disk``, a second call changes nothing.
         """
         self._run.do("fail_disk", peer, writes)
 
