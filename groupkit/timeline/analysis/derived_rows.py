@@ -204,6 +204,27 @@ def hand_over(recorder: Recorder, part: Recorder, start: float, summary: Sequenc
     )
 
 
+def hand_over_until(recorder: Recorder, part: Recorder) -> None:
+    """If ``recorder`` is an excerpt, passes what it has inherited on to ``part``, its beginning."""
+    if recorder not in _INHERITED:
+        return
+    inherited, end = _INHERITED[recorder], part.now()
+    if end < recorder.now():
+        losses = [(cause, loss) for cause, loss in inherited.losses if loss.time <= end]
+        # The inherited entries and counts are those of a later time, so ``part`` keeps what its own rows show.
+        writes = _losses_reader(part).writes
+        applied = {number: writes.applied(write) for number, write in writes.by_number.items()}
+        inherited = inherited._replace(
+            entries=[],
+            outcomes={},
+            discards={key: one for key, one in inherited.discards.items() if one.row[TIME] <= end},
+            losses=losses,
+            applied={one.write.number: None for _, loss in losses for one in loss.writes} | applied,
+            divergences={key: rows for key, rows in inherited.divergences.items() if rows[0][TIME] <= end},
+        )
+    _INHERITED[part] = inherited
+
+
 def _entries_since(recorder: Recorder, start: float) -> tuple[list[Entry], dict[tuple[float, int, int], Entry]]:
     """Returns ``_Inherited.entries`` and ``_Inherited.outcomes`` for an excerpt from ``start`` on, as copies."""
     reader = _losses_reader(recorder).entries

@@ -19,7 +19,7 @@ from typing import Final
 
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder, Row, Sent, Waits
-from groupkit.timeline.analysis.derived_rows import hand_over, with_derived
+from groupkit.timeline.analysis.derived_rows import hand_over, hand_over_until, with_derived
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.past import Past
 from groupkit.timeline.analysis.state import RunState
@@ -63,6 +63,7 @@ def until(recorder: Recorder, time: float) -> Recorder:
     # The calls that a fork has still to repeat. They follow the present time, so an earlier cut gets none.
     excerpt.upcoming = list(recorder.upcoming) if end == recorder.now() else ()
     excerpt.dropped_rows, excerpt.dropped_messages = recorder.dropped_rows, recorder.dropped_messages
+    hand_over_until(recorder, excerpt)
     return excerpt
 
 

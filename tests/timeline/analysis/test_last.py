@@ -79,3 +79,23 @@ def test_it_reads_few_rows_of_a_long_run():
             assert rows.read < len(rows) / 3
 
     run(main, seed=1)
+
+
+def test_it_keeps_its_lost_writes_when_it_is_cut_again():
+    async def main():
+        cluster = Cluster(1, machine=Counter)
+        await cluster.clock.advance(5)
+        for _ in range(3):
+            await cluster["a"].group.execute(Counter.Increment(1))
+        await cluster.clock.advance(2)
+        cluster.kill("a")
+        cluster.restart("a", wipe=True)  # at 7 s
+        await cluster.clock.advance(1)
+        return cluster.timeline.last(2)
+
+    last = run(main, seed=7)
+    for part in last, last.last(60), last.until(7.5), last.until(7.5).last(1):
+        assert part.commands(details=True).outcome.tolist() == ["reverted"] * 3
+        assert health_of(part).head == "3 acknowledged writes lost"
+    assert last.last(60).entries().equals(last.entries())
+    assert last.until(6.5).commands().empty and health_of(last.until(6.5)).level == "well"
