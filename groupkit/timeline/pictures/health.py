@@ -269,11 +269,16 @@ def _troubles(state: RunState, leaders: Sequence[str], removed: Sequence[str]) -
         phrases.append(_phrase(names, f"has {fault}", f"have {fault}"))
 
     for setting, word in LINK_FAULTS.items():
-        tuned, built = state.links.tuned, state.links.built_settings
-        phrases += _of_links([pair for pair in tuned if tuned[pair][setting] > built(pair)[setting]], word)
+        phrases += _of_links([pair for pair in state.links.tuned if _is_worse(state.links, pair, setting)], word)
     if any(fault.verb == "drop" for fault in state.lasting_faults):
         phrases.append("a rule drops messages")
     return signs, phrases
+
+
+def _is_worse(links: Links, pair: Pair, setting: str) -> bool:
+    """Whether a setting of a link is higher than it was built. Of a latency, either bound counts."""
+    now, built = links.tuned[pair][setting], links.built_settings(pair)[setting]
+    return bool(now > built or (setting == "latency" and max(now) > max(built)))
 
 
 def _split_phrase(state: RunState, sides: Sequence[list[str]], awake: Sequence[str]) -> str:

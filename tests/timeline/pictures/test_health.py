@@ -280,3 +280,14 @@ def test_a_protocol_keeps_its_own_words():
         assert Page(whole_run(plain.timeline)).sentence == []
 
     run(main, seed=1)
+
+
+@pytest.mark.parametrize(("latency", "level"), [((0, 0.5), "hurt"), (0.2, "hurt"), (0.001, "well")])
+def test_a_link_is_slow_if_either_bound_of_its_latency_has_risen(latency, level):
+    async def main():
+        cluster = Cluster(3)
+        await cluster.clock.advance(5)
+        cluster.set_latency(latency, peer="c")
+        assert health_of(cluster.timeline).level == level
+
+    run(main, seed=7)
