@@ -268,8 +268,9 @@ def _troubles(state: RunState, leaders: Sequence[str], removed: Sequence[str]) -
         signs = dict.fromkeys(names, sign) | signs  # a peer keeps its first sign, such as "cut off"
         phrases.append(_phrase(names, f"has {fault}", f"have {fault}"))
 
+    tuned = [(src, dst) for src, dst in state.links.tuned if src in roles and dst in roles]
     for setting, word in LINK_FAULTS.items():
-        phrases += _of_links([pair for pair in state.links.tuned if _is_worse(state.links, pair, setting)], word)
+        phrases += _of_links([pair for pair in tuned if _is_worse(state.links, pair, setting)], word)
     if any(fault.verb == "drop" for fault in state.lasting_faults):
         phrases.append("a rule drops messages")
     return signs, phrases

@@ -291,3 +291,20 @@ def test_a_link_is_slow_if_either_bound_of_its_latency_has_risen(latency, level)
         assert health_of(cluster.timeline).level == level
 
     run(main, seed=7)
+
+
+def test_links_of_later_peers_and_of_former_voters_do_not_count():
+    async def main():
+        cluster = Cluster(3)
+        await cluster.clock.advance(5)
+        cluster.set_latency(0.2)
+        await cluster.clock.advance(1)
+        cluster.set_latency(None)
+        cluster.set_latency(0.2, peer="c")
+        await cluster["a"].group.remove_voter("c")
+        await cluster.clock.advance(1)
+        cluster.add_peer("d")
+        return {row[0]: row[3] for row in whole_run(cluster.timeline)["rows"] if row[1] == "health"}
+
+    healths = run(main, seed=7)
+    assert (healths[5]["rests"], healths[max(healths)]["level"]) == (["3 links are slow"], "well")
