@@ -317,8 +317,8 @@ class Timeline(Recording):
         clients : bool, default False
             Whether to give the periods in which a client tried and did not succeed, also while the group worked.
             Such a period lasts from a write or a strong read until the client's next success, or until it stops
-            trying. It counts if a call failed, or if it is longer than eight messages take (at least 50 ms; 0.5 s in a
-            protocol of your own). The rows of one client never overlap.
+            trying. It counts if a call failed, or if it is longer than eight messages take on the slowest link of the
+            cluster (at least 50 ms; 0.5 s in a protocol of your own). The rows of one client never overlap.
 
         Returns
         -------
