@@ -243,3 +243,19 @@ def test_peers_that_go_down_together_and_restart_apart_have_a_bar_each():
         "b down 3.0 s",
         "d down 8.0 s",
     ]
+
+
+@pytest.mark.parametrize(("silent", "red"), [("a", ["links of a"]), ("c", ["links of c", "b down 1.0 s"])])
+def test_only_a_total_loss_is_red_like_a_cut(silent, red):
+    async def main():
+        cluster = Cluster(3)
+        await cluster.clock.advance(5)  # a leads
+        cluster.set_loss(0.1)
+        cluster.set_loss(1, peer=silent)
+        await cluster.clock.advance(0.5)
+        if silent == "c":
+            cluster.kill("b")
+        await cluster.clock.advance(1)
+        return content_of(cluster.timeline, 0, cluster.clock.now).faults
+
+    assert [bar.texts()[0].split(":")[0] for bar in run(main, seed=7) if bar.stops] == red

@@ -175,7 +175,7 @@ def with_stops(run: Recording, faults: Sequence[Bar], leaders: Sequence[Bar]) ->
             outage = outages[number]
             if outage.start > bar.end:
                 break
-            if _can_cause(bar, outage):
+            if _can_cause(bar):
                 began_outage = abs(bar.start - outage.start) <= SAME and not other_fault_hit_leader
                 red = [(outage.start, outage.end)] if began_outage else _losses_during(outage, majority_losses)
                 stops += _intersections(bar, outage, red)
@@ -183,12 +183,9 @@ def with_stops(run: Recording, faults: Sequence[Bar], leaders: Sequence[Bar]) ->
     return found
 
 
-def _can_cause(fault: Bar, outage: Outage) -> bool:
-    """Whether a fault of this kind can be red during ``outage``.
-
-    Faults that take peers away or cut links always can. Message loss can if a link's setting has caused the outage.
-    """
-    return fault.subject in (*OF_PEERS, *OF_LINKS) or (fault.subject == "loss" and outage.reason == "link")
+def _can_cause(fault: Bar) -> bool:
+    """Whether a fault can be red: it takes peers away, cuts links, or loses all their messages."""
+    return fault.subject in (*OF_PEERS, *OF_LINKS) or (fault.subject == "loss" and "loss 100 %" in fault.labels[0])
 
 
 def _losses_during(outage: Outage, majority_losses: Sequence[Finding]) -> list[StartAndEnd]:
