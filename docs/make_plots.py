@@ -1,162 +1,160 @@
-"""Draw docs/plots/: each figure of the documentation, for a light page and for a dark one.
+"""Draw docs/plots/: each figure of the manual, for a light page and for a dark one.
 
-    python docs/make_plots.py [folder]
+    python docs/make_plots.py            draws the pictures that are stale
+    python docs/make_plots.py --all      draws all, for example after a change of sizes or margins
+    python docs/make_plots.py --check    names the stale pictures, and fails if there is one
 
-The runs come from seeds, so the figures are the same each time. The result of a cell is drawn by that cell.
+A picture is the figure of the last cell above it. It is stale if that figure now has other texts, colours or data than
+``plots/contents.json`` says. Pixels are not compared, since they depend on the fonts and on the processor.
 """
 
+import argparse
+import hashlib
 import json
-import math
 import re
 import sys
-from collections.abc import Callable
+import tempfile
+from collections.abc import Callable, Collection, Iterator
+from contextlib import chdir, contextmanager
 from functools import partial
 from pathlib import Path
-
-import matplotlib as mpl
-
-mpl.use("agg")
+from unittest.mock import patch
 
 import matplotlib.pyplot as plt
+import numpy as np
 import pandas as pd
-from matplotlib.axes import Axes
+from matplotlib.backend_bases import RendererBase
+from matplotlib.backends.backend_agg import RendererAgg
+from matplotlib.colors import to_hex
+from matplotlib.figure import Figure
+from matplotlib.textpath import TextToPath
 from PIL import Image
 
-from groupkit import Cluster, ConsensusConfig, Counter, Timeline, check, plot, run, sweep
+from groupkit import plot, run
+from groupkit.plot import lanes
 from tests.repository.cells import run_cell
 
-ROOT = Path(__file__).parents[1]
-SEED = 7
-BRISK = ConsensusConfig(heartbeat_interval=0.2, election_timeout=0.8, election_timeout_jitter=0.4)
-SPLIT, HEALED = 11.0, 15.0  # virtual seconds
+DOCS = Path(__file__).resolve().parent
+PLOTS = DOCS / "plots"
+CONTENTS = PLOTS / "contents.json"
+PAGES = [DOCS.parent / "README.md", *sorted(set(DOCS.glob("*.md")) - {DOCS / "gallery.md"})]
+CELL_OR_PICTURE = re.compile(r"```python\n(.*?)```|plots/([\w-]+)-light\.png", re.DOTALL)
 COLOURS = 256  # of a picture: enough for these, and the files stay small
-SEATS = [  # the example of histories.md
-    check.Operation("ann", 0.0, 1.0, ("put", "seat", "ann")),
-    check.Operation("bob", 0.5, 1.5, ("get", "seat"), "ann"),
-    check.Operation("bob", 2.0, 3.0, ("put", "seat", "bob")),
-    check.Operation("eve", 2.2, 3.4, ("get", "seat"), "bob"),
-    check.Operation("ann", 4.0, 5.0, ("get", "seat"), "ann"),
-    check.Operation("eve", 4.5, None, ("put", "seat", "eve")),
-]
-THEMES = {"light": "default", "dark": "dark_background"}
+THEMES = {"light": ["default"], "dark": ["default", "dark_background"]}
 
 
-async def story() -> Timeline:
-    """The leader dies, the first election has no winner, and later the new leader is cut off with one other peer."""
-    async with Cluster(5, machine=Counter, config=BRISK, seed=SEED) as cluster:
-        leader = await cluster.when().leader_elected()
-        cluster.client(every=0.2)
-        await until(cluster, 4.0)
-        cluster.kill(leader)
-        await until(cluster, 4.5)
-        for peer in cluster:
-            if peer.alive:
-                cluster.timeout_now(peer)  # all at once, so the vote is split
-        await until(cluster, 8.0)
-        cluster.restart(leader)
-        await until(cluster, SPLIT)
-        cluster.partition({cluster.leader(), leader})
-        await until(cluster, HEALED)
-        cluster.heal()
-        await until(cluster, 18.0)
-        return cluster.timeline
-
-
-async def seven_minutes() -> Timeline:
-    """The leader is down for 5 s, a follower for 200 s, and the next leader is isolated for 6 s."""
-    async with Cluster(5, machine=Counter, seed=SEED) as cluster:
-        cluster.client(every=0.2)
-        await until(cluster, 60)
-        leader = cluster.leader()
-        cluster.kill(leader)
-        await until(cluster, 65)
-        cluster.restart(leader)
-        await until(cluster, 125)
-        follower = max(peer.id for peer in cluster if peer.id != cluster.leader())
-        cluster.kill(follower)
-        await until(cluster, 325)
-        cluster.restart(follower)
-        await until(cluster, 355)
-        cluster.isolate(cluster.leader())
-        await until(cluster, 361)
-        cluster.heal()
-        await until(cluster, 420)
-        return cluster.timeline
-
-
-async def until(cluster: Cluster, time: float) -> None:
-    """Wait until this virtual second."""
-    await cluster.clock.sleep(time - cluster.clock.now)
-
-
-async def waiting(seed: int, leader_lost_by: str, timeout: float = 2.0) -> dict[str, float]:
-    """How long a client waits for a command after the leader has died or handed over, in virtual seconds."""
-    async with Cluster(5, machine=Counter, config=ConsensusConfig(election_timeout=timeout), record=False) as cluster:
-        leader = await cluster.when().leader_elected()
-        client, heir = [peer.id for peer in cluster if peer.id != leader][:2]
-        begun = cluster.clock.now
-        if leader_lost_by == "crash":
-            cluster.kill(leader)
-        else:
-            cluster[leader].group.transfer_leadership(heir)
-        await cluster[client].group.execute(Counter.Increment(1))
-        return {"seconds": cluster.clock.now - begun}
-
-
-def beside_etcd() -> Axes:
-    """The figures of ``dev.py bench --only etcd --json docs/plots/etcd.json``."""
-    measured = json.loads((Path(__file__).parent / "plots" / "etcd.json").read_text(encoding="utf-8"))
+def beside_etcd() -> None:
+    """Draws the results of ``dev.py bench --only etcd --json docs/plots/etcd.json``. This picture has no cell."""
+    measured = json.loads((PLOTS / "etcd.json").read_text(encoding="utf-8"))
     rows = [(system, one) for system, seconds in next(iter(measured["etcd"].values())).items() for one in seconds]
-    return plot.cdf(pd.DataFrame(rows, columns=["system", "seconds"]), "seconds", by="system")
+    plot.cdf(pd.DataFrame(rows, columns=["system", "seconds"]), "seconds", by="system")
 
 
-def below_its_cell(page: str, name: str) -> None:
-    """Run the cells of ``page`` up to the picture ``name``. The figure of the last cell stays open."""
-    before, _ = (ROOT / page).read_text(encoding="utf-8").split(f"plots/{name}-light.png")
-    names: dict[str, object] = {"display": lambda widget: None}
-
-    async def cells() -> None:
-        for code in re.findall(r"```python\n(.*?)```", before, re.DOTALL):
-            plt.close("all")
-            await run_cell(code, page, names)
-
-    run(cells)
-
-
-def figures() -> dict[str, Callable[[], object]]:
-    """What to draw, by name."""
-    timeline = run(story, seed=SEED)
-    lost = sweep(waiting, {"leader_lost_by": ["crash", "transfer"]}, 200, progress=False)
-    crashes = sweep(waiting, {"timeout": [1.0, 2.0, 4.0], "leader_lost_by": ["crash"]}, 200, progress=False)
-    return {
-        "committed": partial(plot.committed, timeline),
-        "closeups": run(seven_minutes, seed=SEED).plot,
-        "first-cell": partial(below_its_cell, "README.md", "first-cell"),
-        "waited": partial(below_its_cell, "README.md", "waited"),
-        "what-if": partial(below_its_cell, "docs/what-if.md", "what-if"),
-        "spacetime": partial(below_its_cell, "docs/guide.md", "spacetime"),
-        "repair": partial(below_its_cell, "docs/recording.md", "repair"),
-        "sequence": partial(below_its_cell, "docs/explore.md", "sequence"),
-        "transfer": partial(plot.cdf, lost, "seconds", by="leader_lost_by", log=True),
-        "unavailable": partial(plot.cdf, crashes, "seconds", by="timeout"),
-        "etcd": beside_etcd,
-        "history": check.linearizable(SEATS, check.KeyValueModel).plot,
-    }
-
-
-def main(folder: Path) -> None:
-    folder.mkdir(parents=True, exist_ok=True)
-    drawings = figures()
-    for theme, style in THEMES.items():
-        for name, draw in drawings.items():
-            with plt.style.context(style):
-                draw()
-                path = folder / f"{name}-{theme}.png"
-                plt.savefig(path, dpi=144, bbox_inches=None if plt.gcf().get_layout_engine() else "tight")
+async def run_page(page: Path, wanted: Collection[str], use: Callable[[str, Figure], None]) -> None:
+    """Runs the cells of a page up to its last wanted picture, and calls ``use(name, figure)`` for each of these."""
+    variables: dict[str, object] = {"__name__": "__main__", "display": lambda widget: None}
+    cells = []
+    for code, name in CELL_OR_PICTURE.findall(page.read_text(encoding="utf-8")):
+        if code:
+            cells.append(code)
+        elif name in wanted:
+            while cells:
                 plt.close("all")
-            Image.open(path).convert("RGB").quantize(COLOURS, dither=Image.Dither.NONE).save(path, optimize=True)
-            print(f"{path.name}: {math.ceil(path.stat().st_size / 1000)} kB")
+                await run_cell(cells.pop(0), page.name, variables)
+            if name == "etcd":
+                beside_etcd()
+            assert len(plt.get_fignums()) == 1, f"{page.name}: the cell above the picture {name} must draw one figure"
+            use(name, plt.gcf())
+            plt.close("all")
+
+
+def draw(wanted: Collection[str], theme: str, use: Callable[[str, Figure], None]) -> None:
+    """Draws the wanted pictures of all pages. Files that the cells write go into a temporary folder."""
+    with tempfile.TemporaryDirectory() as folder, chdir(folder), plt.style.context(THEMES[theme]):
+        for page in PAGES:
+            run(run_page, page, wanted, use)
+
+
+@contextmanager
+def letters_of_one_size() -> Iterator[None]:
+    """Measures text without a font, so that the same labels fit on every computer."""
+
+    def measure(self, text, prop, ismath):
+        size = prop.get_size_in_points() * getattr(self, "dpi", 72) / 72
+        return 0.55 * size * len(text), size, 0.2 * size
+
+    method = "get_text_width_height_descent"
+    with (
+        patch.object(RendererBase, method, measure),
+        patch.object(RendererAgg, method, measure),
+        patch.object(TextToPath, method, measure),
+    ):
+        yield
+    lanes.unit_width.cache_clear()
+
+
+class Inventory(RendererBase):
+    """A renderer that lists the texts and the colours of a figure, without their positions."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.items: list[str] = []
+
+    def draw_text(self, gc, x, y, text, *arguments, **options):
+        self.items.append(text)
+
+    def draw_path(self, gc, path, transform, fill=None):
+        self.items.append(to_hex(gc.get_rgb() if fill is None else fill))
+
+    def draw_image(self, *arguments, **options):
+        self.items.append("an image")
+
+
+def content(figure: Figure) -> str:
+    """Returns a hash of the texts, the colours and the rounded data of a figure."""
+    inventory = Inventory()
+    figure.set_layout_engine("none")
+    figure.draw(inventory)
+    for ax in figure.axes:
+        data = [line.get_xydata() for line in ax.lines if line.get_transform() == ax.transData]
+        data += [points.get_offsets() for points in ax.collections if points.get_offset_transform() == ax.transData]
+        data += [getattr(bars, "datavalues", []) for bars in ax.containers]
+        # The first rounding removes the last digits, which could decide whether 0.0125 is rounded up or down.
+        inventory.items += [str((np.round(values, 8).round(3) + 0.0).tolist()) for values in data]
+    return hashlib.sha256(json.dumps(sorted(inventory.items)).encode()).hexdigest()[:16]
+
+
+def present_contents() -> dict[str, str]:
+    """Returns the ``content`` that each picture of the manual would have if it were drawn now."""
+    names = {name for page in PAGES for _, name in CELL_OR_PICTURE.findall(page.read_text(encoding="utf-8")) if name}
+    contents: dict[str, str] = {}
+    with letters_of_one_size():
+        draw(names, "light", lambda name, figure: contents.update({name: content(figure)}))
+    return contents
+
+
+def save(theme: str, name: str, figure: Figure) -> None:
+    """Writes one picture into docs/plots/."""
+    path = PLOTS / f"{name}-{theme}.png"
+    figure.savefig(path, dpi=144, bbox_inches=None if figure.get_layout_engine() else "tight")
+    Image.open(path).convert("RGB").quantize(COLOURS, dither=Image.Dither.NONE).save(path, optimize=True)
+    print(path.name)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--all", action="store_true")
+    parser.add_argument("--check", action="store_true")
+    options = parser.parse_args()
+    plt.switch_backend("agg")
+    stored, present = json.loads(CONTENTS.read_text(encoding="utf-8")), present_contents()
+    stale = [name for name in present if present[name] != stored.get(name)]
+    if options.check:
+        sys.exit(f"stale pictures: {', '.join(stale)}; run python docs/make_plots.py" if stale else 0)
+    for theme in THEMES:
+        draw(present if options.all else stale, theme, partial(save, theme))
+    CONTENTS.write_text(json.dumps(present, indent=1, sort_keys=True) + "\n", encoding="utf-8")
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]) if len(sys.argv) > 1 else Path(__file__).parent / "plots")
+    main()

@@ -25,6 +25,11 @@ CELLS = [
 ]
 
 
+def first_cell(page: str) -> str:
+    """Returns the first Python example of a page."""
+    return re.findall(r"```python\n(.*?)```", (DOCS / page).read_text(encoding="utf-8"), re.DOTALL)[0]
+
+
 def click(notebook: Notebook, button: str, times: int) -> None:
     """Click as slowly as a person does."""
     for _ in range(times):
@@ -51,9 +56,8 @@ def beside_the_cells(lab: Lab, path: Path) -> None:
 
 def own_widgets(lab: Lab, path: Path) -> None:
     """The first cell of widgets.md, after some clicks."""
-    cells = re.findall(r"```python\n(.*?)```", (DOCS / "widgets.md").read_text(encoding="utf-8"), re.DOTALL)
     lab.page.set_viewport_size({"width": 1180, "height": 900})
-    notebook = lab.open(lab.write("widgets.ipynb", cells[:1]))
+    notebook = lab.open(lab.write("widgets.ipynb", [first_cell("widgets.md")]))
     notebook.run_cell(0)
     notebook.wait_text(".widget-label", "leader: [abc]")
     click(notebook, "Add 1", 5)
@@ -67,12 +71,42 @@ def own_widgets(lab: Lab, path: Path) -> None:
     lab.page.screenshot(path=path, clip={**box, "width": 600})
 
 
+def dashboard(lab: Lab, path: Path) -> None:
+    """The first cell of dashboard.md, after a failover."""
+    failover = (
+        "cluster.clock.pause()\nawait cluster.clock.advance(5)\n"
+        "cluster.kill(cluster.leader())\nawait cluster.clock.advance(7)"
+    )
+    lab.page.set_viewport_size({"width": 1500, "height": 760})
+    notebook = lab.open(lab.write("dashboard.ipynb", [first_cell("dashboard.md"), failover]))
+    notebook.run_all()
+    picture = notebook.locator(".gk[data-leader]:not([data-leader=''])")
+    picture.wait_for()
+    lab.page.wait_for_timeout(3000)  # the last frame arrives
+    picture.screenshot(path=path)
+
+
+def stepper(lab: Lab, path: Path) -> None:
+    """The first cell of stepper.md, after the election of one leader."""
+    steps = '_.take("the election timeout runs out at a", "a -> b", "b -> a");'
+    lab.page.set_viewport_size({"width": 1180, "height": 1200})
+    notebook = lab.open(lab.write("stepper.ipynb", [first_cell("stepper.md"), steps]))
+    notebook.run_all()
+    notebook.wait_text(".gk-stepper", "vote granted")
+    lab.page.wait_for_timeout(1000)
+    notebook.locator(".gk-stepper").screenshot(path=path)
+
+
 def main(folder: Path) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory() as root, sync_playwright() as playwright, Lab(Path(root), playwright) as lab:
         beside_the_cells(lab, folder / "notebook.png")
         lab.shut()
         own_widgets(lab, folder / "widgets.png")
+        lab.shut()
+        dashboard(lab, folder / "dashboard.png")
+        lab.shut()
+        stepper(lab, folder / "stepper.png")
 
 
 if __name__ == "__main__":

@@ -67,7 +67,7 @@ toc_object_entries_show_parents = "hide"
 
 # The menu has the groups and pages of the README's part "The manual". These pages exist only on the site:
 IN_PLACE_OF = {"notebooks/01_first_group": "docs/site/lessons"}
-ADDED_TO = {"Start here": ["docs/site/reference"]}
+ADDED_TO = {"Background": ["docs/site/reference"]}
 # ``static/playground.js`` puts the live group in the place of the film.
 TRY_IT = r"""````{container} try-it
 \g<0>
@@ -77,7 +77,22 @@ LITE = """
 <a href="lite/lab/index.html?path=01_first_group.ipynb">Open the lessons in your browser</a>: nothing is installed.
 """
 FILM = re.compile(r"^!\[.*\.gif\)$", re.MULTILINE)
-THEMED = re.compile(r"^!\[(.*)\]\((\S+)-light\.png\)$", re.MULTILINE)
+THEMED = re.compile(r"!\[([^\]]*)\]\((\S+)-light\.png\)")
+PICTURES = {  # of the reference, in docs/
+    "groupkit.Timeline.plot": "plots/closeups",
+    "groupkit.Exploration.plot": "plots/sequence",
+    "groupkit.Situation.plot": "plots/figure-8",
+    "groupkit.plot.committed": "plots/committed",
+    "groupkit.plot.leadership": "plots/leadership",
+    "groupkit.plot.roles": "plots/roles",
+    "groupkit.plot.elections": "plots/elections",
+    "groupkit.plot.logs": "plots/repair",
+    "groupkit.plot.spacetime": "plots/spacetime",
+    "groupkit.plot.cdf": "plots/unavailable",
+    "groupkit.plot.heatmap": "plots/heatmap",
+    "groupkit_widgets.Dashboard": "screens/dashboard",
+    "groupkit_widgets.Stepper": "screens/stepper",
+}
 
 
 def fingerprint() -> str:
@@ -113,7 +128,7 @@ def prepare(app, name, source):
         if not browser.why_no_pyodide():
             source[0] = FILM.sub(TRY_IT + LITE * tags.has("lite"), source[0], count=1)
         source[0] += menu(source[0])
-    source[0] = THEMED.sub(r"![\1](\2-light.png){.only-light}\n![\1](\2-dark.png){.only-dark}", source[0])
+    source[0] = THEMED.sub(r"![\1](\2-light.png){.only-light}![\1](\2-dark.png){.only-dark}", source[0])
 
 
 def changed(app, env, added, changed, removed):
@@ -129,6 +144,21 @@ def mark_examples(app, what, name, thing, options, lines):
             lines[place - 1] = "\n::\n"
         written = line or written
     lines[:] = "\n".join(lines).split("\n")
+
+
+def add_picture(app, what, name, thing, options, lines):
+    """A plot or a widget gets its picture, below the first paragraph of its docstring."""
+    if name not in PICTURES:
+        return
+    path, alt = f"/docs/{PICTURES[name]}", f"   :alt: An example of {name}"
+    if path.startswith("/docs/screens/"):
+        added = ["", f".. image:: {path}.png", alt]
+    else:
+        added = []
+        for theme in ("light", "dark"):
+            added += ["", f".. image:: {path}-{theme}.png", alt, f"   :class: only-{theme}"]
+    place = [*lines, ""].index("")
+    lines[place:place] = added
 
 
 def hide_inner_names(app, domain, kind, content):
@@ -169,6 +199,7 @@ def setup(app):
     app.connect("env-get-outdated", changed)
     app.connect("source-read", prepare)
     app.connect("autodoc-process-docstring", mark_examples)
+    app.connect("autodoc-process-docstring", add_picture)
     app.connect("object-description-transform", hide_inner_names)
     app.connect("build-finished", finish)
     app.add_html_math_renderer("mathml", (write_formula, None), (write_formula, None))
