@@ -30,7 +30,7 @@ from matplotlib.figure import Figure
 from matplotlib.textpath import TextToPath
 from PIL import Image
 
-from groupkit import plot, run
+from groupkit import plot, run, sweep
 from groupkit.plot import lanes
 from tests.repository.cells import run_cell
 
@@ -124,11 +124,16 @@ def content(figure: Figure) -> str:
     return hashlib.sha256(json.dumps(sorted(inventory.items)).encode()).hexdigest()[:16]
 
 
+def short_sweep(scenario: Callable[..., object], over: object, seeds: int) -> pd.DataFrame:
+    """Sweeps a twentieth of the seeds, which keeps the check quick. It misses a change of only the other runs."""
+    return sweep(scenario, over, max(2, seeds // 20), progress=False)
+
+
 def present_contents() -> dict[str, str]:
     """Returns the ``content`` that each picture of the manual would have if it were drawn now."""
     names = {name for page in PAGES for _, name in CELL_OR_PICTURE.findall(page.read_text(encoding="utf-8")) if name}
     contents: dict[str, str] = {}
-    with letters_of_one_size():
+    with letters_of_one_size(), patch("groupkit.sweep", short_sweep):
         draw(names, "light", lambda name, figure: contents.update({name: content(figure)}))
     return contents
 

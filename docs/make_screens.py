@@ -89,7 +89,7 @@ def dashboard(lab: Lab, path: Path) -> None:
 def stepper(lab: Lab, path: Path) -> None:
     """The first cell of stepper.md, after the election of one leader."""
     steps = '_.take("the election timeout runs out at a", "a -> b", "b -> a");'
-    lab.page.set_viewport_size({"width": 1180, "height": 1200})
+    lab.page.set_viewport_size({"width": 1500, "height": 760})
     notebook = lab.open(lab.write("stepper.ipynb", [first_cell("stepper.md"), steps]))
     notebook.run_all()
     notebook.wait_text(".gk-stepper", "vote granted")

@@ -82,6 +82,12 @@ PICTURES = {  # of the reference, in docs/
     "groupkit.Timeline.plot": "plots/closeups",
     "groupkit.Exploration.plot": "plots/sequence",
     "groupkit.Situation.plot": "plots/figure-8",
+    "groupkit.Stepping.plot": "plots/sequence",
+    "groupkit.Violation.plot": "plots/violation",
+    "groupkit.situation.Answer.plot": "plots/overwrite",
+    "groupkit.exercises.Part.plot": "plots/exercise",
+    "groupkit.check.LinearizabilityResult.plot": "plots/history",
+    "groupkit.check.plot_history": "plots/calls",
     "groupkit.plot.committed": "plots/committed",
     "groupkit.plot.leadership": "plots/leadership",
     "groupkit.plot.roles": "plots/roles",
@@ -91,6 +97,8 @@ PICTURES = {  # of the reference, in docs/
     "groupkit.plot.cdf": "plots/unavailable",
     "groupkit.plot.heatmap": "plots/heatmap",
     "groupkit_widgets.Dashboard": "screens/dashboard",
+    "groupkit_widgets.LivePlot": "screens/widgets",
+    "groupkit_widgets.Stepper.plot": "plots/sequence",
     "groupkit_widgets.Stepper": "screens/stepper",
 }
 
