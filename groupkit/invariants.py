@@ -14,6 +14,9 @@ another peer. Capital letters do not matter, and a role may be a member of an ``
 
 Where ``committed_entries_equal`` is among the invariants, each peer is also compared with itself before the step: what
 a running peer has committed never changes. A restart begins with no past, and ``committed`` itself may go back.
+
+A subclass of ``textbook.Raft`` that overrides ``term_at`` may store its log differently. By default, it is checked only
+with ``one_leader_a_term``.
 """
 
 from __future__ import annotations

@@ -42,6 +42,30 @@ the class inherits from ``textbook.Raft``. Any other class that is right in all 
 A class that replaces further methods of ``Raft`` fails a case if it does something unsafe, or if these methods make no
 difference. If it differs in another way, its rule is tried with the textbook's methods. If the rule is right, the grade
 only shows the case under "Not reached". If it is wrong, the class is not graded.
+
+**Whole protocols** are tested by runs. Two-phase commit gets each fault at each step of a transaction, and each message
+twice. In Paxos and Raft the peers take turns: one proposes or leads, and its messages reach only some of the others.
+Peers restart between the turns, and old messages arrive late. A seed changes only the commands of the clients.
+
+A run whose scenario never occurs is "Not reached". That costs no points, but one run of each part must reach its
+scenario. Many runs miss theirs if a Paxos answers from timers, or if a Raft repeats its pre-votes from a short timer.
+Mistakes can then keep full marks.
+
+**Safe differences from the papers** pass:
+
+- A voter may refuse a repeated request, and a leader may commit an old entry that all servers have.
+- A leader may learn a newer term one message later.
+- A Paxos of four peers may take three promises and two acceptances, since these always share a peer.
+- A restarted coordinator need not finish its two-phase commit. Its exception at a late vote counts as another crash.
+- A Raft that refuses a command which is then committed gets only a warning.
+
+**The file of** ``--json`` has ``exercise``, ``passed``, ``score`` (from 0 to 1), ``file``, ``classes``, ``notes`` (with
+groupkit's warnings) and ``parts``. Each part has ``name``, ``passed`` and ``text``. ``taken`` names the methods that
+are inherited, called or copied from the textbook, except for copies of one line. A file that is not graded has the
+``score`` null, and ``error`` says why.
+
+**A whole class** is graded by ``groupkit exercises class``. Files get their original names back, so a solution can
+import helper modules. The exit status is 0 when the tables are written, even if some students have no grade.
 """
 
 # An *exercise* has *parts* (``Section``), each worth an equal share of the points. A part has *runs*: functions that

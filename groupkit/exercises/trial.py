@@ -47,6 +47,10 @@ class Trial:
     A subclass can add steps that several runs need. Do not depend on names or fields of messages, so that every correct
     solution passes, however it is written.
 
+    If ``reach`` times out with six seeds, or a search gives up, the part is "not checked" and does not pass. A file
+    that fails only such parts is not graded. A storm that checks the ``history`` fails if the solution answers no
+    request even without faults. If a solution has several classes, override ``nodes`` to say which peer runs which.
+
     Parameters
     ----------
     solution : tuple of type

@@ -61,7 +61,12 @@ class OldDiskWarning(UserWarning, GroupkitWarning):
 
 
 class OversightWarning(UserWarning, GroupkitWarning):
-    """A test passed, but it never looked at something that went wrong."""
+    """A test passed, but it never looked at something that went wrong.
+
+    Examples are a violation, a machine's exception, a failed storm, and a forgotten ``await``. With the mark ``seeds``,
+    the exception of a task that the test never awaits also gives a warning, and its failed ``assert`` fails the test.
+    That does not cover the futures of ``execute``, or tests that another plugin runs, such as anyio.
+    """
 
 
 class PredicateWarning(RuntimeWarning, GroupkitWarning):

@@ -33,7 +33,14 @@ FRAMES_OF_MESSAGES = ("messages", "timers")  # the recorder drops timers togethe
 
 
 class RowsLetGo(UserWarning, GroupkitWarning):
-    """Warns that a frame or a history lacks the beginning of the run, which the recorder has dropped."""
+    """Warns that a frame or a history lacks the beginning of the run, which the recorder has dropped.
+
+    ``timeline.dropped`` counts what is gone. Dropped messages shorten only ``messages()``, ``timers()`` and
+    ``plot.spacetime``. After rows were dropped, all frames and figures begin at ``timeline.start``. The invariant
+    ``check.Linearizable`` still checks every call, and ``diff`` compares what both runs still have.
+
+    Your calls are never dropped, so ``replay(timeline, until=600)`` gives the first ten minutes back.
+    """
 
 
 class Timeline(Recording):
@@ -629,6 +636,9 @@ class Timeline(Recording):
     @progress.shown("load")
     def load(cls, path: str | os.PathLike[str]) -> Self:
         """Reads a run that ``save`` has written. It has equal frames and an equal digest; commands are kept as text.
+
+        The file may have up to 1 GiB. Unpacked, it may have 1 GiB, or 100 times its size if that is more. A line may
+        have 256 MiB, and a value 100 levels.
 
         Parameters
         ----------

@@ -1,4 +1,22 @@
-"""Live widgets for notebooks: ``Dashboard(cluster)``, its parts, ``Replay``, ``Stepper``, ``bind`` and ``LivePlot``."""
+"""Live widgets for notebooks: ``Dashboard(cluster)``, its parts, ``Replay``, ``Stepper``, ``bind`` and ``LivePlot``.
+
+By itself, ipykernel does not deliver every move of a slider while a cell awaits, and it may run a callback on another
+thread. So ``import groupkit`` adapts the kernel, for all widgets in it:
+
+- Callbacks run on the thread of the cells. They wait while a cell computes, and run while it awaits.
+- They do not display or close the matplotlib figures of that cell. The stop button ends both the callback and the cell.
+
+For this, groupkit wraps the kernel's handling of widget messages, and adds callbacks to IPython's ``pre_run_cell`` and
+``post_run_cell``. These give each cell a handler of SIGINT, which delays the stop button until the present event of the
+simulation has ended. ipykernel 7.0 to 7.3, JupyterLite and other kernels are not adapted.
+
+With ``GROUPKIT_ADAPT_KERNEL=0``, the import does none of this. The first cluster still adds the two callbacks. On
+ipykernel 6, clicks then wait for the end of the cell. If a new version of Python or ipykernel breaks an adaptation, a
+``CompatibilityWarning`` says what no longer works.
+
+A saved notebook has a still picture of each widget, with about the newest 300 changes. The latest dashboard keeps what
+was on the screen. Other widgets keep the end of their cell, or your last click in them.
+"""
 
 # Each widget has a part in Python, which runs in the kernel, and a part in JavaScript, which runs in the browser.
 #

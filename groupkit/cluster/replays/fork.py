@@ -158,6 +158,21 @@ def fork(
     ReplayDiverged
         If the run does not repeat its recording before ``at``, for example because the code was changed.
 
+    Notes
+    -----
+    A fork plays the run from its start, so it takes about as long as the run. Its disks are in memory. It has these
+    limits:
+
+    - A run that began with data on its disks, or with ``Network(...)``, cannot be forked.
+    - The rule of a ``drop(...)`` is code, and cannot be repeated. Fork ``without`` it.
+    - ``recover()`` is recorded as the repairs that it made, so it does not repair a fault that you add in the fork.
+    - A fork warns if your recorded calls no longer fit, and ``timeline.caveat`` has the text. It cannot always notice
+      that. If your loop killed a peer after ten commits, the fork kills it at the recorded time.
+    - Sums of floats are rounded. After many sleeps of 0.1 s, your script and its fork can wake at slightly different
+      times, and have different digests. Sleep for 0.25 s, whose sums are exact.
+    - Take the rows for ``without`` from the whole run, since ``last()`` numbers its faults differently. To leave out
+      the causes of an outage, give ``timeline.faults().loc[outage.faults]``.
+
     Examples
     --------
     >>> cluster = Cluster(3, seed=7)

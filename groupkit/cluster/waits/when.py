@@ -65,6 +65,12 @@ class When(Conditions):
 
     ``async for status in group.when()`` gives every ``Status`` after the current one, in order.
 
+    Notes
+    -----
+    If a wait cannot end for a known reason, a notebook shows that reason after two seconds, and a script gets an error.
+    Otherwise a script prints what its main task waits for after a virtual hour. It then fails only if the group stands
+    still, nothing is planned or running, and no other thread is alive.
+
     Examples
     --------
     >>> group = Cluster(3, machine=Counter)["a"].group
