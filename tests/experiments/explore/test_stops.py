@@ -21,3 +21,18 @@ def test_an_invariant_that_unpacks_all_nodes_is_named_among_the_assumptions():
     result = explore(Greeter, 3, invariants=[at_most_six], down=1, settled=lambda nodes: nodes[0].greeted > 0)
     assert result.verdict == "holds"
     assert any(text.startswith("at_most_six holds while a peer is down") for text in result.assumptions)
+
+
+def test_other_ways_to_need_all_nodes_are_named_too():
+    def by_name(nodes):
+        return {node.id: node for node in nodes}.get("a").greeted <= 1
+
+    def by_count(nodes):
+        return {node.id: node.greeted for node in nodes}.get("a") <= 1
+
+    def share(nodes):
+        return nodes[0].greeted / (len(nodes) - 1) <= 1
+
+    result = explore(Greeter, 2, invariants=[by_name, by_count, share], down=1, settled=lambda nodes: True)
+    assert result.verdict == "holds"
+    assert sum("not checked there" in text for text in result.assumptions) == 3
