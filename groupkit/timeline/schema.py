@@ -101,7 +101,7 @@ ROWS: Final[RowFields] = {  # of groupkit's Raft
 }
 NODE_ROWS: Final[RowFields] = {  # of users' own protocols
     **{kind: ROWS[kind] for kind in ("log", "call", "caller", "fault", "violation", "stall", "pace", "print")},
-    "state": {"role": role, "term": optional(number), "leader": optional(name)},
+    "state": {"role": role, "term": optional(number), "leader": optional(text)},  # a node may have "" for none
     "committed": {"index": number},
     "values": {"values": several(fields(text, decode))},  # (name, value) of each attribute that the node shows
 }

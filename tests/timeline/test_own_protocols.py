@@ -157,3 +157,9 @@ def test_outages_warns_if_the_nodes_show_no_leader(attributes: dict[str, Any]) -
 def test_the_plot_of_the_logs_names_what_the_nodes_lack(attributes: dict[str, Any], missing: str) -> None:
     with pytest.raises(ValueError, match=f", but {missing}; plot.spacetime"):
         plot.logs(lacking(**attributes))
+
+
+def test_a_run_with_an_empty_text_for_no_leader_loads(tmp_path: Path) -> None:
+    timeline = lacking(role="follower", term=0, leader="")
+    timeline.save(tmp_path / "run.jsonl.gz")
+    assert Timeline.load(tmp_path / "run.jsonl.gz").digest() == timeline.digest()
