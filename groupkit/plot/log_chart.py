@@ -14,6 +14,7 @@ from groupkit.plain import cut
 from groupkit.plot.axes import literal
 from groupkit.plot.checks import check_run
 from groupkit.plot.scene import Scene, StyleOptions, add_lanes, add_legend, add_title, height_of, make_scene
+from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.state import committed_steps, entries_at
 from groupkit.timeline.pictures.colours import term_colour
 from groupkit.timeline.protocols import attributes_of
@@ -131,9 +132,9 @@ def _moment(timeline: Timeline, at: float | None, start: float | None, end: floa
     if start is not None and end is not None and not start <= end:
         raise ValueError(f"the window from {start:g} s to {end:g} s is empty: give start before end")
     moment = last if at is None else float(at)
-    if not timeline.start <= moment <= timeline.end:
+    if not timeline.start - SAME <= moment <= timeline.end + SAME:
         raise ValueError(f"at={moment:g} is outside the run, which goes from {timeline.start:g} to {timeline.end:g} s")
-    return moment
+    return min(max(moment, timeline.start), timeline.end)
 
 
 def _index_range(

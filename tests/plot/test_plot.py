@@ -412,3 +412,13 @@ def test_a_window_without_a_won_election_has_the_usual_margin(story: Make) -> No
     for ax in both:
         ax.figure.canvas.draw()
     assert both[1].get_position().x0 == pytest.approx(both[0].get_position().x0, abs=0.005)
+
+
+def test_logs_at_the_end_of_ten_small_steps() -> None:
+    async def main() -> Timeline:
+        cluster = Cluster(1)
+        for _ in range(10):
+            await cluster.clock.advance(0.1)
+        return cluster.timeline
+
+    assert plot.logs(play(main), at=1).get_title("left") == "Logs at 1 s"
