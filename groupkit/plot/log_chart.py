@@ -91,6 +91,8 @@ def logs(
             cells.append(LogCell(index, lane_of[peer], log.entry(index), index <= log.last, is_committed))
     _draw_boxes(scene, cells)
     _write_texts(scene, cells, commands or "term" not in scene.has)
+    if first <= longest:
+        last = min(last, longest)
     part = f", indexes {first} to {last} of {longest}" if last - first + 1 < longest else ""
     add_title(scene, f"Logs at {moment:.4g} s{part}")
     add_legend(scene, _legend(scene, cells))

@@ -422,3 +422,15 @@ def test_logs_at_the_end_of_ten_small_steps() -> None:
         return cluster.timeline
 
     assert plot.logs(play(main), at=1).get_title("left") == "Logs at 1 s"
+
+
+def test_logs_with_indexes_beyond_their_end() -> None:
+    class Eight(Node):
+        def __init__(self) -> None:
+            self.term, self.log = 1, [(1, "x")] * 8
+
+    async def main() -> Timeline:
+        return Cluster(1, node=Eight).timeline
+
+    for last in (9, 30):
+        assert plot.logs(play(main), indexes=(5, last)).get_title("left").endswith("indexes 5 to 8 of 8")
