@@ -639,6 +639,7 @@ class Timeline(Recording):
 
         The file may have up to 1 GiB. Unpacked, it may have 1 GiB, or 100 times its size if that is more. A line may
         have 256 MiB, and a value 100 levels.
+        In ``messages(details=True)``, a field that was a list comes back as a tuple.
 
         Parameters
         ----------
