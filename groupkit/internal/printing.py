@@ -184,7 +184,9 @@ class _StdoutStandIn:
         self.stream = stream  # None in a program without a console
         self.users = 0
 
-    def write(self, text: str) -> int:
+    def write(self, text: object) -> int:
+        if not isinstance(text, str):  # click tries ``write(b"")``, and if that works, it writes only bytes
+            raise TypeError(f"write() argument must be str, not {type(text).__name__}")
         capture = _thread.capture
         if capture is not None:
             capture.text += text

@@ -108,3 +108,8 @@ def test_events_run_in_the_context_of_the_cell_that_caused_them_and_not_of_one_t
 
     in_wall_time(main)
     assert seen == ["writer"] * 3
+
+
+def test_a_silenced_stdout_refuses_bytes_like_any_text_stream():
+    with silence(), pytest.raises(TypeError, match="must be str, not bytes"):
+        sys.stdout.write(b"")
