@@ -105,14 +105,14 @@ class AppTimers:
             context = copy_context() if context is None else context
             return outside_apps(self.loop.call_soon, callback, *arguments, context=context)
         delay = max(delay, MIN_DELAY) if delay > 0 else 0  # with 0, the timer fires at the present virtual time
-        return self._add_timer(self.time() + delay, callback, arguments, context)
+        return self._add_timer(self.time() + float(delay), callback, arguments, context)
 
     def call_at(self, when: float, callback: Any, *arguments: Any, context: Context | None = None) -> Timer:
         """Calls ``callback`` when the peer's clock shows ``when``.
 
         Unlike ``call_later(0, ...)``, it always waits for at least ``MIN_DELAY``. A tiny delay can be rounded away in
         ``time() + delay``, and a loop of such calls must still advance the time."""
-        return self._add_timer(max(when, self.time() + MIN_DELAY), callback, arguments, context)
+        return self._add_timer(max(float(when), self.time() + MIN_DELAY), callback, arguments, context)
 
     def run_in_executor(self, executor: Any, func: Any, *arguments: Any) -> Any:
         """Runs ``func`` on a thread, and blocks meanwhile. If virtual time passed, every timeout could end first."""

@@ -295,3 +295,21 @@ def test_a_mock_of_the_user_stays(monkeypatch):
 
     monkeypatch.setattr(random, "random", lambda: 0.25)
     assert in_an_app(body) == [0.25]
+
+
+def test_a_delay_of_numpy_leaves_the_virtual_time_a_float():
+    import numpy as np
+
+    async def main():
+        cluster, times = Cluster(1, app_time="virtual"), []
+
+        @cluster.on_each_peer
+        async def app(group):
+            await asyncio.sleep(np.float32(0.5))
+            times.append(cluster.clock.now)
+            asyncio.get_running_loop().call_at(np.float32(1), lambda: times.append(cluster.clock.now))
+
+        await cluster.clock.advance(2)
+        return times
+
+    assert [(type(now), now) for now in asyncio.run(main())] == [(float, 0.5), (float, 1.0)]
