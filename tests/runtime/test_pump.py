@@ -291,3 +291,14 @@ def test_the_clock_keeps_its_pace_after_steps_that_outlast_the_pause() -> None:
         assert loop.time() - wall == pytest.approx(1, abs=0.05)
 
     in_wall_time(main)
+
+
+def test_a_cancelled_step_runs_no_event() -> None:
+    async def main() -> None:
+        clock = Cluster(3).clock
+        clock.pause()
+        clock.step(5).cancel()
+        await clock.advance(0.5)
+        assert clock.now == 0.5
+
+    asyncio.run(main())
