@@ -139,24 +139,24 @@ class Stream:
         self._what = what
         self._last = last
         self._values: deque[Any] = deque()  # pushed, and not taken yet
-        self._wait: Wait[None] | None = None  # ``__anext__`` awaits it while there is no value
+        self._waits: list[Wait[None]] = []  # one for each task that waits in ``__anext__``
         self._error: BaseException | None = None
 
     def push(self, value: Any) -> None:
-        """Adds a value, and wakes the task that waits for one."""
+        """Adds a value, and wakes the tasks that wait for one."""
         if self._last is not None:
             if value == self._last:
                 return
             self._last = value
         self._values.append(value)
-        if self._wait is not None:
-            self._wait.resolve(None)
+        for wait in self._waits:
+            wait.resolve(None)
 
     def fail(self, error: BaseException) -> None:
         """Ends the stream: it raises ``error`` after its last value."""
         self._error = error
-        if self._wait is not None:
-            self._wait.resolve(None)
+        for wait in self._waits:
+            wait.resolve(None)
 
     def __aiter__(self) -> Stream:
         return self
@@ -168,7 +168,11 @@ class Stream:
         while not self._values:
             if self._error is not None:
                 raise self._error
-            self._wait = RevealingWait(self._pump, self._what, CONDITION)
-            await self._wait
+            wait: Wait[None] = RevealingWait(self._pump, self._what, CONDITION)
+            self._waits.append(wait)
+            try:
+                await wait
+            finally:
+                self._waits.remove(wait)
         self._pump.reactions.note_read(CONDITION)
         return self._values.popleft()

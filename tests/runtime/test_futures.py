@@ -162,3 +162,14 @@ async def test_nothing_moves_while_nothing_waits() -> None:
     cluster["a"].group.when().leader_changed()
     await asyncio.sleep(0.02)
     assert cluster.clock.now == before
+
+
+@virtual
+async def test_two_tasks_may_share_an_iterator() -> None:
+    cluster, _ = await led()
+    group = cluster[cluster.leader()].group
+    await group.execute(INC(1))
+    changes = aiter(group.when().committed())
+    tasks = [asyncio.ensure_future(anext(changes)) for _ in range(2)]
+    indexes = [await group.execute(INC(1)) for _ in range(3)]
+    assert [task.result() for task in tasks] == indexes[:2]
