@@ -19,7 +19,7 @@ from types import CodeType
 from typing import Final, NamedTuple
 
 from groupkit.codegen.call_effects import DEFINITION_NODES, CallEffects, _executed_nodes, root_name
-from groupkit.internal.bytecode import globals_read, globals_set
+from groupkit.internal.bytecode import globals_read, globals_read_outside_functions, globals_set
 
 BLOCKS: Final = ast.If | ast.For | ast.AsyncFor | ast.While | ast.With | ast.AsyncWith | ast.Match
 FUTURE_IMPORT: Final = "from __future__ import annotations"
@@ -33,6 +33,7 @@ class Statement(NamedTuple):
     text: str
     code: CodeType
     block: bool  # such as ``if`` or ``for``: its text does not show which values it has set
+    inputs: dict[str, list[int]]  # the ``positions`` that the names which it reads had when it ran
 
 
 class MainModule:
@@ -91,12 +92,13 @@ class MainModule:
         position = len(self.statements)
         code = compiled(text, self.lazy)
         text = f"\n\n{text}\n\n" if isinstance(node, DEFINITION_NODES) else text
-        self.statements.append(Statement(text, code, isinstance(node, BLOCKS)))
+        names = [part for part in _executed_nodes(node) if isinstance(part, ast.Name)]
+        read = {name.id for name in names if isinstance(name.ctx, ast.Load)}.intersection(globals_read(code))
+        inputs = {name: list(self.positions.get(name, [])) for name in read.union(globals_read_outside_functions(code))}
+        self.statements.append(Statement(text, code, isinstance(node, BLOCKS), inputs))
         changed = {*self._changed(node), *(self._effects.changed_by(node) if ended else ())}
         if isinstance(node, ast.Assign | ast.AnnAssign | ast.ClassDef):  # ``x = x + 1`` and ``class A(A)`` are changes
-            names = [part for part in _executed_nodes(node) if isinstance(part, ast.Name)]
-            read = {name.id for name in names if isinstance(name.ctx, ast.Load)}
-            changed |= read.intersection(globals_read(code), globals_set(code))
+            changed |= read.intersection(globals_set(code))
         self._effects.note(node, {*globals_read(code), *globals_set(code)})
         for name in changed:
             self.positions.setdefault(name, []).append(position)

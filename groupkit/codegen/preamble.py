@@ -190,11 +190,20 @@ class Preamble:
             is_set_by_python = name.startswith("__")  # such as ``__name__``
             if not (may_come_from_star_import or is_set_by_python):
                 self._missing.append(name)
+        self._copy_positions(main, positions)
+
+    def _copy_positions(self, main: MainModule, positions: list[int]) -> None:
+        """Copy the statements at these ``positions``, and provide the names that they read."""
         for position in positions:
             if (position, "") not in self._texts:
                 self._texts[position, ""] = main.statements[position].text
                 for used in globals_read(main.statements[position].code):
                     self._add_global("__main__", used)
+                    # After ``n = 3``, ``x = n + 4`` and ``n = 5``, the statement of ``x`` needs the first ``n``.
+                    inputs = main.statements[position].inputs.get(used, [])
+                    replaced = [earlier for earlier in inputs if earlier not in main.positions[used]]
+                    if not any(main.statements[earlier].block for earlier in replaced):
+                        self._copy_positions(main, replaced)
 
     def _add_local(self, name: str, value: Any, position: float = _AFTER_STATEMENTS) -> None:
         """Define ``name`` from its current value, at ``position`` among the copied statements."""

@@ -50,6 +50,11 @@ def globals_read(code: CodeType) -> tuple[str, ...]:
     return _names(code, *_READ_GLOBAL)
 
 
+def globals_read_outside_functions(code: CodeType) -> tuple[str, ...]:
+    """Returns the names that the statements of a module read, without those in the bodies of their functions."""
+    return _names(code, "LOAD_NAME")
+
+
 def globals_set(code: CodeType) -> tuple[str, ...]:
     """Returns the names that the statements of a module define."""
     return tuple(

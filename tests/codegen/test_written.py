@@ -143,3 +143,10 @@ def test_a_script_runs_a_line_of_several_statements_once() -> None:
 def test_a_script_has_deletions_and_the_changes_of_a_deque() -> None:
     assert x_in_printed_script("x = {1: 1, 2: 2}\ndel x[2]") == {1: 1}
     assert list(x_in_printed_script("from collections import deque\nx = deque()\nx.append(1)")) == [1]
+
+
+def test_a_script_has_a_definition_that_was_replaced_after_its_use() -> None:
+    assert x_in_printed_script("n = 3\nx = n + 4\nn = 5") == 7
+    assert x_in_printed_script("n = 3\nx = [n for _ in 'ab']\nfor n in range(2): pass") == [3, 3]
+    assert x_in_printed_script("import math\ndef f(n=math.floor(7.5)): return n\nimport math\nx = f()") == 7
+    assert x_in_printed_script("from enum import Enum\nclass A(Enum): n = 7\nfrom enum import Enum\nx = A.n.value") == 7
