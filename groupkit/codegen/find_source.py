@@ -44,6 +44,7 @@ class MainModule:
         self.statements: list[Statement] = []
         self.positions: dict[str, list[int]] = {}  # for each name, the positions in ``statements`` that make its value
         self.lazy = False  # whether ``from __future__ import annotations`` has run
+        self._submodules: dict[str, dict[str, int]] = {}  # by package: the position of each ``import package.module``
         self._effects = CallEffects(self.variables)
         for cell in self._cells():
             with suppress(SyntaxError, ValueError):  # IPython also keeps cells that do not compile
@@ -103,6 +104,13 @@ class MainModule:
         for name in changed:
             self.positions.setdefault(name, []).append(position)
         self.positions |= {name: [position] for name in globals_set(code) if name not in changed}
+        for alias in node.names if isinstance(node, ast.Import) else ():
+            if alias.asname is None:  # ``import xml.sax`` defines ``xml`` again, but ``import xml.dom`` is still needed
+                package, _, submodule = alias.name.partition(".")
+                imported = self._submodules.setdefault(package, {})
+                if submodule and alias.name in sys.modules:  # a notebook also keeps an import that has failed
+                    imported[submodule] = position
+                self.positions[package] = sorted({*imported.values(), position})
         if isinstance(node, ast.ImportFrom) and node.names[0].name == "*":  # may define anything
             self.positions.setdefault("*", []).append(position)
 

@@ -150,3 +150,12 @@ def test_a_script_has_a_definition_that_was_replaced_after_its_use() -> None:
     assert x_in_printed_script("n = 3\nx = [n for _ in 'ab']\nfor n in range(2): pass") == [3, 3]
     assert x_in_printed_script("import math\ndef f(n=math.floor(7.5)): return n\nimport math\nx = f()") == 7
     assert x_in_printed_script("from enum import Enum\nclass A(Enum): n = 7\nfrom enum import Enum\nx = A.n.value") == 7
+
+
+def test_a_script_imports_each_submodule() -> None:
+    main = ModuleType("__main__")
+    main.In = ["import os.misspelt", "import os.path\nimport os\ndef get(): return os.path"]
+    exec(main.In[1], vars(main))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setitem(sys.modules, "__main__", main)
+        assert Preamble([main.get], MainModule()).lines([])[0].startswith("import os.path\nimport os\n")
