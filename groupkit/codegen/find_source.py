@@ -10,6 +10,7 @@ import __future__
 
 import ast
 import linecache
+import re
 import sys
 from collections import deque
 from collections.abc import Iterator
@@ -57,7 +58,7 @@ class MainModule:
 
     def _read(self, cell: str) -> None:
         """Add the statements of a cell that have run. A ``%%time`` cell counts as its body."""
-        lines, running = cell.splitlines(), self._running_line(cell)
+        lines, running = re.split(r"\r\n?|\n", cell), self._running_line(cell)  # ``splitlines`` knows more line ends
         for node in ast.parse(cell).body:
             if node.lineno > running:
                 break

@@ -159,3 +159,7 @@ def test_a_script_imports_each_submodule() -> None:
     with pytest.MonkeyPatch.context() as patch:
         patch.setitem(sys.modules, "__main__", main)
         assert Preamble([main.get], MainModule()).lines([])[0].startswith("import os.path\nimport os\n")
+
+
+def test_a_form_feed_does_not_shift_the_lines_of_a_script() -> None:
+    assert x_in_printed_script("\f\nx = [\n'a\u2028b']") == ["a\u2028b"]
