@@ -254,12 +254,17 @@ def _guessed_arguments(value: Any) -> Arguments | None:
         return None
     in_order = True  # no parameter was skipped so far, so arguments need no names
     for parameter in parameters:
-        if parameter.kind in (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD):
-            continue
         names = [name for name in (parameter.name, f"_{parameter.name}") if hasattr(value, name)]
-        if names:
+        kept = getattr(value, names[0]) if names else None
+        if parameter.kind is Parameter.VAR_POSITIONAL:
+            if in_order and isinstance(kept, tuple | list):
+                arguments += _positional(*kept)
+        elif parameter.kind is Parameter.VAR_KEYWORD:
+            if isinstance(kept, dict) and all(str(key).isidentifier() and key not in dict(arguments) for key in kept):
+                arguments += kept.items()
+        elif names:
             by_name = parameter.kind is Parameter.KEYWORD_ONLY or not in_order
-            arguments.append((parameter.name if by_name else "", getattr(value, names[0])))
+            arguments.append((parameter.name if by_name else "", kept))
         elif parameter.default is Parameter.empty:
             return None
         else:

@@ -163,3 +163,11 @@ def test_a_script_imports_each_submodule() -> None:
 
 def test_a_form_feed_does_not_shift_the_lines_of_a_script() -> None:
     assert x_in_printed_script("\f\nx = [\n'a\u2028b']") == ["a\u2028b"]
+
+
+def test_an_object_is_written_with_its_starred_arguments() -> None:
+    class Batch:
+        def __init__(self, first: int, *rest: int, **options: int) -> None:
+            self.first, self.rest, self._options = first, rest, options
+
+    assert written(Batch(1, 2, 3, limit=4)) == "Batch(1, 2, 3, limit=4)"
