@@ -43,7 +43,7 @@ from groupkit.codegen.call_effects import OTHER_MODULE
 from groupkit.codegen.find_source import FUTURE_IMPORT, LAZY_ANNOTATIONS, MainModule, compiled
 from groupkit.codegen.import_paths import import_line, path_lines
 from groupkit.codegen.source_writer import SourceWriter, lambda_source
-from groupkit.internal.bytecode import globals_read
+from groupkit.internal.bytecode import globals_read, imports
 from groupkit.plain import class_name, short_repr
 
 STRING: Final = r"""'(?:[^'\\\n]|\\.)*'|"(?:[^"\\\n]|\\.)*\""""  # matches a string literal in one line
@@ -63,6 +63,7 @@ class Preamble:
         self._main = main
         self._lazy = main is not None and main.lazy  # whether ``from __future__ import annotations`` is needed
         self._imports: dict[str, dict[str, None]] = {}  # names by module
+        self._copied_imports: list[str] = []  # the modules that copied statements import
         # The source of the definitions, by (position in ``main``, name). Copied statements have the name "".
         self._texts: dict[tuple[float, str], str] = {}
         self._missing: list[str] = []  # the names that cannot be defined
@@ -122,7 +123,7 @@ class Preamble:
         unwritten = dict.fromkeys(short_repr(value, 60).replace("\n", " ") for value in self._writer.unwritten)
         return [
             *([FUTURE_IMPORT] if self._lazy and definitions else []),
-            *(path_lines(self._imports) if self._main else []),
+            *(path_lines([*self._imports, *self._copied_imports]) if self._main else []),
             *[line for line in modules if line not in texts],
             *first,
             *self._import_lines(first),
@@ -197,6 +198,7 @@ class Preamble:
         for position in positions:
             if (position, "") not in self._texts:
                 self._texts[position, ""] = main.statements[position].text
+                self._copied_imports += imports(main.statements[position].code)
                 for used in globals_read(main.statements[position].code):
                     self._add_global("__main__", used)
                     # After ``n = 3``, ``x = n + 4`` and ``n = 5``, the statement of ``x`` needs the first ``n``.

@@ -117,3 +117,13 @@ def test_in_a_notebook(tmp_path):
             assert_repeats(tmp_path)
             again = front.finish(front.start(front.run("print(result.cell)")))
             assert "the limit is seven" in front.answers(again, "error")[0]["evalue"]
+
+
+@pytest.mark.slow
+def test_a_copied_import_finds_its_file_from_another_folder(tmp_path):
+    (tmp_path / "src").mkdir()
+    (tmp_path / "src/limits.py").write_text("N = 7", encoding="utf-8")
+    source = f"{START}from limits import N\nreport(lambda c: start(c, N))"
+    (tmp_path / "src/mine.py").write_text(source, encoding="utf-8")
+    assert not python(tmp_path, "src/mine.py").stderr
+    assert_repeats(tmp_path)
