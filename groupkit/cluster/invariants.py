@@ -116,6 +116,7 @@ class InvariantMonitor:
         self.first_broken: tuple[Any, AssertionError | None] | None = None
         # A storm watches whether users' functions read the real clock. That is slow, so only 1 check in 97 is watched.
         self._watched = cycle([True] + [False] * 96)
+        self._checking = False  # whether a user's function is running
 
     def watch(self, invariants: Sequence[Invariant]) -> None:
         """Check ``invariants`` now and after every event."""
@@ -148,10 +149,20 @@ class InvariantMonitor:
         # - Otherwise ``call`` patches the modules. A watched check always needs ``call``, which starts the watcher.
         watched = clocks.given is not None and next(self._watched)
         already_patched = self._run.pump.in_turn and self._invariants
-        if clocks.given is None or (already_patched and not watched):
-            self._check_all(nodes)
-        else:
-            clocks.outside_apps().call(self._check_all, nodes, watched=watched)
+        was_checking, self._checking = self._checking, True
+        try:
+            if clocks.given is None or (already_patched and not watched):
+                self._check_all(nodes)
+            else:
+                clocks.outside_apps().call(self._check_all, nodes, watched=watched)
+        finally:
+            self._checking = was_checking
+
+    def weak_query_answered(self) -> None:
+        """Check now if an invariant reads the history. Such an answer needs no event, and none may follow it."""
+        # An invariant or a condition may make a weak query itself, and must not be called again by that.
+        if not self._checking and any("history" in wanted for _, wanted in self._invariants):
+            self.check()
 
     def _check_all(self, nodes: Nodes) -> None:
         if nodes:  # at least one peer is up

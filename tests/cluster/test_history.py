@@ -135,3 +135,22 @@ async def test_a_machine_that_takes_its_query_apart_changes_no_history() -> None
     cluster = Cluster(1, machine=Echo)
     await cluster["a"].group.query({"say": 7})
     assert [(call.input, call.output) for call in cluster.history()] == [({"say": 7}, 7)]
+
+
+@virtual
+async def test_an_invariant_sees_a_stale_read_that_is_the_last_call_of_a_run() -> None:
+    cluster, leader = await led(machine=Register, invariants=[check.Linearizable(check.RegisterModel())])
+    follower = next(peer for peer in cluster if peer != leader)
+    await cluster[leader].group.execute(Register.Write(1))
+    assert (await follower.group.query(Register.Read(), "weak")).result is None
+    await cluster.close()
+    assert len(cluster.violations) == 1
+
+
+@virtual
+async def test_a_condition_may_make_a_weak_query_while_the_history_is_checked() -> None:
+    cluster = Cluster(1, machine=Register, invariants=[check.Linearizable(check.RegisterModel())])
+    group = cluster["a"].group
+    group.execute(Register.Write(1))
+    await cluster.when().holds(lambda nodes: group.query(Register.Read(), "weak").result() == 1, timeout=10)
+    assert not cluster.violations

@@ -105,6 +105,8 @@ def ask(member: Member, query: Any, consistency: Consistency | str, timeout: flo
 
     if level is Consistency.WEAK:
         answer()
+        if run.changes is not None and run.world.corrected:
+            run.changes.monitor.weak_query_answered()
         return wait
     if after is not None:
         set_timeout(run.pump, wait, after, time_out)
