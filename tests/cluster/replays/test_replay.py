@@ -415,3 +415,14 @@ async def test_commands_are_found_beside_the_class_of_a_partial(tmp_path: Path) 
     await cluster[leader].group.execute(Box(1))
     cluster.timeline.save(tmp_path / "run.gz")
     assert replay(Timeline.load(tmp_path / "run.gz"), machine=partial(Wall))[leader].node.machine.painted == [Box(1)]
+
+
+@virtual
+async def test_a_replay_makes_the_calls_of_its_last_moment_despite_rounding() -> None:
+    cluster = Cluster(3)
+    for _ in range(3):
+        await cluster.clock.sleep(0.1)  # the sum is 0.30000000000000004
+    cluster.kill("a")
+    await cluster.clock.sleep(1)
+    assert not replay(cluster.timeline, until=0.3)["a"].alive
+    assert replay(cluster.timeline, until=0.3 - 1e-9)["a"].alive
