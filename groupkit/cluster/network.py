@@ -584,6 +584,11 @@ class Network(HelpfulHandle):
             ``at(1, cluster.add_peer)``, ``at(2, group.execute, command)``.
         *arguments
             The arguments of the fault or of the function.
+
+        Notes
+        -----
+        "recover", "add_peer", "set_loss", and "set_latency" with a peer count as functions. A function runs after the
+        faults that are planned for the same time. So ``at(2, "recover")`` also ends ``at(2, "kill", "a")``.
         """
         after = seconds(seconds_from_now, "at(seconds, ...)", zero=True)
         verb = self._verb_or_function(verb, arguments)
