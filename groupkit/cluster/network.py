@@ -589,6 +589,9 @@ class Network(HelpfulHandle):
         -----
         "recover", "add_peer", "set_loss", and "set_latency" with a peer count as functions. A function runs after the
         faults that are planned for the same time. So ``at(2, "recover")`` also ends ``at(2, "kill", "a")``.
+
+        A recording has only the calls that a function has made. So a function that is still to come at the end of a
+        replay, or of the recording of a fork, does not run there.
         """
         after = seconds(seconds_from_now, "at(seconds, ...)", zero=True)
         verb = self._verb_or_function(verb, arguments)
