@@ -507,7 +507,8 @@ class Network(HelpfulHandle):
     def set_loss(self, loss: float, peer: Any = None) -> None:
         """Set the packet loss of all links, or of one peer's, until ``recover()`` or ``set_loss(0)``.
 
-        ``timeline.faults()`` gets a row "link" for each direction. A peer that is added later has links without loss.
+        ``timeline.faults()`` gets a row "link" for each direction that changes, and a ``fork`` sets only those.
+        A peer that is added later has links without loss.
 
         Parameters
         ----------
