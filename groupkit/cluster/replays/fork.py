@@ -144,7 +144,8 @@ def fork(
         Your protocol, if the recording comes from a file: the class, function or dict that ``Cluster`` was given.
     invariants : list of functions, optional
         Functions of the nodes that must always hold, see ``Cluster``. The default is those of the recording; a file has
-        none. A function shares its closure and its global variables with the original run.
+        none. A function shares its closure and its global variables with the original run. An object is copied, even
+        if you give it here.
     pace : float, optional
         Virtual seconds per second of wall time, once the clock is resumed. The default is as for ``Cluster``.
 
