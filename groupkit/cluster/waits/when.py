@@ -394,7 +394,7 @@ class ClusterWhen(Conditions, HelpfulHandle):
         """Waits until all live, linked peers follow one leader and have the same committed index.
 
         In groupkit's own Raft, a new leader first has to commit the entries of earlier leaders. So these peers then
-        have every acknowledged write.
+        have every acknowledged write, unless they are a minority that still follows a replaced leader.
         """
         self._changes.protocol.require_attributes("converged()", *ELECTION_ATTRIBUTES, "committed")
         wait = self._future("converged()", timeout, writes=Writes.UNKNOWN)
