@@ -13,7 +13,6 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from enum import Enum
 from functools import partial
-from itertools import permutations
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Never, Self
 
@@ -27,7 +26,7 @@ from groupkit.cluster.protocols.raft import RaftProtocol
 from groupkit.cluster.protocols.raft_cluster import RaftCluster
 from groupkit.cluster.run import VERBS, Run
 from groupkit.cluster.waits.standstill import standstill
-from groupkit.internal.arguments import check_function, check_switch, fraction, latency_range, seconds
+from groupkit.internal.arguments import check_function, check_switch, latency_range, seconds
 from groupkit.internal.interruptible import interruptible
 from groupkit.plain import PeerId
 from groupkit.runtime.clock import Clock, checked_pace
@@ -497,18 +496,13 @@ class Network(HelpfulHandle):
         """
         if peer is None:
             self._run.do("set_latency", latency)
-            return
-        bounds = None if latency is None else latency_range(latency)
-        for link in self._links_of(peer, "set_latency"):
-            low, high = bounds or self._world.built.between(link.src, link.dst)
-            if (link.low, link.span) != (low, high - low):
-                self._run.do("link", link.src, link.dst, "latency", (low, high))
+        else:
+            self._set_links("set_latency", latency, peer)
 
     def set_loss(self, loss: float, peer: Any = None) -> None:
         """Set the packet loss of all links, or of one peer's, until ``recover()`` or ``set_loss(0)``.
 
-        ``timeline.faults()`` gets a row "link" for each direction that changes, and a ``fork`` sets only those.
-        A peer that is added later has links without loss.
+        ``timeline.faults()`` gets a row "link" for each direction. A peer that is added later has links without loss.
 
         Parameters
         ----------
@@ -517,17 +511,12 @@ class Network(HelpfulHandle):
         peer : str or Peer, optional
             Sets only the links of this peer, in both directions.
         """
-        loss = fraction(loss, "loss")
-        for link in self._links_of(peer, "set_loss"):
-            if link.loss != loss:
-                self._run.do("link", link.src, link.dst, "loss", loss)
+        self._set_links("set_loss", loss, peer)
 
-    def _links_of(self, peer: Any, call: str) -> list[links.SimLink]:
-        """Returns both directions of each link of ``peer``, or of all links for None. ``call`` is for errors."""
-        self._pump.check_caller(call)
-        name = None if peer is None else faults.name_of(self._world, peer)
-        pairs = permutations(sorted(self._world.processes), 2)
-        return [self._world.link(*pair) for pair in pairs if name is None or name in pair]
+    def _set_links(self, verb: str, value: Any, peer: Any) -> None:
+        self._pump.check_caller(verb)
+        for arguments in faults.for_each_link(self._world, verb, value, peer):
+            self._run.do("link", *arguments)
 
     def random_faults(self, seed: int = FAULT_SEED) -> None:
         """Kill, freeze, isolate and cut peers at random, until ``end_random_faults()``.
@@ -588,30 +577,28 @@ class Network(HelpfulHandle):
 
         Notes
         -----
-        "recover", "add_peer", "set_loss", and "set_latency" with a peer count as functions. A function runs after the
+        "recover" and "add_peer" count as functions. A function runs after the
         faults that are planned for the same time. So ``at(2, "recover")`` also ends ``at(2, "kill", "a")``.
 
         A recording has only the calls that a function has made. So a function that is still to come at the end of a
         replay, or of the recording of a fork, does not run there.
         """
         after = seconds(seconds_from_now, "at(seconds, ...)", zero=True)
-        verb = self._verb_or_function(verb, arguments)
+        verb = self._verb_or_function(verb)
         if callable(verb):
             self._call_at(after, verb, arguments)
             return
-        calls = self._checked_faults("at", verb, arguments, after)
+        verb, calls = self._checked_faults("at", verb, arguments, after)
         self._pump.check_caller(f"at({after:g}, {verb!r})")
         if verb == "random_faults" and not arguments:
             note_default_faults()
         for checked in calls:
             self._run.plan(verb, checked, after)
 
-    def _verb_or_function(self, verb: Any, arguments: tuple[Any, ...]) -> Any:
+    def _verb_or_function(self, verb: Any) -> Any:
         """Returns the name of a fault, or else a function: ``self.kill`` gives "kill", "recover" gives the method."""
-        if getattr(verb, "__self__", None) is self and verb.__name__ in VERBS:
-            verb = verb.__name__
-        if verb == "set_loss" or (verb == "set_latency" and len(arguments) > 1):  # these set the links one by one
-            return getattr(self, verb)
+        if getattr(verb, "__self__", None) is self and verb.__name__ in (*VERBS, "set_loss"):
+            return verb.__name__
         if verb in ("recover", "add_peer") and hasattr(self, verb):  # not in ``VERBS``; only a cluster adds peers
             return getattr(self, verb)
         return verb
@@ -626,13 +613,6 @@ class Network(HelpfulHandle):
             )
         if isinstance(owner, Handle):  # a method of groupkit, such as ``group.execute``
             check_function(function, f"at(seconds, {name}, ...) calls {name}(...)", *arguments)
-            if owner is self and name in ("set_loss", "set_latency"):  # refused now, as for any other fault
-                value, *peer = arguments
-                self._links_of(peer[0] if peer else None, name)
-                if name == "set_loss":
-                    fraction(value, "loss")
-                else:
-                    faults.check_latency(self._world, value)
             # Every function gets the network first. For a method of this network, that is its ``self``.
             if owner is self:
                 function = getattr(type(self), name)
@@ -669,29 +649,35 @@ class Network(HelpfulHandle):
             The arguments of the fault or of the function.
         """
         loop = self._pump.loop_for_threads()
-        verb = verb if callable(verb) else self._verb_or_function(verb, arguments)
+        verb = verb if callable(verb) else self._verb_or_function(verb)
         if callable(verb):
             check_function(verb, "post(function, ...) calls it with the arguments that follow", *arguments)
             loop.call_soon_threadsafe(posted_calls.call, self._pump, verb, arguments)
         else:
-            for checked in self._checked_faults("post", verb, arguments):
+            verb, calls = self._checked_faults("post", verb, arguments)
+            for checked in calls:
                 loop.call_soon_threadsafe(self._do_posted, verb, checked)
 
     def _checked_faults(
         self, call: str, verb: str, arguments: tuple[Any, ...], after: float = 0.0
-    ) -> list[tuple[Any, ...]]:
-        """Checks a fault that comes later. Returns its arguments as plain data, once for each peer that it hits.
+    ) -> tuple[str, list[tuple[Any, ...]]]:
+        """Checks a fault that comes later. Returns its verb, and plain arguments for each peer or link that it hits.
 
         ``call`` is "at" or "post", for the errors.
         """
         if not isinstance(verb, str):
             hint = ". A call with brackets is made at once: leave them out" if verb is None else ""
             raise TypeError(f"{call}(...) takes the name of a verb in quotes, or a function, not {verb!r}{hint}")
+        if verb == "set_latency" and arguments[1:] == (None,):
+            arguments = arguments[:1]
+        if verb == "set_loss" or (verb == "set_latency" and len(arguments) > 1):
+            check_function(getattr(self, verb), f"{call}(...) calls {verb} with the arguments that follow", *arguments)
+            return "link", faults.for_each_link(self._world, verb, *arguments)
         if verb not in VERBS:
             raise ValueError(f"{call}(...) knows no verb {verb!r}; it knows {', '.join(VERBS)}")
         world = self._world
         calls = faults.for_each_peer(world, verb, arguments)
-        return [faults.check_later(world, verb, VERBS[verb], given, world.now + after) for given in calls]
+        return verb, [faults.check_later(world, verb, VERBS[verb], given, world.now + after) for given in calls]
 
     def _do_posted(self, verb: str, checked: tuple[Any, ...]) -> None:
         if self._pump.closed:

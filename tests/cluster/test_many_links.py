@@ -42,6 +42,19 @@ async def test_loss_and_latency_of_all_links_or_one_peers_against_a_dict(seed):
     assert settings(other) == settings(cluster) == built
 
 
+@virtual
+async def test_a_fork_without_one_call_has_all_links_of_a_later_and_of_a_planned_call():
+    cluster = Cluster(4)
+    cluster.set_loss(0.3, "a")
+    await cluster.clock.sleep(1)
+    cluster.set_loss(0.3)
+    cluster.at(1, cluster.set_latency, 0.2, "b")
+    other = fork(cluster.timeline, without=cluster.timeline.faults().query("time == 0"))
+    for each in (cluster, other):
+        await each.clock.advance(3)
+    assert settings(other) == settings(cluster)
+
+
 @pytest.mark.slow
 @virtual
 async def test_the_figure_has_one_bar_for_each_call():

@@ -78,6 +78,7 @@ class NodeProtocol:
             own_group = next((names for names in self._groups.values() if name in names), Names(self._factories))
             host = NodeHost(world, world.processes[name], make, own_group, self._shared, recorder)
             self.hosts[name] = world.processes[name].hosts[GROUP] = host
+        from_init = [host for host in self.hosts.values() if _takes_part(host)]
         if recorder is not None:
             recorder.meta["attributes"] = sorted(
                 {name for host in self.hosts.values() for name in _drawn_attributes(host)}
@@ -87,9 +88,11 @@ class NodeProtocol:
         for host in self.hosts.values():
             if host.running:
                 host.begin()
-        # Only now, since ``on_start`` may be the first to set these attributes.
+        # ``on_start`` may be the first to set these attributes. That counts only if all nodes of the class have them
+        # now, or one node of three would be a majority.
+        lacking = {type(host.node) for host in self.hosts.values() if not _takes_part(host)}
         self._election_hosts = [
-            host for host in self.hosts.values() if all(hasattr(host.node, name) for name in ELECTION_ATTRIBUTES)
+            host for host in self.hosts.values() if host in from_init or type(host.node) not in lacking
         ]
         for name in given.down if given else ():
             faults.kill(world, name)
@@ -431,6 +434,11 @@ def _drawn_attributes(host: NodeHost) -> set[str]:
 
 
 # -- replay
+
+
+def _takes_part(host: NodeHost) -> bool:
+    """Whether a node has the attributes of one that takes part in elections."""
+    return all(hasattr(host.node, name) for name in ELECTION_ATTRIBUTES)
 
 
 def arguments_of(timeline: Timeline, peers: list[str], machine: Any, node: Any) -> dict[str, Any]:
