@@ -395,6 +395,9 @@ def _network_fault(peer: str | None, verb: str, args: Sequence[Any]) -> str:
             return "all links were healed"
         case "heal", (other,):
             return f"the links of {peer} and {other} were healed"
+        case "end_cut", (_, peers, _):
+            fault = "isolation" if len(peers) == 1 else "cut"
+            return f"the random {fault} of {' and '.join(peers)} ended; other cuts stay"
         case "link", (destination, setting, value):
             return f"the {setting} from {peer} to {destination} is {short_repr(value)} now"
         case "set_latency", latency:

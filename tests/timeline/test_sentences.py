@@ -177,3 +177,9 @@ def test_the_documentation_names_every_kind_of_row() -> None:
     table = text[text.index("| kind of row |") : text.index("## Inputs")]
     documented = {name for line in table.splitlines() for name in re.findall(r"`(\w+)`", line.partition(" | ")[0])}
     assert set(ROWS) | set(NODE_ROWS) <= documented
+
+
+def test_the_end_of_a_random_cut_during_a_partition() -> None:
+    for peers, fault in [(("a",), "isolation of a"), (("a", "b"), "cut of a and b")]:
+        row = (5.0, "fault", "a", "end_cut", (4.0, peers, (("a", "b"), ("b", "a"))))
+        assert sentence(row) == f"the random {fault} ended; other cuts stay"
