@@ -41,7 +41,9 @@ def command_text(command: Any) -> str:
     if short_form and arguments.endswith(")"):
         pattern, template = short_form
         if matched := re.fullmatch(pattern, arguments[:-1]):
-            text = template.format(*map(_without_quotes, matched.groups())).replace("+-", "−").replace("−-", "+")
+            text = template.format(*map(_without_quotes, matched.groups()))
+            if template in ("+{}", "−{}"):
+                text = text.replace("+-", "−").replace("−-", "+")
     return cut(text, _COMMAND_LENGTH)
 
 

@@ -183,3 +183,7 @@ def test_the_end_of_a_random_cut_during_a_partition() -> None:
     for peers, fault in [(("a",), "isolation of a"), (("a", "b"), "cut of a and b")]:
         row = (5.0, "fault", "a", "end_cut", (4.0, peers, (("a", "b"), ("b", "a"))))
         assert sentence(row) == f"the random {fault} ended; other cuts stay"
+
+
+def test_signs_inside_a_value_stay() -> None:
+    assert command_text(KeyValue.Put("k", "5+-1")) == "k=5+-1"
