@@ -226,7 +226,8 @@ def _window_of_messages(
         return start, end
     margin = (earlier[-1] - earlier[0]) * 0.02
     last = end if end is not None else min(timeline.end, earlier[-1] + _usual_latency(timeline) * 1.5 + margin)
-    return max(timeline.start, earlier[0] - margin), last
+    first = max(timeline.start, earlier[0] - margin)
+    return (first, last) if first < last else (None, end)  # a single moment cannot be drawn
 
 
 def _usual_latency(timeline: Timeline) -> float:

@@ -37,3 +37,20 @@ def test_at_most_so_many_messages_are_drawn_and_a_third_before_the_moment(seed):
         sent = [start for (start, lane), (_, other_lane) in lines if lane != other_lane]
         assert len(sent) == most and "sent earlier or later" in ax.get_title("left")
     assert sum(time < 1.5 for time in sent) == most // 3
+
+
+@pytest.mark.parametrize(("latency", "seconds"), [(0.01, 0), (0, 1)])
+def test_messages_that_are_all_of_one_moment(latency, seconds):
+    class Hello(Node):
+        def on_start(self):
+            self.broadcast("hello")
+
+        def on_hello(self, sender):
+            pass
+
+    async def main():
+        cluster = Cluster(2, node=Hello, latency=latency)
+        await cluster.clock.advance(seconds)
+        return cluster.timeline
+
+    assert plot.spacetime(run(main), ax=Figure().subplots()).get_title("left").startswith("Messages: 2 from 0 to")
