@@ -53,7 +53,7 @@ REASONS: Final[dict[str, str]] = {
     # an election begins
     "leader_silent": "heard nothing from {} for an election timeout",
     "no_leader": "its election timer ran out, and it knows no leader",
-    "no_winner": "the election before it had no winner",
+    "no_winner": "its own last attempt timed out",
     "pre_vote_won": "a majority would vote for it",
     "timeout_now": "told to stand now",
     "handed_over": "{} hands over to it",

@@ -176,7 +176,8 @@ def test_pages_and_still_pictures_draw_the_same_and_no_side_is_behind(kind, seed
         losers = {name for side in split.losers for name in side}
         for text in *figure, *close_up:
             assert not (text.endswith("behind") and losers.intersection(re.split(r"\W", text)))
-        named = {text for text in [*figure, *labels(shapes)] if text.endswith(" diverged")}
+        assert any(text.endswith(" diverged") for text in close_up)
+        named = {text for text in [*figure, *close_up, *labels(shapes)] if text.endswith(" diverged")}
         assert named and named <= {f"{', '.join(sorted(side))} diverged" for side in split.losers}
 
 

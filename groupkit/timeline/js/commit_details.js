@@ -1,6 +1,6 @@
 // The commits in a close-up, and in a CommitPlot: with an index axis, and a thin line for each peer while it is behind.
 
-import { SIZE, indexAt, indexesOf } from "./chart_layout.js";
+import { SIZE, branchLines, indexAt, indexesOf, risingIndexes } from "./chart_layout.js";
 import { listNames } from "./drawing.js";
 import { Scale, label, line } from "./shapes.js";
 
@@ -17,7 +17,8 @@ export function* commitDetails(chart, commits) {
   const { time, top, bottom } = chart;
   const times = chart.columns();
   const [own, other] = indexesOf(commits, times);
-  const all = [...own, ...other, ...chart.losses.flatMap(([, before, after]) => [before, after])];
+  const branches = branchLines(commits, times);
+  const all = [...own, ...other, ...risingIndexes(branches), ...chart.losses.flatMap(([, before, after]) => [before, after])];
   const [low, high] = [Math.min(...all), Math.max(...all)];
   const lowest = Math.max(0, low - Math.max(2, Math.round((high - low) / 4))); // room for peers that are behind from the start
   const index = new Scale(lowest, Math.max(high, lowest + 3), bottom - 2, top + 4);
@@ -44,6 +45,7 @@ export function* commitDetails(chart, commits) {
     labelled.push([x, y]);
     yield label(text, Math.max(x - 2, time.first + width), bottom - y > SIZE + 2 ? y + 7 : y - 7, "quiet", "right", SIZE);
   }
+  yield* chart.branchShapes(branches, times, own, index);
   yield line(pointsOf(own), "ink", 1.8);
   yield* chart.arrows(index);
 }

@@ -193,7 +193,7 @@ const SIGNS = [
   ["timeline leadership", sampleBand("red"), "An outage: no leader has a majority. Click on it to zoom.", hasLeaders],
   ["timeline leadership", sampleBand("amber"), "The group works, but a client is stuck: none of its calls succeeds. “Call stuck” is a single call, from a cell or a click."],
   ["timeline leadership", sampleBar("amber"), "A fault. It is red where it stops the group, and grey when it is over."],
-  ["timeline", sampleLines([]), "The commits of the group. In a close-up, a thin line is a peer that is behind.", (store) => store.history.steps.size],
+  ["timeline", sampleLines([]), "The commits of the group. A thin line has peers that have diverged (they hold another history), or in a close-up are behind.", (store) => store.history.steps.size],
   ["timeline", sampleText("‹ now"), "Drag it to the left to see the group as it was.", (store) => store.isLive],
   ["timeline", sampleFall, "Acknowledged writes were lost here.", (store) => store.history.falls.length],
   ["timeline", sampleLines([4, 3]), "Dashed: the commits of the original run.", (store) => store.meta.fork.committed.length],

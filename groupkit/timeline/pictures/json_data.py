@@ -28,6 +28,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from copy import deepcopy
+from itertools import chain, pairwise
 from typing import Any
 
 from groupkit.internal import progress
@@ -269,7 +270,7 @@ class RowWriter:
         """Takes the next rows, and yields those that pictures use."""
         changed_at = None  # The health is judged after the last row of a moment: "down" follows a kill.
         texts: dict[int, str] = {}
-        for row in rows:
+        for row, following in pairwise(chain(rows, [()])):
             time, kind = row[TIME], row[KIND]
             if changed_at is not None and time > changed_at:
                 yield from self._health_rows(changed_at)
@@ -289,6 +290,8 @@ class RowWriter:
             elif kind == "fault":
                 _, _, peer, verb, _ = row
                 state = self.health.state
+                if verb == "link" and following[:2] == (time, "fault") and following[3] == "link":
+                    continue  # ``set_loss`` has a row for each direction, and each row "wires" lists all links
                 if verb in LINK_VERBS:
                     yield [round(time, 6), "wires", None, state.links.as_lists()]
                 elif peer in state.peers:

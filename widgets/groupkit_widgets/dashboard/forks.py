@@ -171,7 +171,8 @@ def _faults_of_bar(recording: Timeline, subject: str, start: float, end: float |
     from the faults that are in force at ``start``.
     """
     verbs = ["link", "set_latency"] if subject in LINK_SETTINGS else [BAR_VERBS.get(subject, subject)]
-    candidates = [one for one in faults(recording.recorder.rows, recording.peers, math.inf) if one.verb in verbs]
+    recorded = faults(recording.recorder.rows, recording.peers, math.inf, Latencies.of_run(recording.meta))
+    candidates = [one for one in recorded if one.verb in verbs]
     # For each link or peer: the position in ``candidates`` of the fault in force at ``start``, or None if it has ended.
     holds: dict[Any, int | None] = {}
     for place, one in enumerate(candidates):
