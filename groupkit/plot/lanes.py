@@ -371,7 +371,8 @@ class Lanes(Artist):
         if any(captions):
             x = 2 * BADGE_RADIUS + 5 if number else 0
             shapes += badge(number, BADGE_RADIUS, caption_y) if number else []
-            shapes.append(Label(" | ".join(filter(None, captions)), x, caption_y, "ink", "left"))
+            colour = "ink" if self.pane.loss is None else "quiet"  # or it would seem to continue the cause of the loss
+            shapes.append(Label(" | ".join(filter(None, captions)), x, caption_y, colour, "left"))
         if self.pane.loss is not None:
             lead, why, _ = self.pane.loss  # how many writes were lost and when; the cause
             above = caption_y - CAPTION if any(captions) else caption_y

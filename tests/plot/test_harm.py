@@ -207,7 +207,7 @@ def test_a_burst_is_one_bar_and_no_fault_is_left_out(seed):
 def test_reverted_writes_are_counted(seed):
     timeline = generated(seed)
     reverted, bars = timeline.commands().query("outcome == 'reverted'"), bars_of(timeline, "reverted")
-    counts = [reverted["submitted"].between(bar.start, bar.end).sum() for bar in bars]
+    counts = [reverted["committed"].between(bar.start, bar.end).sum() for bar in bars]
     falls = content_of(timeline, 0, timeline.end).commits.falls
     assert [fall.lost for fall in falls if fall.lost] == counts and sum(counts) == len(reverted)
 

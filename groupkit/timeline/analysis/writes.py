@@ -55,6 +55,15 @@ class Write:
         """Whether its caller was answered that it is committed."""
         return self.outcome in ("committed", "answered")
 
+    @property
+    def acknowledged_at(self) -> float:
+        """When its caller got that answer; ``submitted`` if no row shows it."""
+        for row in self.rows:
+            match row:
+                case (time, _, _, _, "committed" | "answered", _):
+                    return float(time)
+        return self.submitted
+
 
 Command = tuple[Write, int]  # a write, and a position in its ``commands``
 

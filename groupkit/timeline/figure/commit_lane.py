@@ -77,6 +77,11 @@ def branch_lines(commits: Commits, times: Sequence[float]) -> list[BranchLine]:
     return lines
 
 
+def waiting_peers(commits: Commits, branch: Branch, time: float) -> set[str]:
+    """Returns the peers of a branch that are still at the index where it parts from the group."""
+    return {name for name, line in commits.peers.items() if name in branch.peers and line.at(time) == branch.shared}
+
+
 def guides(lines: Sequence[BranchLine], falls: Sequence[Fall], time: Scale, index: Scale) -> Iterator[Line]:
     """Yields a dashed line from where two histories part to the tip of the arrow, which would else point at nothing."""
     for fall in falls:
@@ -212,19 +217,25 @@ class CommitLane:
     def _branch_label(self, line: BranchLine) -> Iterator[Label]:
         """Yields a label such as "a, b diverged" at a branch, if possible on the side away from the group's line."""
         peers = line.branch.peers_at(self.times[line.first + len(line.indexes) // 2])
-        outer, inner = [], []
+        outer, inner, level = [], [], []
         for eighth in 4, 5, 3, 6, 2, 7, 1:
             step = len(line.indexes) * eighth // 8
             column, index = line.first + step, line.indexes[step]
-            is_apart = index not in (self.group[column], line.branch.shared)
-            if is_apart and peers and line.branch.peers_at(self.times[column]) == peers:
+            if index != self.group[column] and peers and line.branch.peers_at(self.times[column]) == peers:
                 x, y = self.xs[column], self.index.clipped(index)
                 above, below = (x - 2, y - HALF_LABEL_HEIGHT - 3, "right"), (x + 4, y + HALF_LABEL_HEIGHT + 3, "left")
+                if index == line.branch.shared:  # they have not diverged yet, so only their names may stand here
+                    level.append((column, (x, y + HALF_LABEL_HEIGHT + 3, "center")))
+                    continue
                 outer.append(above if index > self.group[column] else below)
                 if abs(self.index.apart(index, self.group[column])) > 4 * HALF_LABEL_HEIGHT:
                     inner.append(below if index > self.group[column] else above)
         texts = [*(f"{subject} diverged" for subject in _names(peers)), "diverged"]
-        yield from self._place(texts, [*outer, *inner], "quiet")
+        labels = list(self._place(texts, [*outer, *inner], "quiet"))
+        for column, place in level:
+            if not labels and (waiting := waiting_peers(self.commits, line.branch, self.times[column])):
+                labels += self._place(_names(waiting), [place], "quiet")
+        yield from labels
 
     # -- peers that are behind
 

@@ -1,6 +1,6 @@
 """The bars of acknowledged writes that were lost, and their sentence. ``analysis/losses.py`` finds these writes.
 
-A bar goes from the submission of its first write to the moment of the loss. Peers drop their copies one after another,
+A bar goes from the acknowledgement of its first write to the loss. Peers drop their copies one after another,
 so a bar also counts what is lost within the time of an election, or of the same leadership. Bars overlap only if two
 leaders lose their writes side by side. The count stands at the arrow and in the sentence, and not in the bar.
 A write can come back, if another copy of it is committed later. Then it is taken out of its bar again.
@@ -72,7 +72,7 @@ class Reverts:
             if lost:
                 # A write that has partly come back is no new loss, so its rest stays in the old bar.
                 bar = old_bar if old_bar and loss.more <= 0 else self._bar_for(loss)
-                self._extend_back(bar, write.submitted)
+                self._extend_back(bar, write.acknowledged_at)
                 bar.count += lost
                 bar.writes[write.number], self._counted_in[write.number] = lost, bar
                 changed[bar] = None
@@ -85,10 +85,10 @@ class Reverts:
         for bar in changed:
             self._show(bar)
 
-    def _extend_back(self, bar: Reverted, submitted: float) -> None:
-        """Moves the start of ``bar`` back to ``submitted``. The newest bar stops at the time of the loss before it."""
+    def _extend_back(self, bar: Reverted, start: float) -> None:
+        """Moves the start of ``bar`` back to ``start``. The newest bar stops at the time of the loss before it."""
         earliest = self._all[-2].time if len(self._all) > 1 and bar is self._all[-1] else 0.0
-        bar.start = min(bar.start, max(submitted, earliest))
+        bar.start = min(bar.start, max(start, earliest))
 
     def _bar_for(self, loss: Loss) -> Reverted:
         """Returns the bar that counts a new loss."""
@@ -153,13 +153,14 @@ class LossSentence(NamedTuple):
 def loss_sentence(bars: Sequence[Reverted], violation: Sequence[Any] | None) -> LossSentence:
     """Returns the sentence about these losses. ``violation`` is the first one of the run, as ``Past`` has it."""
     largest, count = largest_of(bars), sum(bar.count for bar in bars)
-    when, why = f"at {moment_text(largest.time)}", loss_reason(largest.why, largest.count)
+    word, moment = "at", largest.time
     if largest.newest.time - largest.time > ONE_MOMENT:
-        when = f"from {moment_text(largest.time)} to {moment_text(largest.newest.time)}"
+        word, moment = "by", largest.newest.time  # the end of its bar
+    when, why = f"{word} {moment_text(moment)}", loss_reason(largest.why, largest.count)
     lead = f"{lost_text(count)} {'was' if count == 1 else 'were'} lost"
     lead += f" {when}" if len(bars) == 1 else f", {largest.count:,} of them {when}"
     if violation is None:
         return LossSentence(lead, why, "")
     time, property, _ = violation
-    other_time = f" at {moment_text(time)}" if abs(time - largest.time) > ONE_MOMENT else ""
+    other_time = f" at {moment_text(time)}" if abs(time - moment) > ONE_MOMENT else ""
     return LossSentence(lead, why, f"{property} was violated{other_time}")

@@ -242,6 +242,9 @@ def _rank(bar: Bar) -> tuple[bool, bool, float]:
 def _shared_texts(bars: Sequence[Bar], main_bar: Bar) -> list[str]:
     """Returns the choices for the one label of these bars, the longest first."""
     texts = [text.replace("\n", " ") for text in main_bar.texts()]
+    wipes = sum(bar.subject == WIPE for bar in bars)
+    if main_bar.subject == WIPE and wipes > 1:
+        texts = [f"{wipes:,} restarts with an empty disk", f"{wipes:,} wipes"]
     if main_bar.style in (MARK, VIOLATION):
         return [", ".join(dict.fromkeys(bar.labels[0] for bar in bars)), *texts]
     if len(bars) == 1:

@@ -151,8 +151,8 @@ export class Chart {
     yield* this.lossLabels(taken);
     for (const band of [...this.labelledBands("outage"), ...this.labelledBands("stuck")]) {
       const [ends, isRed] = [this.ends(band.start, band.end), band.look === "outage"];
-      const text = textsOf(band).find((one) => this.roomAbove(one, ends, taken));
-      const room = text && this.roomAbove(text, ends, taken);
+      const text = textsOf(band).find((one) => this.roomAbove(one, ends, taken, isRed));
+      const room = text && this.roomAbove(text, ends, taken, isRed);
       if (room) {
         taken.push(room);
         yield label(text, middle(room), top - 9, isRed ? "red" : "amber_text", "center", SIZE);
@@ -160,9 +160,16 @@ export class Chart {
     }
   }
 
-  /** @type {(text: string, ends: Span, taken: Span[]) => Span | undefined} */
-  roomAbove(text, ends, taken) {
-    return [this.centred(text, ends), this.beginningAt(text, ends[1] - 1 - this.measure(text, SIZE))].find((room) => isFree(room, taken));
+  /** @type {(text: string, ends: Span, taken: Span[], isRed: boolean) => Span | undefined} */
+  roomAbove(text, ends, taken, isRed) {
+    const free = [this.centred(text, ends), this.beginningAt(text, ends[1] - 1 - this.measure(text, SIZE))].filter((room) => isFree(room, taken));
+    return free.find((room) => isRed && !this.isAbove(room, ["stuck"])) ?? free[0];
+  }
+
+  /** @type {(room: Span, looks: string[]) => boolean} */
+  isAbove([left, right], looks) {
+    const ends = this.bands.filter(({ look }) => looks.includes(look)).map(({ start, end }) => this.ends(start, end));
+    return ends.some(([first, last]) => first < right && left < last);
   }
 
   /** @param {string} style */
@@ -176,7 +183,11 @@ export class Chart {
     for (const [moment, , , texts] of this.losses.slice(0, MOST_LABELLED)) {
       for (const text of texts) {
         const width = this.measure(text, SIZE) * BOLD;
-        const left = Math.max(this.time.first, Math.min(this.time.pixel(moment) + APART, this.time.last - width));
+        let left = Math.max(this.time.first, Math.min(this.time.pixel(moment) + APART, this.time.last - width));
+        const before = this.time.pixel(moment) - APART - width;
+        const room = /** @type {Span} */ ([before, before + width]);
+        const fits = before >= this.time.first && isFree(room, taken) && !this.isAbove(room, ["outage", "stuck"]);
+        if (fits && this.isAbove([left, left + width], ["stuck"])) left = before;
         if (!isFree([left, left + width], taken)) continue;
         taken.push([left, left + width]);
         yield label(text, left, this.top - 9, "red", "left", SIZE, true);
@@ -298,7 +309,7 @@ export class Chart {
     yield* this.branchShapes(branches, times, own, index);
     yield line(points, "ink", 1.5);
     yield* this.arrows(index);
-    const [, y] = points[Math.max(0, points.length - 49)];
+    const [, y] = points[Math.max(0, points.length - 1 - COMMITS_LABEL)];
     if (branches.some(({ first, indexes }) => first + indexes.length >= times.length - 1 - COMMITS_LABEL)) return;
     yield label("commits", time.last - 4, bottom - y >= 16 ? y + 8 : y - 9, "quiet", "right", SIZE);
   }
@@ -321,13 +332,16 @@ export class Chart {
       yield line(lines[number], "quiet", 1.2);
       const places = [4, 5, 3, 6, 2, 7, 1].flatMap((eighth) => {
         const step = Math.floor((indexes.length * eighth) / 8);
-        const peers = branch.peers.filter(([, until, since]) => since <= times[first + step] && times[first + step] < (until ?? Infinity)).map(([name]) => name);
-        if (!peers.length || indexes[step] === branch.shared) return [];
-        const [text, [x, y]] = [`${listNames(peers, 3)} diverged`, lines[number][step]];
+        const [moment, isLevel] = [times[first + step], indexes[step] === branch.shared];
+        const waits = (/** @type {string} */ name) => indexAt(this.content.commits?.peers.get(name) ?? [], moment) === branch.shared;
+        const peers = branch.peers.filter(([name, until, since]) => (isLevel ? waits(name) : since <= moment && moment < (until ?? Infinity))).map(([name]) => name);
+        if (!peers.length) return [];
+        const [text, [x, y]] = [`${listNames(peers, 3)}${isLevel ? "" : " diverged"}`, lines[number][step]];
         const [width, ahead] = [this.measure(text, SIZE), indexes[step] - own[first + step]];
-        return [{ isInner: ahead <= 0, text, width, left: x - 3 - width, y: y - 8 }, { isInner: ahead >= 0, text, width, left: x + 3, y: y + 8 }];
+        if (isLevel) return ahead < 0 ? [{ rank: 2, text, width, left: x - width / 2, y: y + 8 }] : [];
+        return [{ rank: Number(ahead <= 0), text, width, left: x - 3 - width, y: y - 8 }, { rank: Number(ahead >= 0), text, width, left: x + 3, y: y + 8 }];
       });
-      const place = sortedBy(places, ({ isInner }) => [isInner]).find(({ left, width, y }) => this.isClear(left, left + width, y, taken));
+      const place = sortedBy(places, ({ rank }) => [rank]).find(({ left, width, y }) => this.isClear(left, left + width, y, taken));
       if (!place) continue;
       const { text, width, left, y } = place;
       for (const x of [left, left + width / 2, left + width]) taken.push([x, y - 5], [x, y + 5]);

@@ -179,7 +179,10 @@ def sentence_of(run: Recording, bands: Sequence[Band]) -> list[Clause]:
     lasting = [band for band in bands if band.open]
     for band in sorted(lasting, key=lambda band: rank_of(band.style, band.start, band.end, run.end)):
         subject = "Outage" if band.style == OUTAGE else band.note.capitalize()
-        clauses.append(Clause(f"{subject} for {DURATION}, since {moment_text(band.start)}", band))
+        lead = f"{subject} for {DURATION}, since {moment_text(band.start)}"
+        if band.style == STUCK and any(other.style == OUTAGE and other.end == band.start for other in bands):
+            lead = f"A {band.noun} is still {band.word}, {DURATION} after the outage"  # it began before its band
+        clauses.append(Clause(lead, band))
     is_out = any(band.style == OUTAGE for band in lasting)
     if totals.longest is not None:  # ``totals`` counts only the outages that have ended
         lead = f"{'Earlier outage' if is_out else 'Outage'} of {DURATION}"

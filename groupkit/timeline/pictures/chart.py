@@ -25,7 +25,7 @@ from typing import NamedTuple
 
 from groupkit.timeline.figure.bars import DURATION, LEADS, MINORITY, OUTAGE, STUCK, VIOLATION, WIPE, Bar
 from groupkit.timeline.figure.bursts import discards_among, shared_labels, with_bursts, without_discards
-from groupkit.timeline.figure.commit_lane import BranchLine, branch_lines, guides
+from groupkit.timeline.figure.commit_lane import BranchLine, branch_lines, guides, waiting_peers
 from groupkit.timeline.figure.content import Commits, Content
 from groupkit.timeline.figure.measures import (
     APART,
@@ -181,7 +181,7 @@ class Chart:
             ends, is_red = self._ends(band.start, band.end), band.style == OUTAGE
             for label in band.labels:
                 text = label.replace(DURATION, duration_text(band.duration))
-                if room := self._room_above(text, ends, taken):
+                if room := self._room_above(text, ends, taken, is_red):
                     taken.append(room)
                     yield Label(text, sum(room) / 2, self.top - 9, "red" if is_red else "amber_text", size=SIZE)
                     break
@@ -189,15 +189,22 @@ class Chart:
                 if not is_red:
                     yield from self._label_beside(band)
 
-    def _room_above(self, text: str, ends: Span, taken: Sequence[Span]) -> Span | None:
+    def _room_above(self, text: str, ends: Span, taken: Sequence[Span], is_red: bool) -> Span | None:
         """Returns free room for the label of a band, or None.
 
         The label is centred, or else right-aligned with the band. The latter helps if a loss ends the band, since the
-        label of the loss takes the room to the right.
+        label of the loss takes the room to the right, or if an amber line follows a red band.
         """
         _, right = ends
         rooms = self._centred(text, ends), self._beginning_at(text, right - 1 - self.measure(text, SIZE))
-        return next((room for room in rooms if _is_free(room, taken)), None)
+        free = [room for room in rooms if _is_free(room, taken)]
+        return min(free, key=lambda room: is_red and self._is_above(room, [STUCK]), default=None)
+
+    def _is_above(self, room: Span, styles: Sequence[str]) -> bool:
+        """Whether a label would stand above a band of one of these styles, and so seem to name it."""
+        left, right = room
+        ends = (self._ends(band.start, band.end) for band in self.bands if band.style in styles)
+        return any(first < right and left < last for first, last in ends)
 
     def _labelled_bands(self, style: str) -> list[Band]:
         """Returns the bands of one colour that may have a label, the longest first. The summary covers the others."""
@@ -210,6 +217,11 @@ class Chart:
             for text in lost_labels(loss.lost):
                 width = self.measure(text, SIZE) * BOLD
                 left = max(self.time.first, min(self.time.pixel(loss.time) + APART, self.time.last - width))
+                before = self.time.pixel(loss.time) - APART - width
+                room = before, before + width
+                fits = before >= self.time.first and _is_free(room, taken) and not self._is_above(room, [OUTAGE, STUCK])
+                if fits and self._is_above((left, left + width), [STUCK]):
+                    left = before
                 if _is_free((left, left + width), taken):
                     taken.append((left, left + width))
                     yield Label(text, left, self.top - 9, "red", "left", SIZE, bold=True)
@@ -343,7 +355,7 @@ class Chart:
         yield Line(points, "ink", 1.5)
         for fall in self.losses:
             yield from arrow_down(time.pixel(fall.time), index.pixel(fall.before), index.pixel(fall.after))
-        _, y = points[max(0, count - 48)]  # 48 pixels before the end of the line, about where the label begins
+        _, y = points[max(0, count - int(COMMITS_LABEL))]  # just before the label begins
         has_room_below = self.bottom - y >= 16
         if all(one.first + len(one.indexes) < count - COMMITS_LABEL for one in branches):  # or two lines are there
             yield Label("commits", time.last - 4, y + 8 if has_room_below else y - 9, "quiet", "right", SIZE)
@@ -365,18 +377,25 @@ class Chart:
             yield guide
         for (branch, first, indexes), points in zip(shown, lines):
             yield Line(points, "quiet", 1.2)
-            places = []
+            places, level = [], []
             for eighth in 4, 5, 3, 6, 2, 7, 1:
                 step = len(points) * eighth // 8
                 peers, (x, y) = sorted(branch.peers_at(times[first + step])), points[step]
-                if not peers or indexes[step] == branch.shared:
+                if indexes[step] == branch.shared and self.content.commits:
+                    peers = sorted(waiting_peers(self.content.commits, branch, times[first + step]))
+                if not peers:
                     continue
-                text = f"{', '.join(peers) if len(peers) <= 3 else f'{len(peers)} peers'} diverged"
+                names = ", ".join(peers) if len(peers) <= 3 else f"{len(peers)} peers"
+                text = f"{names} diverged"
                 width, ahead = self.measure(text, SIZE), indexes[step] - own[first + step]
+                if indexes[step] == branch.shared:  # they have not diverged yet, so only their names may stand here
+                    if ahead < 0:
+                        level.append((True, names, x - self.measure(names, SIZE) / 2, y + 8))
+                    continue
                 # Lines rise, so there is room above to the left, and below to the right. The side away from the
                 # group's line comes first.
                 places += [(ahead <= 0, text, x - 3 - width, y - 8), (ahead >= 0, text, x + 3, y + 8)]
-            for _, text, left, y in sorted(places, key=lambda place: place[0]):
+            for _, text, left, y in sorted([*places, *level], key=lambda place: place[0]):
                 right = left + self.measure(text, SIZE)
                 if self._is_clear(left, right, y, taken):
                     taken += [(x, y + side) for x in (left, (left + right) / 2, right) for side in (-5, 5)]

@@ -8,9 +8,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter
 
 from groupkit.plain.text import svg_text as escape
-from groupkit.timeline.analysis.derived_rows import with_derived
+from groupkit.timeline.analysis.derived_rows import losses_of, with_derived
 from groupkit.timeline.analysis.incremental import ReaderCache, seen_in
 from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.figure import svg
 from groupkit.timeline.figure.bars import STUCK, short_name
 from groupkit.timeline.figure.commit_lane import CommitLane, index_range
@@ -40,6 +41,8 @@ def headline(timeline: Recording) -> str:
     """
     meta, certain = timeline.meta, recorded(timeline.recorder).certain
     periods, committed = periods_of(timeline.recorder), seen_in(timeline.recorder).committed
+    if losses_of(timeline.recorder):  # the highest index may be that of a lost entry
+        committed = present_of(timeline.recorder).group.values[-1]
     parts = [counted(len(timeline.peers), "peer"), f"{timeline.start:.4g} to {timeline.end:.4g} s"]
     if periods.leaders:
         terms, leaders = len(periods.terms), counted(len(periods.leaders), "peer")

@@ -1,0 +1,132 @@
+"""The header, the sentence and the labels of a picture agree with its lines and bars."""
+
+import pytest
+
+from groupkit import Cluster, Counter, run
+from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.shapes import BOLD, moment_text
+from groupkit.timeline.pictures.bands import bands_of, sentence_of
+from groupkit.timeline.pictures.json_data import whole_run
+from groupkit.timeline.pictures.still import headline
+from tests.page import Page
+from tests.timeline.pictures.test_chart import measure, shapes_of
+from tests.timeline.test_split_brain import CASES, figure_shapes, labels, played
+
+
+def recorded(scenario, peers=3, seed=1, **options):
+    async def main():
+        async with Cluster(peers, machine=Counter, seed=seed, strict=False, **options) as cluster:
+            await scenario(cluster)
+            return cluster.timeline.until(cluster.clock.now)
+
+    return run(main)
+
+
+def both_charts(timeline, width=650):
+    """Returns the shapes of the still picture, and those of the page."""
+    view = 0, timeline.end, width, 280
+    in_python = [shape._asdict() for shape in shapes_of(timeline, *view)]
+    return in_python, Page({**whole_run(timeline), "chart": view}).shapes
+
+
+def edges(label):
+    width = measure(label["text"], label["size"]) * (BOLD if label["bold"] else 1)
+    left = label["x"] - width * {"left": 0, "center": 0.5, "right": 1}[label["align"]]
+    return left, left + width
+
+
+@pytest.mark.parametrize(("kind", "seed"), CASES)
+def test_the_header_counts_each_term_once_and_no_lost_entry(kind, seed):
+    timeline = played(kind, seed).timeline
+    entries, terms = timeline.entries(), {int(term) for term in timeline.leadership().term}
+    assert f" {entries[entries.outcome == 'committed']['index'].max()} committed" in headline(timeline)
+    assert f" {len(terms)} terms led" in headline(timeline)
+
+
+@pytest.mark.parametrize(("kind", "seed"), CASES)
+def test_the_sentence_has_one_time_at_which_a_bar_of_lost_writes_ends(kind, seed):
+    timeline = played(kind, seed).timeline
+    content = content_of(timeline, 0, timeline.end)
+    word = "at" if kind == "bonded" else "by"
+    assert content.loss.lead.endswith(tuple(f" {word} {moment_text(bar.end)}" for bar in content.writes))
+
+
+def test_wipes_are_counted_and_their_bar_begins_with_the_first_acknowledgement():
+    answered = []
+
+    async def scenario(cluster):
+        await cluster["a"].group.execute(Counter.Increment(1))  # it waits for the first election
+        answered.append(cluster.clock.now)
+        await cluster.clock.advance(10)
+        cluster.kill(*cluster)
+        cluster.restart(list("abc"), wipe=True)
+        await cluster.clock.advance(10)
+
+    timeline = recorded(scenario)
+    assert [bar.start for bar in content_of(timeline, 0, timeline.end).writes] == pytest.approx(answered)
+    assert "3 restarts with an empty disk" in labels(figure_shapes(timeline))
+    assert " 0 committed" in headline(timeline)
+
+
+def test_a_client_that_stays_stuck_after_an_outage_has_its_own_label_and_no_false_beginning():
+    async def scenario(cluster):
+        leader = await cluster.when().leader_elected()
+        cluster.client(every=1, peer=leader)
+        await cluster.clock.advance(10)
+        cluster.isolate(leader)
+        await cluster.clock.advance(25)
+
+    timeline = recorded(scenario)
+    seconds = timeline.end - timeline.outages().end.iloc[-1]
+    first, _ = sentence_of(timeline, bands_of(timeline))
+    assert first.text.startswith(f"A client is still stuck, {seconds:.1f} s after the outage: ")
+    assert_clear_of_amber(timeline, "outage")
+
+
+def test_the_count_of_a_loss_does_not_stand_on_the_line_of_a_client():
+    async def scenario(cluster):
+        cluster.client(every=1, peer="a")
+        await cluster.clock.advance(15)
+        cluster.kill(*cluster)
+        cluster.restart(list("abc"), wipe=True)
+        cluster.isolate("a")
+        await cluster.clock.advance(35)
+
+    assert_clear_of_amber(recorded(scenario), "writes lost")
+
+
+def assert_clear_of_amber(timeline, words):
+    for shapes in both_charts(timeline):
+        (start, _), (end, _) = next(shape["points"] for shape in shapes if shape["colour"] == "amber")
+        left, right = edges(next(shape for shape in shapes if words in shape.get("text", "")))
+        assert right <= start or end <= left
+
+
+def test_a_steep_line_does_not_touch_its_label():
+    async def scenario(cluster):
+        await cluster.clock.advance(10)
+        cluster.client(every=0.05)
+        await cluster.clock.advance(3)
+
+    for shapes in both_charts(recorded(scenario)):
+        *_, line, label = shapes
+        left, right = edges(label)
+        assert all(abs(y - label["y"]) > 7 for x, y in line["points"] if left - 2 <= x <= right)
+
+
+def test_the_thin_line_names_its_peers_before_and_after_one_side_overtakes_the_other():
+    async def scenario(cluster):
+        await cluster.clock.advance(4)
+        cluster.client(every=0.2, peer="d")
+        cluster.client(every=0.5, peer="b")
+        await cluster.clock.advance(11)
+        cluster.partition({"a", "d"})
+        await cluster.clock.advance(30)
+        cluster.heal()
+        await cluster.clock.advance(15)
+
+    timeline = recorded(scenario, 5, 42, quorum="bonded")
+    charts = [[shape.get("text", "") for shape in shapes] for shapes in both_charts(timeline)]
+    for texts in labels(figure_shapes(timeline)), *charts:
+        assert {"a, d", "b, c, e diverged"} <= set(texts)
+    assert " 3 terms led" in headline(timeline), "both sides have led term 2"
