@@ -338,8 +338,8 @@ export class Chart {
         if (!peers.length) return [];
         const [text, [x, y]] = [`${listNames(peers, 3)}${isLevel ? "" : " diverged"}`, lines[number][step]];
         const [width, ahead] = [this.measure(text, SIZE), indexes[step] - own[first + step]];
-        if (isLevel) return ahead < 0 ? [{ rank: 2, text, width, left: x - width / 2, y: y + 8 }] : [];
-        return [{ rank: Number(ahead <= 0), text, width, left: x - 3 - width, y: y - 8 }, { rank: Number(ahead >= 0), text, width, left: x + 3, y: y + 8 }];
+        if (isLevel) return ahead < 0 ? [{ rank: 1, text, width, left: x - width / 2, y: y + 8 }] : [];
+        return [{ rank: ahead <= 0 ? 2 : 0, text, width, left: x - 3 - width, y: y - 8 }, { rank: ahead >= 0 ? 2 : 0, text, width, left: x + 3, y: y + 8 }];
       });
       const place = sortedBy(places, ({ rank }) => [rank]).find(({ left, width, y }) => this.isClear(left, left + width, y, taken));
       if (!place) continue;

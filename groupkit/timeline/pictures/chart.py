@@ -395,7 +395,7 @@ class Chart:
                 # Lines rise, so there is room above to the left, and below to the right. The side away from the
                 # group's line comes first.
                 places += [(ahead <= 0, text, x - 3 - width, y - 8), (ahead >= 0, text, x + 3, y + 8)]
-            for _, text, left, y in sorted([*places, *level], key=lambda place: place[0]):
+            for _, text, left, y in sorted([*level, *places], key=lambda place: place[0]):
                 right = left + self.measure(text, SIZE)
                 if self._is_clear(left, right, y, taken):
                     taken += [(x, y + side) for x in (left, (left + right) / 2, right) for side in (-5, 5)]

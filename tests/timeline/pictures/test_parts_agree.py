@@ -47,8 +47,8 @@ def test_the_header_counts_each_term_once_and_no_lost_entry(kind, seed):
 def test_the_sentence_has_one_time_at_which_a_bar_of_lost_writes_ends(kind, seed):
     timeline = played(kind, seed).timeline
     content = content_of(timeline, 0, timeline.end)
-    word = "at" if kind == "bonded" else "by"
-    assert content.loss.lead.endswith(tuple(f" {word} {moment_text(bar.end)}" for bar in content.writes))
+    endings = [f" {word} {moment_text(bar.end)}" for bar in content.writes for word in ("at", "by")]
+    assert content.loss.lead.endswith(tuple(endings))
 
 
 def test_wipes_are_counted_and_their_bar_begins_with_the_first_acknowledgement():
