@@ -527,6 +527,8 @@ def feed_summary(row: Row) -> str:
             return f"a client asks {peer}"
         case (_, "call", peer, _, "answered", _):
             return f"{peer} answers a client"
+        case (_, "call", peer, _, "refused", ("refused", reason)):
+            return f"{peer} refuses a client" + ("" if reason == "None" else f" with the reply {reason}")
         case (_, "call", peer, _, "refused", why):
             return _with_reason(f"{peer} refuses a client", why)
         case (_, "call" | "command", peer, _, _, ("no_answer", seconds)):

@@ -309,7 +309,7 @@ class Periods:
             self._leader_count += 1
             self.leaders.add(peer)
             if term:
-                self.terms.add(int(term))  # under bonded quorum, a term also names its leader
+                self.terms.add(term)
             self._end(NO_LEADER, None, time)
             self._begin(LEADER, peer, time, term)
             self._count_followers(peer)

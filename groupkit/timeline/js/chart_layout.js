@@ -163,12 +163,12 @@ export class Chart {
   /** @type {(text: string, ends: Span, taken: Span[], isRed: boolean) => Span | undefined} */
   roomAbove(text, ends, taken, isRed) {
     const free = [this.centred(text, ends), this.beginningAt(text, ends[1] - 1 - this.measure(text, SIZE))].filter((room) => isFree(room, taken));
-    return free.find((room) => isRed && !this.isAbove(room, ["stuck"])) ?? free[0];
+    return free.find((room) => isRed && !this.isAbove(room, "stuck")) ?? free[0];
   }
 
-  /** @type {(room: Span, looks: string[]) => boolean} */
-  isAbove([left, right], looks) {
-    const ends = this.bands.filter(({ look }) => looks.includes(look)).map(({ start, end }) => this.ends(start, end));
+  /** @type {(room: Span, style: string) => boolean} */
+  isAbove([left, right], style) {
+    const ends = this.bands.filter(({ look }) => look === style).map(({ start, end }) => this.ends(start, end));
     return ends.some(([first, last]) => first < right && left < last);
   }
 
@@ -186,8 +186,8 @@ export class Chart {
         let left = Math.max(this.time.first, Math.min(this.time.pixel(moment) + APART, this.time.last - width));
         const before = this.time.pixel(moment) - APART - width;
         const room = /** @type {Span} */ ([before, before + width]);
-        const fits = before >= this.time.first && isFree(room, taken) && !this.isAbove(room, ["outage", "stuck"]);
-        if (fits && this.isAbove([left, left + width], ["stuck"])) left = before;
+        const fits = before >= this.time.first && isFree(room, taken) && !this.isAbove(room, "outage") && !this.isAbove([before, middle(room)], "stuck");
+        if (fits && this.isAbove([left, left + width], "stuck")) left = before;
         if (!isFree([left, left + width], taken)) continue;
         taken.push([left, left + width]);
         yield label(text, left, this.top - 9, "red", "left", SIZE, true);

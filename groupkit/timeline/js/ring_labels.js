@@ -302,6 +302,12 @@ export class FreeRoom {
   }
 }
 
+/** @type {(room: FreeRoom, top: number) => number} from the left edge to the first peer or sign at this height, or to the middle */
+function freeWidth({ ring, bodies, taken }, top) {
+  const level = [...bodies.values(), ...taken].filter(([left, upper, , lower]) => left > 0 && upper < top + LINE && top < lower);
+  return Math.min(ring.width / 2, ...level.map(([left]) => left - 6));
+}
+
 /**
  * The lines that the peers share stand in the upper left corner.
  * @type {(context: CanvasRenderingContext2D, room: FreeRoom, theme: any, texts: string[]) => void}
@@ -311,7 +317,7 @@ export function drawShared(context, room, theme, texts) {
   for (const text of texts) {
     if (top && text.endsWith(":")) top += LINE / 2; // other peers follow
     context.font = `${room.ring.big ? 12 : 11}px ${theme.font}`;
-    const shown = shorten(context, text, room.ring.width * 0.35);
+    const shown = shorten(context, text, Math.max(room.ring.width * 0.35, freeWidth(room, top)));
     room.reserve([0, top, context.measureText(shown.replace(/\d/g, "0")).width + 6, top + LINE + 4]);
     label(context, shown, 0, top + LINE / 2 + 1, context.font, theme.faint, "left", theme.paper);
     top += LINE;

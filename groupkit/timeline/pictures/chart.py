@@ -198,12 +198,12 @@ class Chart:
         _, right = ends
         rooms = self._centred(text, ends), self._beginning_at(text, right - 1 - self.measure(text, SIZE))
         free = [room for room in rooms if _is_free(room, taken)]
-        return min(free, key=lambda room: is_red and self._is_above(room, [STUCK]), default=None)
+        return min(free, key=lambda room: is_red and self._is_above(room, STUCK), default=None)
 
-    def _is_above(self, room: Span, styles: Sequence[str]) -> bool:
-        """Whether a label would stand above a band of one of these styles, and so seem to name it."""
+    def _is_above(self, room: Span, style: str) -> bool:
+        """Whether a label would stand above a band of this style, and so seem to name it."""
         left, right = room
-        ends = (self._ends(band.start, band.end) for band in self.bands if band.style in styles)
+        ends = (self._ends(band.start, band.end) for band in self.bands if band.style == style)
         return any(first < right and left < last for first, last in ends)
 
     def _labelled_bands(self, style: str) -> list[Band]:
@@ -212,15 +212,19 @@ class Chart:
         return bands if len(bands) <= FEW_BANDS else [band for band in bands if band is bands[0] or band.open]
 
     def _loss_labels(self, taken: list[Span]) -> Iterator[Label]:
-        """Yields the count above the arrow of each loss. It begins at the arrow, since an outage often ends there."""
+        """Yields the count above the arrow of each loss.
+
+        It begins at the arrow, since an outage often ends there. To keep off an amber line, it may end at the arrow.
+        """
         for loss in self.losses[:MOST_LABELLED]:
             for text in lost_labels(loss.lost):
                 width = self.measure(text, SIZE) * BOLD
                 left = max(self.time.first, min(self.time.pixel(loss.time) + APART, self.time.last - width))
                 before = self.time.pixel(loss.time) - APART - width
                 room = before, before + width
-                fits = before >= self.time.first and _is_free(room, taken) and not self._is_above(room, [OUTAGE, STUCK])
-                if fits and self._is_above((left, left + width), [STUCK]):
+                fits = before >= self.time.first and _is_free(room, taken) and not self._is_above(room, OUTAGE)
+                fits = fits and not self._is_above((before, before + width / 2), STUCK)  # its end may overlap
+                if fits and self._is_above((left, left + width), STUCK):
                     left = before
                 if _is_free((left, left + width), taken):
                     taken.append((left, left + width))

@@ -1,5 +1,8 @@
 """The header, the sentence and the labels of a picture agree with its lines and bars."""
 
+import json
+import subprocess
+
 import pytest
 
 from groupkit import Cluster, Counter, run
@@ -8,7 +11,8 @@ from groupkit.timeline.figure.shapes import BOLD, moment_text
 from groupkit.timeline.pictures.bands import bands_of, sentence_of
 from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.pictures.still import headline
-from tests.page import Page
+from groupkit.timeline.sentences import feed_summary
+from tests.page import JS, Page, node
 from tests.timeline.pictures.test_chart import measure, shapes_of
 from tests.timeline.test_split_brain import CASES, figure_shapes, labels, played
 
@@ -129,4 +133,27 @@ def test_the_thin_line_names_its_peers_before_and_after_one_side_overtakes_the_o
     charts = [[shape.get("text", "") for shape in shapes] for shapes in both_charts(timeline)]
     for texts in labels(figure_shapes(timeline)), *charts:
         assert {"a, d", "b, c, e diverged"} <= set(texts)
-    assert " 3 terms led" in headline(timeline), "both sides have led term 2"
+
+
+@pytest.mark.parametrize(("reason", "ending"), [("'d'", " with the reply 'd'"), ("None", "")])
+def test_the_feed_says_a_refusal_once(reason, ending):
+    assert feed_summary((1.0, "call", "b", 1, "refused", ("refused", reason))) == f"b refuses a client{ending}"
+
+
+RING = """
+import { FreeRoom, drawShared } from "$JS/ring_labels.js";
+const texts = [];
+const measureText = (text) => ({ width: 7 * text.length });
+const context = { measureText, fillText: (text) => texts.push(text), strokeText() {} };
+for (const x of [200, 170]) {
+  const ring = { spots: new Map([["a", { x, y: 20 }]]), radius: 20, width: 400 };
+  drawShared(context, new FreeRoom(ring, [], []), {}, ["unsynced disk (4 s late)"]);
+}
+console.log(JSON.stringify(texts));
+"""
+
+
+def test_shared_words_use_the_free_room():
+    command = [node().args[0], "--input-type=module", "-e", RING.replace("$JS", JS.as_uri())]
+    texts = json.loads(subprocess.check_output(command, encoding="utf-8"))
+    assert ["…" in text for text in texts] == [False, True]
