@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from groupkit import ConsensusConfig, GroupKey
+from groupkit.machines import Counter
 from groupkit.raft.messages import Append
 from tests.helpers import INC, led, others, virtual
 
@@ -186,3 +187,16 @@ async def test_a_bond_of_which_one_side_missed_the_last_greeting_is_tried_again_
     lost.remove()
     await cluster.clock.advance(1)
     assert one.bonds["b"].serial == other.bonds["a"].serial
+
+
+@virtual
+async def test_a_strong_query_does_not_let_a_frozen_peer_commit() -> None:
+    cluster, leader = await led(1)
+    group = cluster[leader].group
+    first, second = group.execute(INC()), group.execute(INC())  # the second waits for the end of the moment
+    cluster.freeze(leader)
+    answer = group.query(Counter.Value())
+    await cluster.clock.advance(5)
+    assert (group.log_position().index, group.committed(), second.done()) == (1, 1, False)
+    cluster.thaw(leader)
+    assert (await first, await second, (await answer).result) == (1, 2, 2)
