@@ -398,6 +398,9 @@ class ClientRequests:
         self.busy = False
         if self.corrected:
             self.node.awaited = max((submission.last for submission in (*self.waiting, *self.astray)), default=0)
+            if self.node.config.bonded and self.node.leader is not None:
+                for read in self.reads.values():
+                    read.index = -1  # ask again: the log of this leader may never reach the former one's read index
         if self.waiting or self.pending or self.admin or self.reads:
             self.cut()
             self.resume()

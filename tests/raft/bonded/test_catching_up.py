@@ -9,7 +9,7 @@ import pytest
 
 from groupkit import Cluster, Counter, Group, KeyValue, Network
 from groupkit.raft.log import MOST_ENTRIES
-from tests.helpers import virtual
+from tests.helpers import INC, led, others, virtual
 from tests.raft.bonded.helpers import PATIENCE, groups_of, join, joined, leader_of, rows, settled
 
 MANY = 3000  # several messages full of entries
@@ -137,3 +137,16 @@ async def test_given_lagging_peers_then_they_do_not_count_and_commits_go_on_with
 
 def is_late(message: Any) -> bool:
     return message.dst in "cdef"
+
+
+@virtual
+async def test_a_strong_query_is_answered_after_the_history_of_its_read_index_is_lost() -> None:
+    cluster, leader = await led(5, quorum="bonded")
+    reader, behind, *holders = others(cluster, leader)
+    rule = cluster.drop(lambda message: message.kind == "append" and message.dst in (reader, behind))
+    await cluster[leader].group.execute_many([INC()] * 3)
+    answer = cluster[reader].group.query(Counter.Value(), timeout=60)
+    await cluster.clock.advance(0.1)  # the reader has the read index 3, but no entry
+    cluster.kill(leader, *holders)
+    rule.remove()
+    assert (await answer).result == 0
