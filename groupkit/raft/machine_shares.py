@@ -15,7 +15,7 @@ from operator import is_
 from types import BuiltinMethodType, CellType, FunctionType, MethodType
 from typing import Any, Final
 
-from groupkit.plain.objects import set_state, state_of
+from groupkit.plain.objects import set_state, slots_of, state_of
 from groupkit.plain.ties import parts_of
 from groupkit.raft.fingerprints import fingerprint
 
@@ -71,9 +71,10 @@ class Shares:
         if id(restored) in seen:
             return restored
         seen[id(restored)] = restored
-        if type(before) is tuple and len(before) == len(restored):
+        is_named_tuple = isinstance(before, tuple) and hasattr(before, "_make") and not hasattr(before, "__dict__")
+        if (type(before) is tuple or is_named_tuple) and len(before) == len(restored):
             parts = tuple(self._with_shared(*pair, seen) for pair in zip(before, restored))
-            return restored if all(map(is_, parts, restored)) else parts
+            return restored if all(map(is_, parts, restored)) else tuple.__new__(type(restored), parts)
         if isinstance(before, dict):
             for key in before.keys() & restored.keys():
                 restored[key] = self._with_shared(before[key], restored[key], seen)
@@ -82,4 +83,8 @@ class Shares:
         elif hasattr(before, "__dict__") and not callable(before):
             with suppress(Exception):  # an object of a library may refuse it
                 set_state(restored, self._with_shared(state_of(before), state_of(restored), seen))
+        else:
+            for slot in slots_of(before.__class__).values():
+                with suppress(Exception):  # as above, or the slot is empty
+                    slot.__set__(restored, self._with_shared(slot.__get__(before), slot.__get__(restored), seen))
         return restored

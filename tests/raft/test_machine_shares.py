@@ -1,5 +1,7 @@
 """What the machines of two peers share is from outside: a restart does not replace it by a copy."""
 
+from collections import namedtuple
+from dataclasses import dataclass
 from random import Random
 from types import SimpleNamespace
 
@@ -22,11 +24,19 @@ class Audit:
         return {"lines": []}  # so that machines are equal, whatever has been written
 
 
+@dataclass(frozen=True, slots=True)
+class Slotted:
+    audit: Audit
+
+
+Named = namedtuple("Named", "audit")
 PLACES = [  # how a machine holds the audit, and how it finds the way to write
     (lambda audit: audit, lambda held: held.write),
     (lambda audit: audit.write, lambda held: held),
     (lambda audit: {"sinks": [audit]}, lambda held: held["sinks"][0].write),
     (lambda audit: SimpleNamespace(pair=(1, audit)), lambda held: held.pair[1].write),
+    (Slotted, lambda held: held.audit.write),
+    (Named, lambda held: held.audit.write),
 ]
 NO_ITEMS = []
 
