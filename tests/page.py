@@ -16,6 +16,7 @@ import { bandUntil, contentOf } from "$JS/chart.js";
 import { Chart, indexAt } from "$JS/chart_layout.js";
 import { signsOf } from "$JS/clients.js";
 import { commitDetails } from "$JS/commit_details.js";
+import { pairsOf } from "$JS/drawing.js";
 import { faultItems } from "$JS/faults.js";
 import { mergeRepeated } from "$JS/feed.js";
 import { mergeWrites } from "$JS/feed_lines.js";
@@ -24,7 +25,7 @@ import { columnsOf, firstDifference, piecesOf } from "$JS/log_columns.js";
 import { rowsOf } from "$JS/log_rows.js";
 import { votersAreChanging, wordsOf } from "$JS/ring_labels.js";
 import { Scale } from "$JS/shapes.js";
-import { sidesOf } from "$JS/state.js";
+import { isOdd, sidesOf } from "$JS/state.js";
 import { Store } from "$JS/store.js";
 const at = (store, time, read) => {
   store.viewTime = time;
@@ -71,6 +72,7 @@ createInterface({ input: process.stdin }).on("line", (line) => {
   console.log(JSON.stringify({
     time, peers: Object.fromEntries(latest.peers), links: [...latest.links.values()],
     menus: Object.fromEntries([...latest.peers].map(([name, peer]) => [name, menuOf(store, peer)])),
+    odd: pairsOf([...latest.peers.keys()]).filter((ends) => isOdd(latest, store.meta, ...ends)),
     led: periods(history.leaderships), down: periods(history.downtimes),
     failed: periods(history.listOf("failed").filter(({ start, end }) => start < end)),
     signs: frame?.signs?.map((moment) => at(store, moment, signsOf)),
@@ -128,7 +130,7 @@ class Page:
     and ``sentence``; ``first``: where its chart begins. Keys of a frame ask for more: ``chart``, (start, end, width,
     height, with details), for ``shapes``; ``logs``, a list of (struck ranges, widths, focus), for their columns;
     ``changing``, for the words while the voters change; ``pasts``, a list of (time, *answers of the kernel), for what
-    the ring has then. ``counted`` is the feed with its repetitions merged.
+    the ring has then. ``counted`` is the feed with its repetitions merged. ``odd`` has the dashed links.
     These take times, and give what is so then: ``signs`` of the clients, ``healths``,
     committed ``indexes``, and those of a fork's ``original``."""
 

@@ -308,7 +308,7 @@ class Timings {
       this.slider.value = sliderPlace(low);
     }
     setAttribute(this.slider, "aria-valuetext", rangeText([low, high]));
-    this.reset.hidden = usualSettings(store.latest, meta) === null;
+    this.reset.hidden = usualSettings(store.latest, meta)[0] === null;
     for (const row of this.timerRows) row.hidden = !meta.timeouts;
     if (!meta.timeouts) return;
     setText(this.summary, timingSummary(meta, store.latest));

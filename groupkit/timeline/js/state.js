@@ -142,44 +142,39 @@ export function cutDirections(cluster, a, b) {
 export const builtLatency = (meta, src, dst) => meta.latencies[`${src}>${dst}`] ?? meta.latency;
 export const latencyOf = ({ links }, meta, src, dst) => links.get(`${src}>${dst}`)?.latency ?? builtLatency(meta, src, dst);
 
-// Whether one direction has other settings than it was built with: only then the kernel has sent them.
-const isChanged = ({ links }, src, dst) => hasValue(links.get(`${src}>${dst}`)?.latency);
-
-// The settings of one direction as text that can be compared.
+// The settings of one direction: [latency, loss, duplicate, reorder].
 function settingsOf(cluster, meta, src, dst) {
   const { loss = 0, duplicate = 0, reorder = 0 } = cluster.links.get(`${src}>${dst}`) ?? {};
-  return JSON.stringify([latencyOf(cluster, meta, src, dst), loss, duplicate, reorder]);
+  return [latencyOf(cluster, meta, src, dst), loss, duplicate, reorder];
 }
 
 const usualSettingsCache = new WeakMap(); // links -> settings
 
-// The settings that most directions have, or null if more of them are as they were built. After a new latency for all links,
-// no link is unusual.
+// The best value that any direction has of each setting. The latency is null unless all links have got a new one.
+// The most frequent value would not do: one slow peer of three has most of the links.
 export function usualSettings(cluster, meta) {
   const { links, peers } = cluster;
   if (!usualSettingsCache.has(links)) {
     const ways = [...peers.keys()].flatMap((src) => [...peers.keys()].filter((dst) => dst !== src).map((dst) => [src, dst]));
-    const changed = ways.filter((ends) => isChanged(cluster, ...ends)).length;
-    const count = new Map([[null, ways.length - changed]]);
-    for (const ends of changed ? ways : []) {
-      const settings = settingsOf(cluster, meta, ...ends);
-      count.set(settings, (count.get(settings) ?? 0) + 1);
-    }
-    usualSettingsCache.set(links, [...count].reduce((best, one) => (one[1] > best[1] ? one : best))[0]);
+    const all = ways.map((ends) => settingsOf(cluster, meta, ...ends));
+    const [lowest] = all.map(([latency]) => latency).sort((a, b) => a[1] - b[1] || a[0] - b[0]);
+    const asBuilt = all.filter(([latency], place) => String(latency) === String(builtLatency(meta, ...ways[place]))).length;
+    const isNew = asBuilt < all.length && (!asBuilt || all.every(([latency]) => String(latency) === String(lowest)));
+    usualSettingsCache.set(links, [isNew ? lowest : null, ...[1, 2, 3].map((place) => all.reduce((least, one) => Math.min(least, one[place]), Infinity))]);
   }
   return usualSettingsCache.get(links);
 }
 
 // The latency that a link has if it is not unusual: [low, high].
 export function usualLatency(cluster, meta, src, dst) {
-  const usual = usualSettings(cluster, meta);
-  return usual ? JSON.parse(usual)[0] : builtLatency(meta, src, dst);
+  return usualSettings(cluster, meta)[0] ?? builtLatency(meta, src, dst);
 }
 
 // The directions in which the link between two peers is unusual, each as [src, dst].
 export function oddDirections(cluster, meta, a, b) {
-  const usual = usualSettings(cluster, meta);
-  return [[a, b], [b, a]].filter((ends) => (usual ? settingsOf(cluster, meta, ...ends) !== usual : isChanged(cluster, ...ends)));
+  if (!cluster.links.size) return [];
+  const [, ...others] = usualSettings(cluster, meta);
+  return [[a, b], [b, a]].filter((ends) => String(settingsOf(cluster, meta, ...ends)) !== String([usualLatency(cluster, meta, ...ends), ...others]));
 }
 
 export const isOdd = (...link) => oddDirections(...link).length > 0;

@@ -158,3 +158,15 @@ async def test_a_saved_page_takes_no_message_of_a_user_for_a_heartbeat(monkeypat
         cluster["a"].request(number).cancel()
         await cluster.clock.advance(1)
     assert whole_run(cluster.timeline)["note"] == "To stay small, no messages before 3 s are drawn."
+
+
+@pytest.mark.parametrize("built", [0.01, {("a", "b"): 0.04}])
+@pytest.mark.parametrize("for_all", ["set_loss", "set_latency"])
+@pytest.mark.parametrize("for_c", ["set_loss", "set_latency"])
+@virtual
+async def test_the_bad_links_are_dashed_also_if_they_are_the_majority(built, for_all, for_c):
+    cluster = Cluster(3, latency=built, seed=1)
+    getattr(cluster, for_all)(0.1)
+    assert Page(frame_of(cluster)).odd == []
+    getattr(cluster, for_c)(0.2, peer="c")
+    assert Page(frame_of(cluster)).odd == [["a", "c"], ["b", "c"]]
