@@ -23,6 +23,7 @@ import { mergeWrites } from "$JS/feed_lines.js";
 import { healthOf } from "$JS/health_line.js";
 import { columnsOf, firstDifference, piecesOf } from "$JS/log_columns.js";
 import { rowsOf } from "$JS/log_rows.js";
+import { linkItems } from "$JS/menu.js";
 import { votersAreChanging, wordsOf } from "$JS/ring_labels.js";
 import { Scale } from "$JS/shapes.js";
 import { isOdd, sidesOf } from "$JS/state.js";
@@ -73,6 +74,7 @@ createInterface({ input: process.stdin }).on("line", (line) => {
     time, peers: Object.fromEntries(latest.peers), links: [...latest.links.values()],
     menus: Object.fromEntries([...latest.peers].map(([name, peer]) => [name, menuOf(store, peer)])),
     odd: pairsOf([...latest.peers.keys()]).filter((ends) => isOdd(latest, store.meta, ...ends)),
+    reset: frame?.reset && linkItems({ ...store, sendAction: (action) => action }, ...frame.reset).at(-1)[1](),
     led: periods(history.leaderships), down: periods(history.downtimes),
     failed: periods(history.listOf("failed").filter(({ start, end }) => start < end)),
     signs: frame?.signs?.map((moment) => at(store, moment, signsOf)),
@@ -131,6 +133,7 @@ class Page:
     height, with details), for ``shapes``; ``logs``, a list of (struck ranges, widths, focus), for their columns;
     ``changing``, for the words while the voters change; ``pasts``, a list of (time, *answers of the kernel), for what
     the ring has then. ``counted`` is the feed with its repetitions merged. ``odd`` has the dashed links.
+    ``reset``, two peers, gives the request of the last item in the menu of their link.
     These take times, and give what is so then: ``signs`` of the clients, ``healths``,
     committed ``indexes``, and those of a fork's ``original``."""
 

@@ -4,7 +4,7 @@
 import { clamp, formatDuration, formatTime, h, hasValue, setAttribute, setText, zoomOf } from "./drawing.js";
 import { faultItems } from "./faults.js";
 import { linkText, peerText } from "./ring_texts.js";
-import { cutDirections, isOdd, usualLatency, votersOf } from "./state.js";
+import { cutDirections, isOdd, usualLatency, usualSettings, votersOf } from "./state.js";
 
 const CLOSING = ["pointerdown", "fullscreenchange"]; // a browser keeps the Escape that ends the full screen to itself
 
@@ -182,6 +182,7 @@ export function linkItems(store, a, b) {
   const { latest, meta } = store;
   const call = (text, ...args) => [text, () => store.call(...args)];
   const usual = usualLatency(latest, meta, a, b);
+  const [, loss, duplicate, reorder] = usualSettings(latest, meta);
   const tune = (name, value) => () => store.sendAction({ do: "tune", a, b, name, value, latency: usual });
   return [
     cutItem(store, a, b, false),
@@ -190,7 +191,7 @@ export function linkItems(store, a, b) {
     null,
     ["Slow it down: 10 times the latency", tune("latency", usual.map((one) => one * 10))],
     ["Lose half of its messages", tune("loss", 0.5)],
-    ...(isOdd(latest, meta, a, b) ? [["Same settings as the other links", tune("plain", null)]] : []),
+    ...(isOdd(latest, meta, a, b) ? [["Same settings as the other links", tune("plain", { loss, duplicate, reorder })]] : []),
   ];
 }
 

@@ -7,6 +7,7 @@ import pytest
 from groupkit import Cluster, Counter, KeyValue, Node, Register, Rules
 from groupkit.timeline.pictures import json_data
 from groupkit.timeline.pictures.json_data import whole_run
+from groupkit_widgets.dashboard.actions import Actions
 from groupkit_widgets.dashboard.past import messages_around
 from groupkit_widgets.dashboard.past_machines import machines_around
 from groupkit_widgets.dashboard.updates import FrameWriter
@@ -170,3 +171,14 @@ async def test_the_bad_links_are_dashed_also_if_they_are_the_majority(built, for
     assert Page(frame_of(cluster)).odd == []
     getattr(cluster, for_c)(0.2, peer="c")
     assert Page(frame_of(cluster)).odd == [["a", "c"], ["b", "c"]]
+
+
+@pytest.mark.parametrize("setting", ["latency", "loss", "duplicate", "reorder"])
+@virtual
+async def test_the_menu_gives_a_link_the_same_settings_as_the_others(setting):
+    cluster = Cluster(3, seed=1)
+    cluster.set_loss(0.1)
+    before = cluster.view()["wires"]
+    setattr(cluster.link("a", "b"), setting, 0.5)
+    Actions().do(cluster, Page({**frame_of(cluster), "reset": ["a", "b"]}).reset)
+    assert cluster.view()["wires"] == before
