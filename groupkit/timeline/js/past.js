@@ -183,7 +183,7 @@ export class OlderData {
     const messages = [];
     store.addMessages(sent, messages);
     const low = from ? Math.min(messagesFor, from + store.longestFlight) : 0;
-    this.messages = { low, high: Math.max(to ?? Infinity, messagesFor + 1e-9), messages };
+    this.messages = { low, high: Math.max(to ?? store.time, messagesFor + 1e-9), messages };
     this.messagesFor = null;
     store.version += 1;
   }

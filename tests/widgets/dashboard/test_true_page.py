@@ -182,3 +182,16 @@ async def test_the_menu_gives_a_link_the_same_settings_as_the_others(setting):
     setattr(cluster.link("a", "b"), setting, 0.5)
     Actions().do(cluster, Page({**frame_of(cluster), "reset": ["a", "b"]}).reset)
     assert cluster.view()["wires"] == before
+
+
+@virtual
+async def test_a_second_look_at_the_past_has_the_messages_that_were_sent_since_the_first():
+    cluster = Cluster(5, seed=1, latency=0.2)
+    await cluster.clock.advance(25)
+    writer = FrameWriter(cluster, says=False, messages=True)
+    page = Page({**writer.full(cluster), "pasts": [[5, messages_around(cluster, 5)]]})
+    await cluster.clock.advance(5)
+    in_flight = {message.number for message in cluster.in_flight()}
+    await cluster.clock.advance(20)
+    page.take({**writer.delta(cluster), "pasts": [[30, messages_around(cluster, 30)]]})
+    assert in_flight and set(page.pasts[0]["messages"]) == in_flight
