@@ -88,3 +88,15 @@ def test_copied_cells_use_the_name_of_the_users_variable(monkeypatch):
         assert "\nwest = Cluster(" in answers.recipe(cluster)
 
     run(main, seed=1)
+
+
+def test_the_cell_does_not_give_all_links_the_latency_of_one_slow_peer():
+    async def main():
+        cluster = Cluster(3, latency=(0.01, 0.02))
+        cluster.set_latency(0.2, peer="c")
+        assert "latency=(0.01, 0.02)" in answers.recipe(cluster)
+        cluster.set_latency((0.05, 0.06))
+        cluster.set_latency(0.2, peer="c")
+        assert "latency=(0.05, 0.06)" in answers.recipe(cluster)
+
+    run(main, seed=1)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-import collections
+import math
 from bisect import bisect_left
+from itertools import permutations
 from operator import itemgetter
 from typing import Any
 
@@ -105,15 +106,14 @@ def _peers_argument(names: list[str]) -> str:
 
 
 def _latency_arguments(network: Network) -> dict[str, Any]:
-    """Returns the arguments ``latency`` and ``places`` for a cluster whose links are as most links are now."""
+    """Returns the arguments ``latency`` and ``places`` as built. If all links have a new latency, the lowest."""
     peers = network.recorder.meta["peers"]
     built = Latencies.of_run(network.recorder.meta)
-    links = network.view()["wires"].items()
-    changed = [link["latency"] for ends, link in links if link["latency"] != built.between(*ends)]
-    unchanged_count = len(peers) * (len(peers) - 1) - len(changed)
+    view = network.view()
+    before = {ends: built.between(*ends) for ends in permutations(view["peers"], 2)}
+    now = {ends: view["wires"].get(ends, {}).get("latency", latency) for ends, latency in before.items()}
+    changed = [math.dist(now[ends], before[ends]) > 1e-12 for ends in before]
     arguments = built.as_arguments(peers)
-    if changed:
-        [(most_common, count)] = collections.Counter(changed).most_common(1)
-        if count > unchanged_count:
-            arguments["latency"] = tuple([round(bound, 9) for bound in most_common])
+    if any(changed) and (all(changed) or len(set(now.values())) == 1):
+        arguments["latency"] = tuple([round(bound, 9) for bound in min(now.values(), key=max)])
     return arguments
