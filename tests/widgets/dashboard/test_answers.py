@@ -51,6 +51,7 @@ class Mine(StateMachine):
     [
         {},
         {"peers": 30},
+        {"config": ConsensusConfig(quorum="members", voters=["a", "b", "c"])},
         {"peers": ["x", "it's"], "quorum": "bonded"},
         {"config": ConsensusConfig(heartbeat_interval=0.2, election_timeout=0.8, snapshot_every=20)},
         {"rules": Rules(pre_vote=False), "latency": 0.3, "machine": Mine},

@@ -77,6 +77,9 @@ def recipe(network: Network) -> str:
     config, default = meta["config"], ConsensusConfig()
     names = [*TIME_SETTINGS, *(name for name in OTHER_SETTINGS if config[name] != getattr(default, name))]
     names += [name for name in OPTIONAL_SETTINGS if config.get(name)]
+    added = {args[0] for _, _, verb, *args in network.recorder.inputs if verb == "add_peer"}
+    if config["voters"] and set(meta["peers"]) - added - set(config["voters"]):  # it was built with observers
+        names += ["quorum", "voters"]
     machine, rules = meta["machine"], meta["rules"]
     imports = ["Cluster", "ConsensusConfig", *machine_imports(network)]
     arguments = [_peers_argument(meta["peers"]), f"machine={machine}", "config=config", f"seed={meta['seed']!r}"]
