@@ -232,3 +232,20 @@ async def test_a_log_that_is_cut_and_grows_in_one_event_is_stored_so() -> None:
     cluster.kill("a")
     cluster.restart("a")
     await cluster.when().holds(lambda nodes: nodes["a"].log == [1, 3, 4], timeout=1)
+
+
+@virtual
+async def test_a_node_that_changes_the_result_of_its_request_does_not_change_the_history():
+    class Reader(Node):
+        def on_start(self):
+            self.send_request("a", "read")
+
+        def on_client_request(self, request, value):
+            self.answer(request, ["old"])
+
+        def on_answer(self, sender, key, result):
+            result.append("new")
+
+    cluster = Cluster(2, node=Reader)
+    await cluster.clock.advance(1)
+    assert [operation.output for operation in cluster.history()] == [["old"], ["old"]]
