@@ -249,3 +249,14 @@ async def test_a_node_that_changes_the_result_of_its_request_does_not_change_the
     cluster = Cluster(2, node=Reader)
     await cluster.clock.advance(1)
     assert [operation.output for operation in cluster.history()] == [["old"], ["old"]]
+
+
+@virtual
+async def test_a_node_that_changes_the_value_of_a_request_does_not_change_the_history():
+    class Taker(Node):
+        def on_client_request(self, request, value):
+            self.answer(request, request.value.pop())
+
+    cluster = Cluster(1, node=Taker)
+    assert await cluster["a"].request(["write", 1]) == 1
+    assert [operation.input for operation in cluster.history()] == [["write", 1]]
