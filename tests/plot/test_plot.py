@@ -434,3 +434,13 @@ def test_logs_with_indexes_beyond_their_end() -> None:
 
     for last in (9, 30):
         assert plot.logs(play(main), indexes=(5, last)).get_title("left").endswith("indexes 5 to 8 of 8")
+
+
+def test_a_moment_has_time_around_it_in_a_network_without_latency() -> None:
+    async def main() -> Timeline:
+        cluster = Cluster(2, node=Node, latency=0)
+        await cluster.clock.advance(2)
+        return cluster.timeline
+
+    start, end = play(main).plot(around=1).get_xlim()
+    assert start < 1 < end
