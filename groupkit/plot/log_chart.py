@@ -10,6 +10,7 @@ from matplotlib.collections import PolyCollection
 from matplotlib.patches import Patch
 from matplotlib.ticker import MaxNLocator
 
+from groupkit.internal.arguments import is_whole
 from groupkit.plain import cut
 from groupkit.plot.axes import literal
 from groupkit.plot.checks import check_run
@@ -144,9 +145,9 @@ def _index_range(
 ) -> tuple[int, int]:
     """Returns the first and the last index to draw. ``longest`` is the length of the longest log."""
     if indexes is not None:
-        if not isinstance(indexes, tuple | list) or [type(index) for index in indexes] != [int, int]:
+        if not isinstance(indexes, tuple | list) or len(indexes) != 2 or not all(map(is_whole, indexes)):
             raise TypeError(f"indexes is (first, last), two whole numbers, not {indexes!r}")
-        first, last = indexes
+        first, last = map(int, indexes)
         if not 1 <= first <= last:
             raise ValueError(f"indexes=({first}, {last}) is no range of log indexes: they count from 1, first to last")
         return first, last

@@ -444,3 +444,14 @@ def test_a_moment_has_time_around_it_in_a_network_without_latency() -> None:
 
     start, end = play(main).plot(around=1).get_xlim()
     assert start < 1 < end
+
+
+def test_the_indexes_of_logs_may_come_from_a_frame() -> None:
+    async def main() -> Timeline:
+        cluster = Cluster(1)
+        await cluster["a"].group.execute_many(["x", "y", "z"])
+        return cluster.timeline
+
+    timeline = play(main)
+    last = timeline.entries()["index"].max()
+    assert plot.logs(timeline, indexes=(2, last)).get_title("left").endswith("indexes 2 to 3 of 3")
