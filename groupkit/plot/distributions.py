@@ -80,7 +80,7 @@ def cdf(
     colours = mpl.colormaps[PALETTE](np.linspace(darkest, lightest, len(groups)))
     for number, (name, part) in enumerate(groups):
         label = literal(f" {name}" if name.startswith("_") else name)  # matplotlib leaves "_…" out of a legend
-        values = np.sort(part[value].to_numpy(dtype=float)) * scale
+        values = np.sort(part[value].to_numpy(dtype=float) * scale)
         values, shares = np.append(values[:1], values), np.arange(len(values) + 1) / len(values)  # it begins at 0
         dash = DASHES[number % len(DASHES)]
         ax.step(values, shares, where="post", color=colours[number], linestyle=dash, label=label or None, linewidth=1.6)

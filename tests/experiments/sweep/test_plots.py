@@ -147,3 +147,8 @@ def test_a_heatmap_shows_the_share_of_errors_and_tells_close_parameters_apart():
     runs = pd.DataFrame({"x": [1.0, 1.0, 1.0000001], "y": 2, "error": [None, "TimeoutError", None]})
     ax = plot.heatmap(runs.assign(failed=runs["error"].notna()), "failed", "x", "y", how="mean")
     assert [text.get_text() for text in [*ax.texts, *ax.get_xticklabels()]] == ["0.5", "0", "1.0", "1.0000001"]
+
+
+def test_a_cdf_with_a_negative_scale_rises():
+    [line] = plot.cdf(pd.DataFrame({"gain": [1, 2]}), "gain", scale=-1).lines
+    assert line.get_xydata().tolist() == [[-2, 0], [-2, 0.5], [-1, 1]]
