@@ -444,6 +444,8 @@ class Timeline(Recording):
             ``entries`` (the number of log entries or forwarded commands in it) and ``fate``. The fates are: delivered,
             on its way, lost, cut (the link was), down (the receiver was), no bond, dropped (by a rule or by hand), and
             duplicate (an extra copy, delivered). Messages of your own protocol have their fields as ``text``.
+            Their ``entries`` is 0 unless kind and field are named as in groupkit's Raft. For others, such as the
+            "append_entries" of ``textbook.Raft``, read the field with ``details=True``.
         """
         return self._frame("messages", details)
 
