@@ -283,17 +283,25 @@ class UnderWay:
 
 
 def why_violated(
-    check: Callable[..., Any], nodes: Nodes, more: dict[str, Any], asserts: list[AssertionError] | None = None
+    check: Callable[..., Any],
+    nodes: Nodes,
+    more: dict[str, Any],
+    asserts: list[AssertionError] | None = None,
+    *,
+    raise_down: bool = False,
 ) -> str:
     """Returns the reason why an invariant does not hold, or "" if it holds. ``more`` has its other arguments.
 
-    A failed assert is added to ``asserts``.
+    A failed assert is added to ``asserts``. An invariant that asks for a node that is down holds; with
+    ``raise_down``, its ``NodeDown`` is raised.
     """
     name = name_of(check)
     try:
         result = check(nodes, **more)
         return "" if result is True or _holds(check, result) else f"{name} does not hold"
     except NodeDown:
+        if raise_down:
+            raise
         return ""
     except AssertionError as error:
         if asserts is not None:

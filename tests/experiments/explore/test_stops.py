@@ -36,3 +36,12 @@ def test_other_ways_to_need_all_nodes_are_named_too():
     result = explore(Greeter, 2, invariants=[by_name, by_count, share], down=1, settled=lambda nodes: True)
     assert result.verdict == "holds"
     assert sum("not checked there" in text for text in result.assumptions) == 3
+
+
+def test_an_invariant_that_asks_for_a_stopped_node_is_named_among_the_assumptions():
+    def at_most_two(nodes):
+        return nodes["a"].greeted <= 2
+
+    result = explore(Greeter, 3, invariants=[at_most_two], down=1, settled=lambda nodes: True)
+    assert result.verdict == "holds"
+    assert any(text.startswith("at_most_two holds while a peer is down") for text in result.assumptions)
