@@ -4,10 +4,12 @@
     >>> cluster = Cluster(5, node=textbook.Raft, invariants=RAFT_SAFETY)
 
 They read the attributes ``role``, ``term``, ``log`` and ``committed``. A log begins at index 1, and each entry begins
-with its term and its command. In a cluster with named groups, each group that has these attributes is checked alone.
-Other nodes, such as clients and watchers, are left out. None stands for an entry, a term or a command that a peer has
-not kept, and equals any other. The ``log`` of groupkit's own Raft begins after its snapshot; the entries in the
-snapshot count as None.
+with its term and its command. In a cluster with named groups, each group that has all four is checked alone.
+Other nodes, such as clients and watchers, are left out. So give a group that only elects ``log = ()`` and
+``committed = 0``.
+
+None stands for an entry, a term or a command that a peer has not kept, and equals any other. The ``log`` of groupkit's
+own Raft begins after its snapshot; the entries in the snapshot count as None.
 
 A node leads if its ``role`` is "leader". So does a "primary", "master" or "coordinator", unless its ``leader`` names
 another peer. Capital letters do not matter, and a role may be a member of an ``Enum``.
