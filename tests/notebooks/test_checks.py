@@ -72,6 +72,8 @@ STYLES = [
     (9, 0, PUT, ONLY_IF_NEEDED),
     (9, 0, PUT, 'for peer in self.peers:\n            self.send(peer, "put", key=self.key, copy=copy)'),
     (9, 0, PUT, 'self.on_put(self.id, self.key, copy)\n        self.broadcast("put", key=self.key, copy=copy)'),
+    (9, 0, PUT, f"self.copy = max(self.copy, copy)\n        {PUT}"),
+    (9, 0, PUT, "self.copy = max(self.copy, copy)\n        " + PUT.replace("=copy", "=self.copy")),
     (12, 0, "self.sold == 30", "not self.sold < 30"),
     (12, 1, "Office.apply(self, order, ctx)", "super().apply(order, ctx)"),
     (12, 1, "self.answers", "self.seats"),

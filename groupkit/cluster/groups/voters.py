@@ -113,9 +113,8 @@ def _settled_voters(member: Member) -> Names | None:
 def _checked_names(member: Member, peers: Any, argument: str) -> tuple[str, ...]:
     """Returns the names of a list of peers, each only once."""
     if isinstance(peers, str) or not isinstance(peers, Iterable):
-        raise TypeError(
-            f"{argument} takes a list of peers, such as {argument}=[{str(peers)!r}], not {short_repr(peers)}"
-        )
+        name = str(getattr(peers, "id", peers))
+        raise TypeError(f"{argument} takes a list of peers, such as {argument}=[{name!r}], not {short_repr(peers)}")
     names = [member.name(peer) for peer in peers]
     if isinstance(peers, set | frozenset):
         names.sort()  # a set has no order, and a run must be repeatable

@@ -122,6 +122,8 @@ async def test_wrong_changes_are_refused_by_name() -> None:
         group.change_voters(add=["b"], remove=["b"])
     with pytest.raises(TypeError, match=r"add takes a list of peers, such as add=\['c'\], not 'c'"):
         group.change_voters(add="c")
+    with pytest.raises(TypeError, match=r"such as add=\['c'\], not <Peer c"):
+        group.change_voters(add=new)
     await group.remove_voter("b")
     with pytest.raises(ChangeFailed, match="a is the last voter"):
         await group.remove_voter("a")
