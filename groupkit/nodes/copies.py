@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from copy import deepcopy
 from functools import partial
+from itertools import islice
 from types import FunctionType, ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from groupkit.nodes.node import Node, empty_copy
 from groupkit.plain import attributes, plain_copy, set_state
@@ -22,6 +23,8 @@ from groupkit.plain.ties import parts_of
 
 if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
+
+MOST_MEMBERS: Final = 200  # that are read of one outside object; a notebook may have huge lists
 
 
 def copied_attributes(host: NodeHost) -> dict[str, Any]:
@@ -36,6 +39,11 @@ def copied_attributes(host: NodeHost) -> dict[str, Any]:
         return copies
     memo = {id(value): value for value in _outside_objects(host)}
     parts = parts_of(objects, node, copied=True, ends=memo)
+    classes = {type(part) for part in parts.values()}
+    members: list[Any] = []
+    for holder in [*memo.values(), *classes]:
+        members += islice(_members(holder), MOST_MEMBERS)
+    memo.update({key: parts[key] for key in parts.keys() & map(id, members)})
     memo.update({key: part for key, part in parts.items() if _cannot_be_copied(part)})
     memo.update({id(part): part for part in gc.get_referents(*parts.values()) if isinstance(part, ModuleType)})
     owner = memo[id(node)] = empty_copy(node)  # for helpers that refer to their node
@@ -45,6 +53,20 @@ def copied_attributes(host: NodeHost) -> dict[str, Any]:
             copies[name], memo = deepcopy(value, tried), tried
     set_state(owner, copies)
     return copies
+
+
+def _members(holder: Any) -> Iterable[Any]:
+    """Returns the values directly in an outside object, such as ``Phase.IDLE`` or ``databases["a"]``."""
+    kind = type(holder)
+    if issubclass(kind, (Node, FunctionType, str, int, float)):
+        return ()
+    if issubclass(kind, dict):
+        return dict.values(holder)
+    if kind in (list, tuple, set, frozenset):
+        return cast("Iterable[Any]", holder)
+    with suppress(Exception):  # it has no attributes
+        return cast("Iterable[Any]", object.__getattribute__(holder, "__dict__").values())
+    return ()
 
 
 def _cannot_be_copied(part: Any) -> bool:

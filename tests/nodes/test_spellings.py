@@ -173,6 +173,24 @@ async def test_peer_node_keeps_constants_and_the_outside_world():
     assert node.slots == [missing] and node.colours[0] is RED
 
 
+@virtual
+async def test_peer_node_keeps_what_a_class_or_a_table_outside_holds():
+    class Phase:
+        pass
+
+    Phase.IDLE = Phase()
+    table, row, settings, nodes = {"a": Phase()}, [Phase()], SimpleNamespace(first=Phase()), []
+
+    class Server(Node):
+        def __init__(self):
+            self.outside, self.own = [Phase.IDLE, table[self.id], row[0], settings.first], Phase()
+            nodes.append(self)
+
+    node = Cluster(1, node=Server)["a"].node
+    assert node.outside == [Phase.IDLE, table["a"], row[0], settings.first]
+    assert all(node.own is not live.own for live in nodes)
+
+
 @pytest.mark.parametrize(
     "command", [lambda request: request, lambda _: Box(), lambda _: np.zeros(2), lambda _: deque()]
 )
