@@ -176,6 +176,23 @@ def test_caches_and_tools_in_a_state_are_no_change():
     assert verdict([Operation("a", n, n, "add", n) for n in range(1200)], Chain)
 
 
+def test_a_field_that_is_not_compared_may_be_a_cache():
+    @dataclass(frozen=True)
+    class Numbers:
+        items: tuple = ()
+        cache: dict = field(default_factory=dict, compare=False)
+
+    class Sums:
+        def init(self):
+            return Numbers()
+
+        def step(self, state, input, output):
+            return state.cache.setdefault("sum", sum(state.items)) == output, Numbers((*state.items, input))
+
+    for last in (2, 3):
+        assert verdict([Operation("a", 0, 1, 2, 0), Operation("a", 2, 3, 1, last)], Sums) == (last == 2)
+
+
 def table(folder, rows, delimiter):
     with open(folder / "calls.csv", "w", encoding="utf-8", newline="") as file:
         csv.writer(file, delimiter=delimiter).writerows([COLUMNS, *rows])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
+from dataclasses import fields, is_dataclass
 from enum import Enum
 from functools import cached_property
 from logging import Logger
@@ -45,8 +46,9 @@ def _taken_apart(value: Any) -> tuple[Any, list[Any]]:
     attributes = _attributes(value)
     if kind.__eq__ is object.__eq__:
         return (id(value), *attributes), list(attributes.values())
-    # A private attribute that does not count for the hash may be a cache.
-    public = [part for name, part in attributes.items() if not name.startswith("_")]
+    # A private attribute that does not count for the hash may be a cache. So may a field that is not compared.
+    caches = [field.name for field in fields(value) if not field.compare] if is_dataclass(value) else []
+    public = [part for name, part in attributes.items() if not name.startswith("_") and name not in caches]
     return hash(value) if is_hashable(value) else exact(value), public
 
 
