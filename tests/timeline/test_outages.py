@@ -504,3 +504,17 @@ class WithoutTerm(Store):
 @pytest.mark.parametrize("node", [WithoutLeader, WithoutTerm])
 def test_the_losers_of_an_election_of_ones_own_may_stay_candidates(node):
     assert story(node=node, machine=None).outages().empty
+
+
+@pytest.mark.parametrize("size", [1, 3])
+def test_a_first_leader_that_is_killed_as_it_wins_begins_an_outage(size):
+    async def main():
+        async with Cluster(size, seed=1) as cluster:
+            await cluster["a"].group.when().is_leader()
+            killed = cluster.clock.now
+            cluster.kill("a")
+            await cluster.clock.advance(3)
+            outages = cluster.timeline.outages()
+            assert list(zip(outages["start"], outages["why"])) == [(killed, "the leader a was killed")]
+
+    run(main)

@@ -4,7 +4,7 @@
 ``_begin_or_end`` opens or closes a period, and ``_explain`` sets the cause of the open one.
 
 A peer *serves* while it leads and has a majority (``majority.py``). A period begins with the recorded row after which
-no peer serves. Periods that touch are one, and a period without a length is dropped. Several rows can have the same
+no peer serves. Outages that touch are one, and a period without a length is dropped. Several rows can have the same
 time (a *moment*), and the last of them decides.
 
 ``outage_causes.py`` words the cause. If a *fatal fault*, such as a kill or a partition, comes at the first moment of a
@@ -178,8 +178,10 @@ class Unavailability:
             self._begin(time)
 
     def _begin(self, time: float) -> UnavailablePeriod:
-        """Begins a period at ``time``, or lets the last one go on if it ended then."""
-        if not self.periods or time > self.periods[-1].until(time) + SAME:
+        """Begins a period at ``time``, or lets the last one go on if it is an outage and ended then."""
+        # An ordinary first election must not go on, or it would hide the outage of a leader that fails as it wins.
+        last = self.periods[-1] if self.periods else None
+        if last is None or time > last.until(time) + SAME or (self._leader and not self.is_outage(last, time)):
             self.periods.append(UnavailablePeriod(time, self._leader, self.faults.mark_at(time)))
         period = self.periods[-1]
         period.end = period.last_faults = None
