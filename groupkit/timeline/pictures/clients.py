@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 from groupkit.sim.recorder import Input, Row
 from groupkit.timeline.figure.shapes import duration_text
 from groupkit.timeline.schema import KIND
+from groupkit.timeline.sentences import reason_code
 
 CLIENT_KINDS: Final = frozenset({"caller", "command", "call", "query", "answer", "unanswered"})
 VERB: Final = 2  # the position of the verb in an input
@@ -81,8 +82,9 @@ class Clients:
                 return self._begin(time, peer, number)
             case (_, "command" | "call", peer, number, "committed" | "answered", _) | (_, "answer", peer, number, _):
                 return self._end(peer, number, succeeded=True)
-            case (_, "command" | "call", peer, number, _, _) | (_, "unanswered", peer, number, _):
-                return self._end(peer, number, succeeded=False)
+            case (_, "command" | "call", peer, number, _, why) | (_, "unanswered", peer, number, why):
+                if reason_code(why) != "closed":  # the end of a run is no failure
+                    return self._end(peer, number, succeeded=False)
         return None
 
     def _begin(self, time: float, peer: str, number: int) -> int:

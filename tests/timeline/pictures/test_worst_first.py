@@ -160,3 +160,8 @@ def test_after_a_violation_the_health_line_marks_the_present():
     violation(story.at(5))
     health = health_of(story.at(9).timeline)
     assert (health.head, health.rests[-1]) == ("Election Safety was violated", "now: a leads term 1")
+
+
+def test_the_end_of_a_run_does_not_make_a_client_fail():
+    story = call(led().at(10), 1, client=1).row("command", "b", 1, "unknown", ("closed",))
+    assert [sign.text for sign in client_signs(story.at(10).timeline)] == ["client at b"]
