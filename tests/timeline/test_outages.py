@@ -518,3 +518,20 @@ def test_a_first_leader_that_is_killed_as_it_wins_begins_an_outage(size):
             assert list(zip(outages["start"], outages["why"])) == [(killed, "the leader a was killed")]
 
     run(main)
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_peer_that_leaves_while_it_is_down_has_no_mark_of_a_restart(restarts):
+    async def main():
+        async with Cluster(3, seed=1) as cluster:
+            group = cluster["a"].group
+            cluster.kill("a")
+            await cluster.clock.advance(1)
+            if restarts:
+                cluster.restart("a")
+            else:
+                group.leave()
+            await cluster.clock.advance(1)
+            assert ("a restarts" in still(cluster.timeline, details=True)) == restarts
+
+    run(main)

@@ -143,6 +143,8 @@ def content_of(run: Recording, start: float, end: float) -> Content:
             falls.append(Fall(period.start, name, *period.details))
         elif period.kind == ABSENT and period.end != period.start:
             absences.append(Absence(name, period.start, math.inf if period.end is None else period.end))
+    left = {(absence.start, absence.peer) for absence in absences}  # a peer that leaves is no longer down either
+    restarts = [restart for restart in restarts if restart not in left]
     now, outages = min(end, run.end), outage_bars(run, start, end)
     all_losses = periods_of(run.recorder).reverts.bars
     losses = [loss for loss in all_losses if loss.time <= end and loss.newest.time >= start]
