@@ -49,6 +49,7 @@ class Band(NamedTuple):
     splits: Sequence[Sequence[Sequence[str]]] = ()  # the sides of each partition in ``why``
     noun: str = ""  # of an amber band: "client" or "call"
     word: str = ""  # and "stuck" or "failing"
+    began_earlier: bool = False  # before the first row that is left of the run, so its duration is a lower bound
 
     @property
     def note(self) -> str:
@@ -153,7 +154,8 @@ def bands_of(run: Recording, most: int | None = None) -> list[Band]:
 def _red_band(outage: Outage) -> Band:
     duration = f"at least {DURATION}" if outage.reason == "earlier" else DURATION
     why = RIVALS if outage.reason == "rivals" else outage.why
-    return Band(outage.start, outage.end, outage.open, OUTAGE, why, [f"outage {duration}"], outage.splits)
+    band = Band(outage.start, outage.end, outage.open, OUTAGE, why, [f"outage {duration}"], outage.splits)
+    return band._replace(began_earlier=outage.reason == "earlier")
 
 
 def _amber_bands(stuck: Sequence[Outage], election: float) -> list[Band]:
@@ -180,16 +182,20 @@ def sentence_of(run: Recording, bands: Sequence[Band]) -> list[Clause]:
     for band in sorted(lasting, key=lambda band: rank_of(band.style, band.start, band.end, run.end)):
         subject = "Outage" if band.style == OUTAGE else band.note.capitalize()
         lead = f"{subject} for {DURATION}, since {moment_text(band.start)}"
+        if band.began_earlier:
+            lead = f"{subject} for at least {DURATION}"
         if band.style == STUCK and any(other.style == OUTAGE and other.end == band.start for other in bands):
             lead = f"A {band.noun} is still {band.word}, {DURATION} after the outage"  # it began before its band
         clauses.append(Clause(lead, band))
     is_out = any(band.style == OUTAGE for band in lasting)
     if totals.longest is not None:  # ``totals`` counts only the outages that have ended
-        lead = f"{'Earlier outage' if is_out else 'Outage'} of {DURATION}"
+        longest = _red_band(totals.longest)
+        duration = f"at least {DURATION}" if longest.began_earlier else DURATION
+        lead = f"{'Earlier outage' if is_out else 'Outage'} of {duration}"
         if totals.number > 1:
             outages = counted(totals.number, "earlier outage" if is_out else "outage", ",")
-            lead = f"{outages}, {duration_text(totals.seconds)} in all. The longest, {DURATION}"
-        clauses.append(Clause(f"{lead} at {moment_text(totals.longest.start)}", _red_band(totals.longest)))
+            lead = f"{outages}, {duration_text(totals.seconds)} in all. The longest, {duration}"
+        clauses.append(Clause(f"{lead} at {moment_text(longest.start)}", longest))
     if stuck := [band for band in bands if band.style == STUCK and not band.open]:
         band = max(stuck, key=lambda band: band.duration)
         subject = f"A {band.noun} was {band.word}"

@@ -165,3 +165,10 @@ def test_after_a_violation_the_health_line_marks_the_present():
 def test_the_end_of_a_run_does_not_make_a_client_fail():
     story = call(led().at(10), 1, client=1).row("command", "b", 1, "unknown", ("closed",))
     assert [sign.text for sign in client_signs(story.at(10).timeline)] == ["client at b"]
+
+
+def test_the_sentence_of_an_excerpt_does_not_shorten_an_outage_that_began_before_it():
+    story = led().at(10).fault("isolate", "a")
+    assert lines(story.at(20).timeline.last(2))[0].startswith("Outage for at least 2.0 s: ")
+    story.at(21).fault("heal")
+    assert lines(story.at(22).timeline.last(4))[0].startswith("Outage of at least 3.0 s at 18 s: ")
