@@ -13,6 +13,7 @@ its *place* is the number of events before it. Within a moment, the order follow
 - The exception is a call that may have reacted to an event, such as a kill right after ``await leader_elected()``. It
   keeps its place as long as all earlier calls had theirs, since the change may have had no effect.
 - Calls that followed each other directly still do.
+- A call with which an earlier fork left out random faults comes before the fault of its moment.
 
 The input ``("wake", n)`` is a marker before a call, and changes nothing itself. It records what the place cannot show:
 
@@ -33,6 +34,7 @@ import weakref
 from bisect import bisect_left, bisect_right
 from collections import deque
 from collections.abc import Callable, Iterable
+from itertools import takewhile
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -262,10 +264,18 @@ class Playback:
         """
         world, call = self._world, self._calls[0]
         self.changed |= len(self._recorder.inputs) != self._input_count  # the user has made a call
+        if self.changed and world.corrected and self._prevents_next_fault():
+            return False
         has_its_place = self._in_step and world.events == call.events
         if self.changed and (world.now < call.time - SAME or call.time > self._reacted_until + SAME):
             has_its_place = False  # no event of this moment can have led to the call
         return self._event_is_due() and not has_its_place and not self._follows_directly()
+
+    def _prevents_next_fault(self) -> bool:
+        """Whether a fault is due, and the next calls are those with which an earlier fork left out random faults."""
+        time = self._calls[0].time
+        of_fork = takewhile(lambda call: call.verb in FORK_VERBS and call.time == time, self._calls)
+        return any(call.verb != "reseed" for call in of_fork) and self._run.next_event_is_fault(time)
 
     def _alarm_comes_first(self) -> bool:
         """Whether an alarm of the moment of the next call, such as a timeout, runs before that call."""

@@ -433,3 +433,17 @@ async def test_a_run_that_was_closed_while_a_command_waited_can_be_replayed():
     cluster["a"].group.execute(INC(1))
     recording = await finished(cluster, 0.1)
     same(await finished(replay(recording), 0.1), recording)
+
+
+@pytest.mark.parametrize("seed", [None, 3])
+@pytest.mark.parametrize("all_later", [False, True])
+@virtual
+async def test_a_random_fault_that_was_left_out_stays_out_of_a_fork_of_the_fork(seed, all_later):
+    cluster = Cluster(3, seed=7)
+    cluster.random_faults(seed=1)
+    recording = await finished(cluster, 1)
+    fault = recording.faults().iloc[1]
+    first = await finished(fork(recording, fault.time, without="all" if all_later else fault, seed=seed), 1)
+    second = await finished(fork(first, rules=Rules().without("pre_vote")), 1)
+    assert list(second.faults().verb) == ["random_faults", *["end_random_faults"] * all_later]
+    same(await finished(replay(second), 1), second)
