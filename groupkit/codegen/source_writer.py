@@ -294,16 +294,18 @@ def lambda_source(function: Any) -> str:
         # file, but not in a cell, where each statement is compiled alone.
         names = [node.asname or node.name for node in _executed_nodes(tree) if isinstance(node, ast.alias)]
         imports = "".join(f"import {name}\n" for name in names if name != "*")
-        for node in ast.walk(tree):
-            if isinstance(node, ast.Lambda) and node.lineno == code.co_firstlineno:
-                text = ast.unparse(node)
-                # An outer lambda binds the variables of the closure. Without it they would compile as globals, and
-                # the instructions would differ.
-                outer = f"lambda {', '.join(code.co_freevars)}: {text}"
-                for source in (outer, imports + outer):
-                    enclosing = _first_function(compile(source, "", "exec"))
-                    if same_instructions(_first_function(enclosing), code):  # there may be several in this line
-                        return text
+        lambdas = [one for one in ast.walk(tree) if isinstance(one, ast.Lambda) and one.lineno == code.co_firstlineno]
+        # ``lambda n=1: n`` and ``lambda n=2: n`` have the same instructions, so the one at their columns comes first.
+        ends = {(line, column) for _, line, _, column in code.co_positions()}
+        for node in sorted(lambdas, key=lambda one: (one.body.end_lineno, one.body.end_col_offset) not in ends):
+            text = ast.unparse(node)
+            # An outer lambda binds the variables of the closure. Without it they would compile as globals, and
+            # the instructions would differ.
+            outer = f"lambda {', '.join(code.co_freevars)}: {text}"
+            for source in (outer, imports + outer):
+                enclosing = _first_function(compile(source, "", "exec"))
+                if same_instructions(_first_function(enclosing), code):  # there may be several in this line
+                    return text
     return ""
 
 

@@ -171,3 +171,8 @@ def test_an_object_is_written_with_its_starred_arguments() -> None:
             self.first, self.rest, self._options = first, rest, options
 
     assert written(Batch(1, 2, 3, limit=4)) == "Batch(1, 2, 3, limit=4)"
+
+
+def test_lambdas_of_one_line_keep_their_own_defaults() -> None:
+    limits = [lambda n, most=1: n <= most, lambda n, most=2: n <= most]
+    assert written(limits) == "[lambda n, most=1: n <= most, lambda n, most=2: n <= most]"
