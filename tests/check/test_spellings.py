@@ -4,7 +4,7 @@ import copy
 import csv
 import logging
 import threading
-from collections import deque
+from collections import defaultdict, deque
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from fractions import Fraction
@@ -252,3 +252,40 @@ def test_a_file_with_one_reading_is_read(delimiter, rows, last, tmp_path):
 def test_a_model_of_ones_own_gets_no_guessed_number(call, result, raw, tmp_path):
     with pytest.raises(ValueError, match=r"line 2: in '1,200[.50]*', ',' may separate thousands: write numbers as"):
         read_history(table(tmp_path, [["a", call, 0.5, 1, result]], ","), raw_results=raw)
+
+
+class Lazy:
+    """A register that fills caches of three kinds when it is read."""
+
+    def __init__(self, value=None):
+        self.value, self._text, self._known, self.bonus = value, None, {}, defaultdict(int)
+
+    def read(self):
+        self._text = self._text or str(self.value)
+        self._known.setdefault("bonus", self.bonus["read"])
+        return self.value
+
+
+class LazyRegister:
+    init = Lazy
+
+    def __init__(self, in_place):
+        self.in_place = in_place
+
+    def step(self, state, input, output):
+        ok, value = RegisterModel().step(state.read(), input, output)
+        if self.in_place:
+            state.value = value
+        return ok, state if value == state.value else Lazy(value)
+
+
+@pytest.mark.parametrize("seeds", SEEDS)
+def test_a_state_may_fill_its_caches_but_they_hide_no_change(seeds):
+    for seed in seeds:
+        history = drawn(Random(seed), RegisterModel())
+        expected = by_permutation(history, RegisterModel())
+        assert verdict(history, LazyRegister(in_place=False)) == expected, history
+        try:
+            assert verdict(history, LazyRegister(in_place=True)) == expected, history
+        except ValueError as error:
+            assert "changed the state it was given" in str(error)

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Callable, Hashable
+from functools import partial
 from typing import Any
 
 from groupkit.check.doubts import ModelWarning
 from groupkit.check.models import IMPOSSIBLE, NO_HINT, Model, Operation, OperationHint, hints_of, start_of
-from groupkit.check.search.state_contents import SCALARS, contents
+from groupkit.check.search.state_contents import SCALARS, StateBefore
 from groupkit.history.operation import model_input
 from groupkit.history.short_text import short_repr
 from groupkit.history.values import Token, exact, frozen, is_hashable, token
@@ -112,24 +113,35 @@ class CachedModel:
             raise ValueError(f"{self._name()}.is_read promises that nothing changes, but step does, for {operation}")
         return number if self.reads[kind] else result
 
-    def _contents(self, state: Any) -> list[Any] | None:
+    def _contents(self, state: Any) -> StateBefore | None:
         """Returns what the state holds before a step, or None if this step is not inspected."""
         self._may_inspect += INSPECTED_PER_STEP
         if self._hint is not None or type(state) in SCALARS or self._may_inspect <= 0:
             return None
-        found = contents(state, self.model)
-        self._may_inspect -= len(found)
-        return found
+        before = StateBefore(state, self.model)
+        self._may_inspect -= len(before.contents)
+        return before
 
-    def _check_unchanged(self, number: int, before: list[Any] | None, operation: Operation) -> None:
+    def _check_unchanged(self, number: int, before: StateBefore | None, operation: Operation) -> None:
         """Raises `ValueError` if `step` has changed the state of this number. `before` is from `_contents`."""
         state, frozen_state = self.states[number], self._frozen_states[number]
         value_differs = frozen_state is not None and self._frozen(state) != frozen_state
-        if value_differs or (before is not None and contents(state, self.model) != before):
+        if value_differs or (before is not None and before.has_changed() and not self._is_cache(before, operation)):
             raise ValueError(
                 f"{self._name()}.step changed the state it was given, for {operation}; "
                 "let it copy the state, change the copy and return that"
             )
+
+    def _is_cache(self, before: StateBefore, operation: Operation) -> bool:
+        """Whether `operation` has changed its state only by filling a cache."""
+        others = [partial(self._accepts, other) for other in self._examples if other.ret is not None]
+        self._may_inspect -= len(others) * len(before.contents)
+        return before.has_only_filled_a_cache(partial(self._accepts, operation), others)
+
+    def _accepts(self, operation: Operation, state: Any) -> bool:
+        output = None if operation.ret is None else operation.output
+        answer: Any = self.model.step(state, model_input(operation), output)
+        return answer is not IMPOSSIBLE and bool(answer[0])
 
     def _number(self, state: Any) -> int:
         """Returns the number of a state. A new state gets the next one."""

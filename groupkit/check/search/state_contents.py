@@ -2,18 +2,75 @@
 
 from __future__ import annotations
 
-from collections import deque
+from collections import Counter, deque
+from collections.abc import Callable
+from contextlib import suppress
+from copy import deepcopy
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from functools import cached_property
 from logging import Logger
 from types import FunctionType, ModuleType
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from groupkit.history.values import exact, is_hashable
 
 SCALARS: Final = frozenset({type(None), bool, int, float, str, bytes})
 NOT_DATA: Final = (type, ModuleType, FunctionType, Enum, Logger)
+
+
+class _Summary(NamedTuple):
+    """What is compared of a container or an object, besides the values that it holds."""
+
+    kind: type
+    size: int
+    identity: Any = None  # of an object without `__eq__`: its id, and the names of its attributes
+    compared: Any = None  # of an object with `__eq__`: its hash, or its frozen value
+
+
+class StateBefore:
+    """A state as it was before a step: its `contents`, and a copy if it may have a cache."""
+
+    def __init__(self, state: Any, model: object) -> None:
+        self._state, self._model = state, model
+        self.contents = contents(state, model)
+        self._copy = None
+        kinds = [found.kind for found in self.contents if isinstance(found, _Summary)]
+        if any(kind not in (list, tuple, set, frozenset, dict) for kind in kinds):
+            with suppress(Exception):  # without a copy, each change counts
+                self._copy = self._copied(state)
+
+    def has_changed(self) -> bool:
+        return contents(self._state, self._model) != self.contents
+
+    def has_only_filled_a_cache(self, step: Callable[[Any], bool], others: list[Callable[[Any], bool]]) -> bool:
+        """Whether `step` has only added values, adds none when it is repeated, and changes no answer of the `others`.
+
+        Each function applies one operation to a state, and returns whether the model accepts its result.
+        """
+        now = contents(self._state, self._model)
+        if self._copy is None or not _kept(self.contents) <= _kept(now):
+            return False
+        with suppress(Exception):  # what cannot be compared counts as a change
+            step(self._state)
+            if contents(self._state, self._model) == now:
+                return all(other(self._copied(self._copy)) == other(self._copied(self._state)) for other in others)
+        return False
+
+    def _copied(self, state: Any) -> Any:
+        return deepcopy(state, {id(self._model): self._model})
+
+
+def _kept(found: list[Any]) -> Counter[Any]:
+    """Counts the values in a result of `contents` that a cache leaves alone: all but None and containers."""
+    counts: Counter[Any] = Counter()
+    for value in found:
+        if isinstance(value, _Summary):
+            if value.compared is not None:
+                counts[value.compared] += 1
+        elif type(value) in SCALARS and value is not None:
+            counts[value] += 1
+    return counts
 
 
 def contents(state: Any, model: object) -> list[Any]:
@@ -31,25 +88,25 @@ def contents(state: Any, model: object) -> list[Any]:
         else:
             seen.add(id(value))
             summary, parts = _taken_apart(value)
-            found.append((summary, len(parts)))
+            found.append(summary)
             values += parts
     return found
 
 
-def _taken_apart(value: Any) -> tuple[Any, list[Any]]:
+def _taken_apart(value: Any) -> tuple[_Summary, list[Any]]:
     """Returns something to compare for the value itself, and the values that it holds."""
     kind: Any = type(value)
     if isinstance(value, (list, tuple, set, frozenset, deque)):
-        return kind, list(value)
+        return _Summary(kind, len(value)), list(value)
     if isinstance(value, dict):
-        return kind, [*value, *value.values()]
+        return _Summary(kind, len(value)), [*value, *value.values()]
     attributes = _attributes(value)
     if kind.__eq__ is object.__eq__:
-        return (id(value), *attributes), list(attributes.values())
+        return _Summary(kind, len(attributes), identity=(id(value), *attributes)), list(attributes.values())
     # A private attribute that does not count for the hash may be a cache. So may a field that is not compared.
     caches = [field.name for field in fields(value) if not field.compare] if is_dataclass(value) else []
     public = [part for name, part in attributes.items() if not name.startswith("_") and name not in caches]
-    return hash(value) if is_hashable(value) else exact(value), public
+    return _Summary(kind, len(public), compared=hash(value) if is_hashable(value) else exact(value)), public
 
 
 def _attributes(value: Any) -> dict[str, Any]:
