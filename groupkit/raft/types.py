@@ -275,7 +275,13 @@ class IndexRange(_Frozen):
     @property
     def results(self) -> list[Any]:
         """After ``execute_many``: what ``apply`` returned for each command at this peer, in order."""
-        return list(_checked_results(self._found, len(self)))  # type: ignore[attr-defined]
+        results = list(self._found)  # type: ignore[attr-defined]
+        if len(results) < len(self):
+            raise ResultUnknown(
+                "the results are not known: this range is not from group.execute_many(commands), or its peer received "
+                "a snapshot instead of the commands: ask the machine with group.query(...)"
+            )
+        return results
 
     def __len__(self) -> int:
         return int(self.end) - int(self.start) + 1

@@ -110,3 +110,8 @@ def test_choices_take_their_text_too() -> None:
     assert choice(Quorum, Quorum.MEMBERS) is Quorum.MEMBERS
     with pytest.raises(ValueError, match="Consistency is one of 'weak', 'strong', not 'strongish'"):
         choice(Consistency, "strongish")
+
+
+def test_a_range_without_results_does_not_only_blame_a_snapshot() -> None:
+    with pytest.raises(LookupError, match="execute_many"):
+        _ = IndexRange(1, 2).results
