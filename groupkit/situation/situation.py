@@ -215,7 +215,8 @@ class Situation(GivenLogs):
         -------
         DataFrame
             A row for each candidate, with the columns "votes", "refusals" and "can win"; also "down" if a peer is.
-            If the peers are in different terms, "at first try" says whether it already wins its own next term.
+            If the peers are in different terms, "at first try" says whether it already wins its own next term,
+            and still leads after all answers. The answer of one peer in an even later term makes it step down.
         """
         require("pandas")
         import pandas as pd
