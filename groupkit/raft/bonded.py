@@ -83,7 +83,7 @@ class BondedRaft(Raft):
 
     def _count_followers(self) -> None:
         """Compute the majority again, because other followers count than before."""
-        self.others_needed = (sum(1 for progress in self.followers.values() if progress.counts) + 1) // 2
+        self.set_others_needed((sum(1 for progress in self.followers.values() if progress.counts) + 1) // 2)
         self.advance_commit()
 
     def send_heartbeats(self) -> None:

@@ -9,6 +9,7 @@ import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, GroupKey, Network, reluctant
 from groupkit.raft.faults import hosts_with_timers
+from tests.helpers import virtual
 
 
 def orphaned(count: int = 5, **options: Any) -> Cluster:
@@ -158,3 +159,18 @@ def test_new_links_have_the_new_latency_and_the_view_shows_what_was_changed() ->
     assert network.view()["wires"]["c", "a"]["latency"] == (0.3, 0.3)
     network.set_latency(0.02)
     assert network.view()["wires"] == {}
+
+
+@pytest.mark.parametrize("quorum", ["bonded", "members"])
+@virtual
+async def test_a_leader_that_was_alone_keeps_its_term_whenever_a_second_voter_comes(quorum: str) -> None:
+    for tenths in range(20):  # a whole election timeout
+        cluster = Cluster(1, machine=Counter, quorum=quorum, seed=1, latency=0.05)
+        group = cluster["a"].group
+        await group.execute(Counter.Increment(1))
+        await cluster.clock.advance(tenths / 10 + 0.01)
+        cluster.add_peer("b")
+        if quorum == "members":
+            await group.add_voter("b")
+        await cluster.clock.advance(4)
+        assert group.is_leader() and group.term() == 1, tenths
