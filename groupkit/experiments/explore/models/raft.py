@@ -76,6 +76,15 @@ class RaftModel(ProtocolModel):
         self.known = {}  # the cache of ``act``
         self._begun = {name: {Action("start", name): self._settle(self._new_peer(name))} for name in peers}
 
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update(state)
+        for known in self.states.values:
+            peer = known.peer
+            if not hasattr(peer, "awaited"):  # a search of 0.10.0 goes on as it began
+                peer.awaited, peer.refused_forward, peer.corrected = 0, 0, False
+                for progress in peer.followers.values():
+                    progress.repeat_round = 0
+
     def begin(self) -> Mapping[str, Mapping[Action, StepOutcome]]:
         """Returns the one start of each peer: Raft uses no random numbers in a search."""
         return self._begun
