@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import fields, is_dataclass
@@ -43,7 +43,7 @@ class StateBefore:
     def has_changed(self) -> bool:
         return contents(self._state, self._model) != self.contents
 
-    def has_only_filled_a_cache(self, step: Callable[[Any], bool], others: list[Callable[[Any], bool]]) -> bool:
+    def has_only_filled_a_cache(self, step: Callable[[Any], bool], others: Iterable[Callable[[Any], bool]]) -> bool:
         """Whether `step` has only added values, adds none when it is repeated, and changes no answer of the `others`.
 
         Each function applies one operation to a state, and returns whether the model accepts its result.
