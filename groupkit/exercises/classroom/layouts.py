@@ -310,6 +310,8 @@ def _plain_owners(files: Mapping[Name, Path], layout: str, exercise: str) -> tup
             raise _unclear(f"{_first_few(unlikely)} would be the name of a student")
         # The folder around all files may be that of the only student: ann/solution.py, ann/helper.py.
         unlikely = [student for student in students if _names_content(student, exercise)]
+        if top and unlikely and len(students) == 1:
+            return _plain_owners(files, "folders", exercise)
         if top and unlikely and 2 * len(unlikely) >= len(students):
             raise _unclear(f"{_first_few(unlikely)} would be the name of a student")
     owner_of = {name: Owner(student, "", name[top:]) for name, student in by_file.items()}
