@@ -133,3 +133,18 @@ def test_random_faults_that_ended_cause_no_more_faults() -> None:
     cluster = Cluster(3, seed=3)
     played = RandomFaults(cluster._world, 1, cause)
     assert played.end() == [] and faults(cluster) == []
+
+
+@pytest.mark.parametrize(("seed", "verb"), [(1, "freeze"), (22, "isolate")])
+def test_a_wait_ends_at_the_random_fault_that_fulfils_it(seed: int, verb: str) -> None:
+    async def main() -> None:
+        cluster = Cluster(3, machine=Counter, seed=1)
+        leader = await cluster.when().leader_elected()
+        cluster.link(leader, "b").latency = 1.0  # only b lags behind
+        await cluster[leader].group.execute(Counter.Increment(1))
+        await cluster.clock.sleep(0.6)
+        cluster.random_faults(seed)
+        await cluster.when().converged()
+        assert faults(cluster)[-1] == (cluster.clock.now, "fault", "b", verb, ())
+
+    run(main)
