@@ -54,8 +54,10 @@ def revived(value: Any, machine: Any) -> Any:
     if hasattr(kind, "__dataclass_params__") and kind.__dataclass_params__.frozen:
         recorded = [field for field in fields(kind) if field.name in values]
         command = kind(**{field.name: values[field.name] for field in recorded if field.init})
-        for field in recorded:  # ``field(init=False, default_factory=uuid4)`` has just got another value
-            if not field.init and encode(getattr(command, field.name, None)) != form["fields"][field.name]:
+        # ``field(init=False, default_factory=uuid4)`` has just got another value. So has a field that ``__post_init__``
+        # converts, as from euros to cents: the file has the cents.
+        for field in recorded:
+            if encode(getattr(command, field.name, None)) != form["fields"][field.name]:
                 object.__setattr__(command, field.name, values[field.name])
         return command
     if is_named_tuple(kind) and "fields" in form:

@@ -426,3 +426,20 @@ async def test_a_replay_makes_the_calls_of_its_last_moment_despite_rounding() ->
     await cluster.clock.sleep(1)
     assert not replay(cluster.timeline, until=0.3)["a"].alive
     assert replay(cluster.timeline, until=0.3 - 1e-9)["a"].alive
+
+
+@dataclass(frozen=True)
+class Cents:
+    amount: int
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "amount", self.amount * 100)
+
+
+@virtual
+async def test_a_command_from_a_file_does_not_convert_its_field_twice(tmp_path: Path) -> None:
+    cluster, leader = await led(machine=Wall)
+    await cluster[leader].group.execute(Cents(2))
+    cluster.timeline.save(tmp_path / "run.gz")
+    (command,) = replay(Timeline.load(tmp_path / "run.gz"), machine=Wall)[leader].node.machine.painted
+    assert command.amount == 200
