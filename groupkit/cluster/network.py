@@ -577,6 +577,8 @@ class Network(HelpfulHandle):
 
         Notes
         -----
+        "set_loss", and "set_latency" with a peer, set only the links that exist when ``at`` is called.
+
         "recover" and "add_peer" count as functions. A function runs after the
         faults that are planned for the same time. So ``at(2, "recover")`` also ends ``at(2, "kill", "a")``.
 
