@@ -168,4 +168,5 @@ def _differ(log: Sequence[Any], other: Sequence[Any]) -> bool:
         return False
     # The pairs of terms and the pairs of commands, at each index where both logs have kept the entry.
     parts = (pair for x, y in zip(log, other) if x and y for pair in zip(x[:2], y[:2]))
-    return len(log) != len(other) or any(x != y and x is not None and y is not None for x, y in parts)
+    unequal = ((x, y) for x, y in parts if x != y and x is not None and y is not None)
+    return len(log) != len(other) or not all(same_value(x, y) for x, y in unequal)  # NaN is unequal to its own copy

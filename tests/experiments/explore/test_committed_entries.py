@@ -12,6 +12,7 @@ from groupkit.invariants import RAFT_SAFETY, committed_entries_equal, one_leader
 from groupkit.machines import Counter
 from groupkit.textbook import Raft
 from tests.experiments.explore.raft_mistakes import LastWord
+from tests.helpers import virtual
 
 EDITS = ["append", "commit", "go back", "replace", "new term", "edit", "pop", "discard", "restart"]
 
@@ -220,3 +221,11 @@ def test_a_storm_has_the_property():
 
     result = storm(1, node=Reverses, peers=1, requests=lambda random: random.random(), shrink=False)
     assert "a had committed" in result.harm
+
+
+@virtual
+async def test_a_command_with_nan_equals_its_copies():
+    cluster = Cluster(3, machine=groupkit.Register, seed=1, invariants=RAFT_SAFETY)
+    await cluster["a"].group.execute(groupkit.Register.Write([math.nan]))
+    await cluster.when().converged()
+    assert not cluster.violations
