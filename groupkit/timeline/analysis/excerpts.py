@@ -20,6 +20,7 @@ from typing import Final
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder, Row, Sent, Waits
 from groupkit.timeline.analysis.derived_rows import hand_over, hand_over_until, with_derived
+from groupkit.timeline.analysis.faults import added_peers
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.past import Past
 from groupkit.timeline.analysis.state import RunState
@@ -87,7 +88,7 @@ class Checkpoints:
     """Takes the rows of a run in order, and keeps a summary of the state every few hundred rows."""
 
     def __init__(self, recorder: Recorder) -> None:
-        self._state = RunState(Recording(recorder).peers, Latencies.of_run(recorder.meta))
+        self._state = RunState(Recording(recorder).peers, Latencies.of_run(recorder.meta), added_peers(recorder.rows))
         self._taken = 0  # the number of recorded rows so far
         self._past = Past.at_start(recorder)
         # Each is (how many rows it replaces, the summary, the ``Past``: earlier leaders, voters and violations).
@@ -124,6 +125,7 @@ def since(recorder: Recorder, start: float) -> Recorder:
         [*summary, *with_derived(rows[summarised:first_row], recorder)],
         Recording(recorder).peers,
         Latencies.of_run(recorder.meta),
+        added_peers(rows[summarised:]),
     )
     summary = state.rows(start)
 

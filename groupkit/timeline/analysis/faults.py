@@ -48,7 +48,7 @@ class Fault:
     end: float
     open: bool
     pairs: set[Pair] = field(default_factory=set)  # the directions that it cut, and that are still cut
-    all_pairs: frozenset[Pair] = frozenset()  # the same, with those that were healed since
+    all_pairs: frozenset[Pair] = frozenset()  # the same, with those healed since, and those of later peers
     number: int | None = None  # its position in ``faults()``, once a ``FaultHistory`` has taken it
 
     @property
@@ -78,6 +78,7 @@ class Faults:
     ``later`` names those of the ``peers`` that are added later. An isolation before that does not cut their links."""
 
     def __init__(self, peers: Collection[str], built: Latencies = UNKNOWN, later: Collection[str] = ()) -> None:
+        self._all_peers = list(peers)
         self._peers = [peer for peer in peers if peer not in later]
         self.links = Links(peers, built)
         self.lasting: list[Fault] = []
@@ -108,7 +109,7 @@ class Faults:
         if fault.open:
             if verb in CUTTING:
                 fault.pairs = pairs_cut(verb, peer, args, self._peers)
-                fault.all_pairs = frozenset(fault.pairs)
+                fault.all_pairs = frozenset(fault.pairs | pairs_cut(verb, peer, args, self._all_peers))
             self.lasting.append(fault)
         return fault
 
@@ -205,11 +206,15 @@ def _sets_same_value(new: Fault, old: Fault) -> bool:
     return new.verb == "set_latency" or bool(DESCRIPTIONS[new.verb].normal)
 
 
+def added_peers(rows: Iterable[Row]) -> set[str]:
+    """Returns the peers that these rows add to the network."""
+    return {peer for _, _, peer, verb, _ in rows_of_kind(rows, "fault") if verb == "add_peer"}
+
+
 def faults(rows: Iterable[Row], peers: Sequence[str], end: float, built: Latencies = UNKNOWN) -> list[Fault]:
     """Returns every fault, repair and stall, in order. A fault that is still open ends at ``end``."""
     rows = [row for row in rows if row[KIND] in ("fault", "stall")]
-    added = {peer for _, _, peer, verb, _ in rows_of_kind(rows, "fault") if verb == "add_peer"}
-    reader = Faults(peers, built, added)
+    reader = Faults(peers, built, added_peers(rows))
     all_faults = []
     for row in rows:
         if row[KIND] == "fault":

@@ -19,11 +19,12 @@ A period keeps its number, and is never removed. So a live widget needs only the
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.derived_rows import with_derived
+from groupkit.timeline.analysis.faults import added_peers
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.links import Links
 from groupkit.timeline.analysis.majority import best_quorum
@@ -152,7 +153,13 @@ class Candidacy:
 class Periods:
     """Finds the periods in the rows of a run. ``periods_of`` keeps one for each recorder."""
 
-    def __init__(self, meta: Mapping[str, Any] | None = None, start: float = 0.0, past: Past | None = None) -> None:
+    def __init__(
+        self,
+        meta: Mapping[str, Any] | None = None,
+        start: float = 0.0,
+        past: Past | None = None,
+        later: Collection[str] = (),
+    ) -> None:
         meta = meta or {}
         peers, built = [str(peer) for peer in meta.get("peers", ())], Latencies.of_run(meta)
         self._start = start
@@ -167,6 +174,7 @@ class Periods:
         self.reverts = Reverts(self, election_time(meta))
         self._changed_at: list[float] = []  # the time of each of ``changes``
         self._links = Links(peers, built)
+        self._later = set(later)  # the peers that are not added yet, and so have no links
         self._lasting: dict[tuple[str, str | None], int] = {}  # kind and peer -> number of the period
         self._leader_count = 0  # how many peers lead now
         self._following: dict[str, tuple[str, int]] = {}  # peer -> leader and term
@@ -178,7 +186,7 @@ class Periods:
         self._won: dict[int, float] = {}  # term -> when it was won
         self._committed: dict[str, int] = {}  # by peer
         self._faults: dict[str, PeerFaults] = {}
-        self._meta, self._state = meta, RunState(peers, built)  # ``_state`` gets only the rows of ``_bar_kinds``
+        self._meta, self._state = meta, RunState(peers, built, later)  # ``_state`` gets only rows of ``_bar_kinds``
         self._bonded = meta.get("quorum") == "bonded"
         self._bar_kinds = {"state", "fault", "voters", "changed", "leave", *(["bond"] if self._bonded else [])}
         self._leader_signs = {LEADERLESS: bars.NO_LEADER}
@@ -415,7 +423,9 @@ class Periods:
     def _take_fault(self, row: Row) -> None:
         time, _, peer, verb, args = row
         if self._links.take(row):
-            if self._links.cut:
+            if verb == "add_peer":
+                self._later.discard(peer)
+            if any(map(self._later.isdisjoint, self._links.cut)):
                 self._begin(CUT, None, time)
             else:
                 self._end(CUT, None, time)
@@ -515,7 +525,10 @@ def periods_of(recorder: Recorder) -> Periods:
 
 
 _PERIODS: Final = ReaderCache(
-    lambda recorder: Periods(recorder.meta, Recording(recorder).start, Past.at_start(recorder)), with_derived
+    lambda recorder: Periods(
+        recorder.meta, Recording(recorder).start, Past.at_start(recorder), added_peers(recorder.rows)
+    ),
+    with_derived,
 )
 _HANDLERS: Final[dict[str, Callable[[Periods, Row], None]]] = {  # by the kind of row
     "state": Periods._take_state,

@@ -12,7 +12,7 @@ The ``take`` methods run for every row of every picture. They test ``row[KIND]``
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Callable, Container, Iterable, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Sequence
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final
 
@@ -39,23 +39,25 @@ class RunState:
     """The state of a run at one time: ``peers`` by name, ``links``, and the committed index of the ``group``.
 
     Rows of unknown kinds, and rows of peers that were not named, change nothing. ``built`` has the latencies with which
-    the network was built.
+    the network was built. ``later`` names the peers that a row will add.
     """
 
     __slots__ = ("_callers", "_pending", "faults", "group", "links", "peers")
 
-    def __init__(self, peers: Iterable[str], built: Latencies = UNKNOWN) -> None:
+    def __init__(self, peers: Iterable[str], built: Latencies = UNKNOWN, later: Collection[str] = ()) -> None:
         self.peers = {name: PeerState() for name in peers}
-        self.faults = Faults(self.peers, built)
+        self.faults = Faults(self.peers, built, later)
         self.links = self.faults.links
         self.group = GroupIndex()
         self._pending: dict[int, tuple[Any, ...]] = {}  # calls without an outcome, by number: peer and "pending" info
         self._callers: dict[int, tuple[str, int]] = {}  # (peer, client number) of each waiting call, by its number
 
     @classmethod
-    def after(cls, rows: Iterable[Row], peers: Iterable[str], built: Latencies = UNKNOWN) -> RunState:
+    def after(
+        cls, rows: Iterable[Row], peers: Iterable[str], built: Latencies = UNKNOWN, later: Collection[str] = ()
+    ) -> RunState:
         """Returns the state after these rows."""
-        state = cls(peers, built)
+        state = cls(peers, built, later)
         for row in rows:
             state.take(row)
         return state

@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, Final
 from groupkit.sim.places import Latencies
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis import outage_causes as causes
-from groupkit.timeline.analysis.faults import Fault, FaultHistory, FaultMark
+from groupkit.timeline.analysis.faults import Fault, FaultHistory, FaultMark, added_peers
 from groupkit.timeline.analysis.majority import quorum, serves, voter_sets
 from groupkit.timeline.analysis.outage_causes import Cause, Election, Leader
 from groupkit.timeline.analysis.silence import Silence
@@ -69,7 +69,7 @@ class Unavailability:
         # Under bonded quorum only connected peers count, so a connection (a "bond") can change the majority.
         self._changing = CHANGING_KINDS | {"bond"} if run.meta.get("quorum") == "bonded" else CHANGING_KINDS
         self.kinds = self._changing | EXPLAINING_KINDS
-        self.state = RunState(run.peers, Latencies.of_run(run.meta))
+        self.state = RunState(run.peers, Latencies.of_run(run.meta), added_peers(run.recorder.rows))
         self.faults = FaultHistory(self.state.faults)
         self.periods: list[UnavailablePeriod] = []
         self.serving: list[str] = []  # the leaders that have a majority now

@@ -15,6 +15,7 @@ from typing import Any, Final, NamedTuple
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder, Row
 from groupkit.sim.verbs import Pair
+from groupkit.timeline.analysis.faults import added_peers
 from groupkit.timeline.analysis.links import Links, link_names
 from groupkit.timeline.analysis.majority import quorum, serves
 from groupkit.timeline.analysis.past import PAST_KINDS, Past
@@ -78,7 +79,9 @@ class HealthReader:
 
     def __init__(self, recorder: Recorder) -> None:
         meta = self.meta = recorder.meta
-        self.state = RunState(sorted(map(str, meta.get("peers", ()))), Latencies.of_run(meta))
+        self.state = RunState(
+            sorted(map(str, meta.get("peers", ()))), Latencies.of_run(meta), added_peers(recorder.rows)
+        )
         self.kinds = {*PAST_KINDS, "fault", "voters", "leave", "loss"}  # of the rows that can change the verdict
         self._bonded = meta.get("quorum") == "bonded"  # only connected peers count, so each side of a split may elect
         if self._bonded:

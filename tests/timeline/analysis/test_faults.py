@@ -6,7 +6,9 @@ from collections.abc import Callable
 from typing import Any
 
 from groupkit.timeline.analysis.faults import faults
+from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.verbs import pairs_cut
+from tests.helpers import led, virtual
 
 Make = Callable[..., Any]
 
@@ -75,3 +77,22 @@ def test_rules_are_removed_one_by_one_and_a_stall_is_a_moment(story: Make) -> No
         ("stall", None, 4.0, 4.0, False),
         ("drift", "a", 4.0, 4.0, False),
     ]
+
+
+@virtual
+async def test_a_peer_that_is_added_later_does_not_prolong_an_isolation() -> None:
+    cluster, _ = await led(3)
+    cluster.isolate("b")
+    await cluster.clock.advance(1)
+    cluster.heal("b", "a")
+    cluster.heal("b", "c")
+    healed = cluster.clock.now
+    await cluster.clock.advance(5)
+    cluster.kill("b", "c")
+    await cluster.clock.advance(1)
+    cluster.add_peer("d")
+    timeline = cluster.timeline
+    assert timeline.outages()["why"].iloc[-1] == "b and c were killed"
+    periods = periods_of(timeline.recorder).by_number
+    assert {one.end for one in periods if one.kind == "cut" or one.peer == "isolated"} == {healed}
+    assert "isolate" not in set(timeline.last(2).faults()["verb"])
