@@ -85,7 +85,9 @@ def read_history(
     If a client has written the text `failed` to x, then a `get x` with the result `failed` has read that text. Your own
     model gets `fail` as an ordinary result, since a refused `lock` can be wrong, too.
 
-    Spaces separate the words of a call. Quotes keep a word as it is written: `put 'x,' '1.10'`.
+    Spaces separate the words of a call. Quotes keep a word as it is written: `put 'x,' '1.10'`. Spaces around a cell
+    are dropped, also in a DataFrame, so write a result that has them as `'hi '`. If any call writes the empty text to
+    x, an empty result of `get x` is that text; write `nil` for no value then.
 
     Write numbers without separators of thousands. A table is refused if its `1,200` may be 1200 as well as 1.2. Another
     number, such as `0,5`, can decide that. In a DataFrame, and with commas between the columns, `1.200` is 1.2.
