@@ -23,6 +23,7 @@ from groupkit.plot.checks import check_run, limits, window
 from groupkit.plot.closeups import MAX_CLOSEUPS, MIN_CLOSEUP_WIDTH, NUMBERS_HEIGHT, CloseUp, choose
 from groupkit.plot.lanes import Lanes, Pane, headroom, pixel_size, twins_of
 from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.figure.bars import REVERTED
 from groupkit.timeline.figure.layout import TALL_FIGURE_HEIGHT, Layout
 from groupkit.timeline.figure.shapes import Scale, time_text
 from groupkit.timeline.figure.words import in_words
@@ -110,6 +111,7 @@ def draw(timeline: Timeline, make_pane: PaneMaker, request: Request) -> Axes:
     commits = whole.content.commits if is_automatic and whole.middle.line is not None else None
     time = Scale(start, end, 0, width - SIDE_MARGINS)
     closeups = choose(bars, time, election_time(timeline.meta), limit, timeline.end, commits)
+    closeups = [_at_arrow(closeup, whole) for closeup in closeups]
     closeup_panes = [_close_up(make_pane, closeup, number) for number, closeup in enumerate(closeups, 1)]
     if closeups:
         closeup_width = width / len(closeups) - SIDE_MARGINS / 2
@@ -162,6 +164,15 @@ def _height(pane: Pane, middle_height: float, width: float) -> float:
     if is_whole_run and Layout(pane.content, time, height).wanted < bars_height:
         height = max(height, TALL_FIGURE_HEIGHT + TICKS_HEIGHT)
     return height + headroom([pane])
+
+
+def _at_arrow(closeup: CloseUp, whole: Pane) -> CloseUp:
+    """Returns the same close-up. That of lost writes gets its number and its caption at the time of their arrow."""
+    bar = closeup.outage
+    if bar.style != REVERTED:
+        return closeup
+    time = min(closeup.end, max(bar.end, whole.content.arrows.get(bar.end, bar.end)))
+    return closeup._replace(outage=bar._replace(start=time, end=time))
 
 
 def _close_up(make_pane: PaneMaker, closeup: CloseUp, number: int) -> tuple[Pane, float]:

@@ -349,3 +349,87 @@ def test_a_restart_from_a_snapshot_draws_no_spike(story):
     s.at(5).state("c", "follower", 1).committed(40, "c").at(5.02).committed(90, "c").at(10)
     (lag,) = (shape for shape in figure_shapes(s.timeline) if hasattr(shape, "width") and shape.colour == "quiet")
     assert len({y for _, y in lag.points}) == 2, "only the indexes 50 and 90"
+
+
+def labels_of_both_charts(timeline, start, end):
+    """Returns the labels of the still picture, whose shapes must be those of the page."""
+    view = start, end, 701, 300
+    shapes, page = shapes_of(timeline, *view), Page({**whole_run(timeline), "chart": view})
+    for shape, other in zip(shapes, page.shapes, strict=True):
+        assert flat([other.get(name) for name in shape._fields]) == pytest.approx(flat(shape), abs=0.01), shape
+    return labels(shapes)
+
+
+@pytest.mark.parametrize(("kind", "seed"), CASES)
+def test_an_arrow_and_its_bar_end_a_line_that_is_dropped_soon(kind, seed):
+    timeline = played(kind, seed).timeline
+    labels_of_both_charts(timeline, 0, timeline.end)
+    content = content_of(timeline, 0, timeline.end)
+    if kind == "two copies":
+        (fall,), (branch,), (bar,) = content.commits.falls, content.commits.branches, content.drawn_writes()
+        lost = content.writes[0].end
+        assert fall.time == bar.end == (branch.end if branch.end - lost <= 1 else lost)
+
+
+def test_the_line_of_the_group_is_named_while_only_one_side_has_it():
+    async def main():
+        async with Cluster(5, node=NeedsTwoCopies, seed=1) as cluster:
+            old = await cluster.when().leader_elected()
+            side = sorted([str(old), next(str(peer.id) for peer in cluster if peer.id != old)])
+            with cluster.client(every=0.2, peer=old):
+                await cluster.clock.advance(1)
+                cluster.partition(set(side))
+                await cluster.clock.advance(3)
+            cluster.heal()
+            await cluster.clock.advance(0.5)
+            with cluster.client(every=0.2, peer=cluster.leader()):
+                await cluster.clock.advance(1)
+            return ", ".join(side), cluster.timeline
+
+    side, timeline = run(main)
+    assert side in labels(figure_shapes(timeline)) and side in labels_of_both_charts(timeline, 0, timeline.end)
+
+
+@pytest.mark.parametrize(("seconds", "bars"), [(0.01, 1), (0.5, 2)])
+def test_a_term_is_one_bar_unless_its_break_can_be_seen(seconds, bars):
+    async def main():
+        async with Cluster(3, machine=Counter, seed=1) as cluster:
+            leader = await cluster.when().leader_elected()
+            await cluster.clock.advance(5)
+            cluster.isolate(leader)
+            await cluster.clock.advance(seconds)
+            cluster.heal()
+            await cluster.clock.advance(5)
+            return f"{leader} leads term 1", cluster.timeline
+
+    text, timeline = run(main)
+    assert labels(figure_shapes(timeline)).count(text) == bars
+    assert labels_of_both_charts(timeline, 0, timeline.end).count(text) == bars
+
+
+def test_restarts_that_share_a_label_keep_their_circles(story):
+    s = story("abc").everybody(1, "a").at(1).committed(50)
+    for name, time in zip("abc", (5, 5.05, 5.1)):
+        s.at(time - 0.01).state(name, "down", 1).at(time).state(name, "follower", 1)
+    assert sum(isinstance(shape, Ring) for shape in figure_shapes(s.at(10).timeline)) == 3
+
+
+CIRCLES = """
+import { readFileSync } from "node:fs";
+import { SpaceTimePanel } from "$JS/spacetime.js";
+import { Store } from "$JS/store.js";
+const [store, circles] = [new Store({ on() {}, send() {} }), []];
+store.receive(JSON.parse(readFileSync(0)));
+const context = new Proxy({}, { get: (_, name) => (x) => name === "arc" && circles.push(x) });
+const axis = { start: 0, now: 10, clip: () => null, x: (time) => time };
+SpaceTimePanel.prototype.drawLanes.call({ axis, store, lanes: new Map([["b", 1], ["c", 2]]) }, context, {});
+console.log(JSON.stringify(circles));
+"""
+
+
+def test_a_peer_that_leaves_while_it_is_down_gets_no_circle_among_the_messages(story):
+    s = story("abc").everybody(1, "a").at(1).state("b", "down", 1).state("c", "down", 1)
+    s.at(2).state("b", "follower", 1).at(3).row("leave", "c").at(10)
+    command = [node().args[0], "--input-type=module", "-e", CIRCLES.replace("$JS", JS.as_uri())]
+    circles = subprocess.check_output(command, input=json.dumps(whole_run(s.timeline)), encoding="utf-8")
+    assert json.loads(circles) == [2]

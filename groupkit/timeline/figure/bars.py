@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from groupkit.timeline.analysis.majority import serves
 from groupkit.timeline.analysis.state import RunState, shown_role
-from groupkit.timeline.figure.shapes import duration_text
+from groupkit.timeline.figure.measures import THINNEST
+from groupkit.timeline.figure.shapes import Scale, duration_text
 from groupkit.timeline.sentences import counted
 
 if TYPE_CHECKING:
@@ -125,6 +126,24 @@ def with_outages(leaders: Sequence[Bar], outages: Sequence[Bar]) -> list[Bar]:
         else:
             bars.append(bar)
     return bars
+
+
+def without_short_breaks(leaders: Iterable[Bar], time: Scale) -> list[Bar]:
+    """Returns the bars of leaders, with a term in one piece where it lacked a majority too briefly to be seen."""
+    bars: list[Bar] = []
+    places: dict[str, list[int]] = {}  # by subject: the indexes of its bars in ``bars``
+    hidden = set()
+    for bar in leaders:
+        own = places.setdefault(bar.subject, [])
+        if bar.style == LEADS and [bars[index].style for index in own[-2:]] == [LEADS, MINORITY]:
+            before = bars[own[-2]]
+            if before.labels[0] == bar.labels[0] and time.apart(before.end, bar.start) < THINNEST:
+                hidden.add(own.pop())
+                bars[own[-1]] = bar._replace(start=before.start)
+                continue
+        own.append(len(bars))
+        bars.append(bar)
+    return [bar for index, bar in enumerate(bars) if index not in hidden]
 
 
 def _leader_sign(name: str, term: int | None, majority: bool) -> Sign:

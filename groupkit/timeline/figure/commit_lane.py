@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 from groupkit.timeline.analysis.branches import Branch
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.figure.content import Commits, Fall, Restart
-from groupkit.timeline.figure.measures import LEAST_BRANCH
+from groupkit.timeline.figure.measures import COMMITS_LABEL, LEAST_BRANCH
 from groupkit.timeline.figure.reverts import lost_labels
 from groupkit.timeline.figure.shapes import (
     ARROW_HEAD,
@@ -89,6 +89,36 @@ def guides(lines: Sequence[BranchLine], falls: Sequence[Fall], time: Scale, inde
         if fall.lost and time.pixel(fall.time) - time.clipped(start) >= LEAST_BRANCH:
             y = index.clipped(fall.after)
             yield Line([(time.clipped(start), y), (time.pixel(fall.time), y)], "faint", 1.0, dashed=True)
+
+
+def owners(commits: Commits, lines: Sequence[BranchLine], times: Sequence[float]) -> Iterator[tuple[str, list[int]]]:
+    """Yields whose history the group's line is before a loss, such as "b, e", and the columns to try for that label.
+
+    Nothing is said while all peers have that history, or if the lost one has a single line of its own.
+    """
+    last = 0
+    for fall in sorted(fall for fall in commits.falls if fall.lost and times[0] <= fall.time <= times[-1]):
+        first, last = last, bisect_left(times, fall.time)
+        if sum(one.branch.shared == fall.after and one.indexes[0] < one.indexes[-1] for one in lines) == 1:
+            continue
+        columns_of: dict[tuple[str, ...], list[int]] = {}
+        for column in range(first, last):
+            if peers := _side_beyond(commits, fall.after, times[column]):
+                columns_of.setdefault(peers, []).append(column)
+        for peers, columns in columns_of.items():
+            if len(columns) >= COMMITS_LABEL / 2:
+                text = ", ".join(peers) if len(peers) <= 3 else f"{len(peers)} peers"
+                yield text, [columns[len(columns) * eighth // 8] for eighth in (5, 6, 7, 4, 3)]
+
+
+def _side_beyond(commits: Commits, index: int, time: float) -> tuple[str, ...]:
+    """Returns the peers that have committed the group's history beyond ``index``; none if all have."""
+    if commits.group.at(time) <= index:
+        return ()
+    present = commits.peers.keys() - {name for name, start, end in commits.absences if start <= time < end}
+    side = sorted(name for name in present if commits.peers[name].at(time) > index)
+    has_others = len(side) < len(present) or any(one.start <= time < one.end for one in commits.branches)
+    return tuple(side) if has_others else ()
 
 
 class Box(NamedTuple):
@@ -164,7 +194,7 @@ class CommitLane:
         lines += [self._line(self._stairs(one.first, one.indexes), "quiet", BRANCH_LINE) for one in branches]
         lines.append(self._line(self._stairs(0, self.group), "ink", GROUP_LINE))
         marks = [shape for fall in falls for shape in self._fall(fall)]
-        marks += [self._ring(point) for point, _ in restarts]
+        marks += [self._ring(point) for point, _ in self._restarts(RESTART_RADIUS) or restarts]
         labels = [
             *(self._total() if total else ()),
             *self._original_label(),
@@ -173,6 +203,9 @@ class CommitLane:
             *self._lag_labels(lags),
         ]
         labels += [label for point, peers in restarts for label in self._restart_label(point, peers)]
+        for text, columns in owners(self.commits, branches, self.times):
+            points = [(self.xs[column], self.index.clipped(self.group[column])) for column in columns]
+            labels += self._place([text], [(x - 4, y - HALF_LABEL_HEIGHT - 3, "right") for x, y in points], "ink")
         return [*self._shade(lags), *self._grid(), *lines, *marks, *labels]
 
     # -- lines
@@ -359,13 +392,13 @@ class CommitLane:
 
     # -- restarts, and indexes that fall
 
-    def _restarts(self) -> list[tuple[Point, set[str]]]:
-        """Returns the points at which peers restart, each with its peers. Points that are close become one."""
+    def _restarts(self, distance: float = SHARED_LABEL_DISTANCE) -> list[tuple[Point, set[str]]]:
+        """Returns the points at which peers restart, each with its peers. Those within ``distance`` become one."""
         marks: list[tuple[Point, set[str]]] = []
         for restart in self.commits.restarts:
             if self.start <= restart.time <= self.end:
                 point = self._restart_point(restart)
-                peers = next((peers for other, peers in marks if math.dist(point, other) < SHARED_LABEL_DISTANCE), None)
+                peers = next((peers for other, peers in marks if math.dist(point, other) < distance), None)
                 if peers is None:
                     marks.append((point, {restart.peer}))
                 else:

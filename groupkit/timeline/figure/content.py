@@ -14,11 +14,13 @@ from itertools import starmap
 from typing import Any, Final, NamedTuple
 
 from groupkit.timeline.analysis.branches import Branch
+from groupkit.timeline.analysis.derived_rows import has_diverged
 from groupkit.timeline.analysis.periods import ABSENT, BAR, periods_of
 from groupkit.timeline.analysis.periods import DOWN as PEER_DOWN
 from groupkit.timeline.analysis.periods import REVERTED as INDEX_FELL
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.steps import Steps
+from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.figure.bars import (
     DOWN,
     DURATION,
@@ -103,7 +105,7 @@ class Content(NamedTuple):
     ``writes`` are those that were reverted. A mark is a bar without a length. ``original`` has the leaders and faults
     of the run that was forked. ``notes`` are the wordings of a warning about the whole figure, the longest first.
     ``outages`` are the group's, and ``stuck`` those of clients.
-    ``loss`` is the sentence about the ``writes``.
+    ``loss`` is the sentence about the ``writes``. ``arrows`` maps the end of such a bar to the time of its arrow.
     """
 
     leaders: Sequence[Bar] | None
@@ -117,6 +119,11 @@ class Content(NamedTuple):
     outages: Sequence[Bar] = ()
     stuck: Sequence[Bar] = ()
     loss: LossSentence | None = None
+    arrows: Mapping[float, float] = {}
+
+    def drawn_writes(self) -> list[Bar]:
+        """Returns the bars of the ``writes``, each extended to its arrow."""
+        return [bar._replace(end=max(bar.end, self.arrows.get(bar.end, bar.end))) for bar in self.writes]
 
     def bars(self) -> list[Bar]:
         """Returns the bars of all lanes."""
@@ -147,8 +154,8 @@ def content_of(run: Recording, start: float, end: float) -> Content:
     restarts = [restart for restart in restarts if restart not in left]
     now, outages = min(end, run.end), outage_bars(run, start, end)
     all_losses = periods_of(run.recorder).reverts.bars
-    losses = [loss for loss in all_losses if loss.time <= end and loss.newest.time >= start]
-    falls = [fall for fall in falls if not _is_part_of(fall, all_losses)] + falls_of(losses)
+    losses = [loss for loss in all_losses if loss.time <= end and max(loss.newest.time, arrow_time(run, loss)) >= start]
+    falls = [fall for fall in falls if not _is_part_of(fall, all_losses)] + falls_of(run, losses)
     commits = None
     if "committed" in attributes:
         present = present_of(run.recorder)
@@ -169,12 +176,24 @@ def content_of(run: Recording, start: float, end: float) -> Content:
         outages,
         stuck_bars(run, start, end),
         loss_sentence(losses, periods_of(run.recorder).past.violation) if losses else None,
+        {loss.newest.time: arrow_time(run, loss) for loss in losses},
     )
 
 
-def falls_of(losses: Iterable[Reverted]) -> list[Fall]:
+def falls_of(run: Recording, losses: Iterable[Reverted]) -> list[Fall]:
     """Returns how the committed index went back, for each loss whose entries are known."""
-    return [Fall(loss.arrow, "", loss.last, loss.first - 1, loss.count) for loss in losses if loss.first]
+    return [Fall(arrow_time(run, loss), "", loss.last, loss.first - 1, loss.count) for loss in losses if loss.first]
+
+
+def arrow_time(run: Recording, loss: Reverted) -> float:
+    """Returns where the arrow of a loss stands: at the end of the lost history's own line, if that follows soon."""
+    if has_diverged(run.recorder):
+        for branch in present_of(run.recorder).branches.between(loss.arrow, loss.arrow):
+            is_lost = (branch.shared, branch.line.at(loss.arrow)) == (loss.first - 1, loss.last)
+            # A branch that is found only by the loss was the group's line until then. That falls, and keeps the arrow.
+            if is_lost and branch.found < loss.arrow and branch.end - loss.arrow <= election_time(run.meta):
+                return branch.end
+    return loss.arrow
 
 
 def _is_part_of(fall: Fall, losses: Iterable[Reverted]) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
-from groupkit.timeline.figure.bars import DOWN, FAULT, LEADERLESS, LEADS, MINORITY, OUTAGE, Bar
+from groupkit.timeline.figure.bars import DOWN, FAULT, LEADERLESS, LEADS, MINORITY, OUTAGE, Bar, without_short_breaks
 from groupkit.timeline.figure.bursts import as_one, with_bursts, without_discards
 from groupkit.timeline.figure.commit_lane import CommitLane
 from groupkit.timeline.figure.content import Content
@@ -83,7 +83,8 @@ class Layout:
         self.content, self.time, self.height = content, time, height
         self.leader_rows: list[list[Bar]] = []
         if content.leaders is not None:  # the lane is there even if it is empty
-            self.leader_rows = _rows(_subjects(content.leaders, time), partial(_inside, time=time)) or [[]]
+            leaders = without_short_breaks(content.leaders, time)
+            self.leader_rows = _rows(_subjects(leaders, time), partial(_inside, time=time)) or [[]]
         above = max(ONLY_LEADER_ROW, ROW_HEIGHT * len(self.leader_rows)) + SPACE / 2 if self.leader_rows else 0.0
         self.fault_rows = _fault_rows(content.faults, time, height)
         # Strips are thin rows above the faults (such as outages), and below them (the original run of a fork, notes).

@@ -108,7 +108,7 @@ def strips_of(content: Content, time: Scale) -> tuple[list[Strip], list[Strip]]:
     rows = tracks(faults)
     # The last row of the original takes all its faults that have no other row.
     original = [leaders, *rows[: ORIGINAL_ROWS - 1], [bar for row in rows[ORIGINAL_ROWS - 1 :] for bar in row]]
-    above = [("outage", content.outages), ("client", content.stuck), ("writes", content.writes)]
+    above = [("outage", content.outages), ("client", content.stuck), ("writes", content.drawn_writes())]
     above += [("logs", discards_among(content.marks, time.low, time.high)), ("", without_discards(content.marks))]
     upper = [strip for name, bars in above for strip in _lane(name, [bars], time)]
     return upper, [*_lane("original", original, time), *_lane("", [note], time)]

@@ -107,7 +107,7 @@ export class Chart {
     if (!leaders) return [];
     const leading = (/** @type {Bar[]} */ bars) => this.visible(bars).filter(({ look }) => look === "leads");
     const outages = this.bands.filter(({ look }) => look === "outage");
-    const bars = this.visible(withOutages(leaders, outages)).sort((one, other) => one.start - other.start);
+    const bars = this.visible(withoutShortBreaks(withOutages(leaders, outages), this.time)).sort((one, other) => one.start - other.start);
     const overlap = (/** @type {Bar} */ one, /** @type {Bar} */ other) => this.time.apart(Math.max(one.start, other.start), Math.min(one.end, other.end)) > THINNEST;
     const serving = leading(bars);
     const needsBar = (/** @type {Bar} */ bar) => this.time.apart(bar.start, bar.end) > (serving.some((other) => overlap(bar, other)) ? NARROW_BAR : EXPLAINED_BAR);
@@ -347,6 +347,20 @@ export class Chart {
       for (const x of [left, left + width / 2, left + width]) taken.push([x, y - 5], [x, y + 5]);
       yield label(text, left, y, "quiet", "left", SIZE);
     }
+    yield* this.ownerLabels(shown, times, pointsOf(own, 0), taken);
+  }
+
+  /** @type {(lines: BranchLine[], times: number[], group: Point[], taken: Point[]) => Iterable<Shape>} */
+  *ownerLabels(lines, times, group, taken) {
+    if (!this.content.commits) return;
+    for (const [text, columns] of owners(this.content.commits, lines, times)) {
+      const width = this.measure(text, SIZE);
+      const place = columns.map((column) => [group[column][0] - 3 - width, group[column][1] - 9]).find(([x, y]) => this.isClear(x, x + width, y, taken));
+      if (!place) continue;
+      const [left, y] = place;
+      for (const x of [left, left + width / 2, left + width]) taken.push([x, y - 5], [x, y + 5]);
+      yield label(text, left, y, "ink", "left", SIZE);
+    }
   }
 
   /** @type {(left: number, right: number, y: number, points: Point[]) => boolean} */
@@ -402,6 +416,64 @@ export function branchLines({ branches }, times) {
 
 /** @type {(lines: BranchLine[]) => number[]} those that need room. A level line, such as that of a dead peer, may be far away */
 export const risingIndexes = (lines) => lines.flatMap(({ indexes }) => (indexes[0] < indexes[indexes.length - 1] ? indexes : []));
+
+/**
+ * See `owners` in groupkit/timeline/figure/commit_lane.py.
+ * @type {(commits: Commits, lines: BranchLine[], times: number[]) => Iterable<[text: string, columns: number[]]>}
+ */
+function* owners(commits, lines, times) {
+  const falls = commits.falls.filter(([moment]) => times[0] <= moment && moment <= times[times.length - 1]);
+  const [own] = falls.length ? indexesOf(commits, times) : [[]];
+  let last = 0;
+  for (const [moment, , after] of sortedBy(falls, ([time, before]) => [time, before])) {
+    const first = last;
+    last = times.findIndex((time) => time >= moment);
+    if (lines.filter(({ branch, indexes }) => branch.shared === after && indexes[0] < indexes[indexes.length - 1]).length === 1) continue;
+    /** @type {Map<string, {peers: string[], columns: number[]}>} */
+    const sides = new Map();
+    for (const column of range(first, last).filter((step) => own[step] > after)) {
+      const peers = sideBeyond(commits, after, times[column]);
+      const side = sides.get(String(peers)) ?? { peers, columns: [] };
+      side.columns.push(column);
+      if (peers.length) sides.set(String(peers), side);
+    }
+    for (const { peers, columns } of sides.values()) {
+      if (columns.length >= COMMITS_LABEL / 2) yield [listNames(peers, 3), [5, 6, 7, 4, 3].map((eighth) => columns[Math.floor((columns.length * eighth) / 8)])];
+    }
+  }
+}
+
+/** @type {(commits: Commits, index: number, time: number) => string[]} */
+function sideBeyond({ peers, absences, branches }, index, time) {
+  const present = [...peers].filter(([name]) => !absences.some(({ peer, start, end }) => peer === name && start <= time && time < end));
+  const side = present.filter(([, steps]) => indexAt(steps, time) > index).map(([name]) => name);
+  const hasOthers = side.length < present.length || branches.some(({ line: [[start]], end }) => start <= time && time < (end ?? Infinity));
+  return hasOthers ? side.sort() : [];
+}
+
+/**
+ * See `without_short_breaks` in groupkit/timeline/figure/bars.py.
+ * @type {(leaders: Bar[], time: Scale) => Bar[]}
+ */
+function withoutShortBreaks(leaders, time) {
+  const [bars, hidden] = [/** @type {Bar[]} */ ([]), new Set()];
+  /** @type {Map<string, number[]>} */
+  const places = new Map();
+  for (const bar of leaders) {
+    const own = places.get(bar.subject) ?? [];
+    places.set(bar.subject, own);
+    const [before, pale] = own.slice(-2).map((index) => bars[index]);
+    const resumes = bar.look === "leads" && pale?.look === "minority" && before.labels[0] === bar.labels[0];
+    if (resumes && time.apart(before.end, bar.start) < THINNEST) {
+      hidden.add(own.pop());
+      bars[own[own.length - 1]] = { ...bar, start: before.start };
+    } else {
+      own.push(bars.length);
+      bars.push(bar);
+    }
+  }
+  return bars.filter((_, index) => !hidden.has(index));
+}
 
 /**
  * See `with_outages` in groupkit/timeline/figure/bars.py.

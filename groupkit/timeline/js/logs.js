@@ -13,6 +13,7 @@ const RECENT = 30; // seconds for which discarded entries stay when their indexe
 const HEADER = 18; // pixels above the first row
 const READABLE = 13; // pixels: a lower row has no text
 const PALE = 0.35;
+const UNKNOWN_FILL = "#c9cdd3"; // light in every theme, as the colours of terms are
 
 export class LogsPanel extends CanvasPanel {
   constructor(store, requestDraw) {
@@ -102,7 +103,8 @@ export class LogsPanel extends CanvasPanel {
     this.showTip(rows, grid);
     setText(this.difference, difference === null ? "" : `The logs differ at index ${difference}`);
     const hasDash = !this.showTerms && columns.some((column) => countOf(column) === 1 && peers.some((peer) => entryAt(peer, column.first)?.[1] === "no-op"));
-    setText(this.dash, hasDash && difference === null ? "“–”: a new leader's empty entry" : "");
+    const hasUnknown = columns.some((column) => peers.some((peer) => piecesOf(peer, column).some(({ look }) => look === "unknown")));
+    setText(this.dash, hasUnknown ? "grey: in a snapshot, or too old" : hasDash && difference === null ? "“–”: a new leader's empty entry" : "");
     const texts = [...peers.slice(0, 12).map(logText), ...discards.slice(0, 12).map(discardText)];
     if (peers.length > 12) texts.push(`${peers.length - 12} more`);
     if (difference !== null) texts.unshift(this.difference.textContent);
@@ -163,7 +165,7 @@ export class LogsPanel extends CanvasPanel {
     if (peer.last < column.first) return;
     const terms = pieces.map(({ term }) => term).filter(hasValue);
     const text = peer.last < column.last ? `ends at ${peer.last}` : this.cellText(column, terms, entryAt(peer, column.first)?.[1]);
-    const strong = pieces.filter(({ look }) => look === "committed").length;
+    const strong = pieces.filter(({ look }) => look === "committed" || look === "unknown").length;
     const colour = strong === pieces.length ? theme.onTerm : peer.role === "down" && peer.last >= column.last ? theme.faint : theme.ink;
     writeInto(context, theme, text, column, y, tall, colour, strong && strong < pieces.length ? theme.paper : null);
   }
@@ -208,16 +210,16 @@ export class LogsPanel extends CanvasPanel {
 
 // `look`: see `Piece` in log_columns.js. `box`: [x, y, width, height].
 export function drawEntries(context, theme, look, term, box) {
-  const isEmpty = look === "missing" || look === "unknown";
-  context.globalAlpha = look === "committed" ? 1 : PALE;
-  context.fillStyle = termColour(theme, term);
+  const isEmpty = look === "missing";
+  context.globalAlpha = look === "committed" || look === "unknown" ? 1 : PALE;
+  context.fillStyle = look === "unknown" ? UNKNOWN_FILL : termColour(theme, term);
   if (!isEmpty) context.fillRect(...box);
   context.globalAlpha = isEmpty ? 0.5 : 1;
   context.strokeStyle = theme.faint;
   context.lineWidth = 1;
   context.setLineDash({ uncommitted: [3, 2.5], missing: [1.5, 3] }[look] ?? []);
   const hasRoom = box[3] > 6;
-  if (look === "unknown" || (hasRoom && (isEmpty || look === "uncommitted"))) context.strokeRect(...box);
+  if (hasRoom && (isEmpty || look === "uncommitted")) context.strokeRect(...box);
   context.setLineDash([]);
   context.globalAlpha = 1;
 }

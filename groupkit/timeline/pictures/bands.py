@@ -20,7 +20,7 @@ from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.figure.bars import DURATION, OUTAGE, REVERTED, STUCK, VIOLATION
-from groupkit.timeline.figure.content import content_of, falls_of
+from groupkit.timeline.figure.content import arrow_time, content_of, falls_of
 from groupkit.timeline.figure.harm import client_word, rank_of, stuck_outages
 from groupkit.timeline.figure.reverts import largest_of, loss_sentence, lost_labels
 from groupkit.timeline.figure.shapes import duration_text, moment_text
@@ -97,7 +97,7 @@ def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
     for peer, start, end, style, term, labels, *_ in title_bars(run, math.inf):
         titled.append([peer, round(start, 6), None if math.isinf(end) else round(end, 6), style, term, labels])
     losses = periods_of(run.recorder).reverts.bars[-most if most else 0 :]
-    falls = [[round(fall.time, 6), fall.before, fall.after, lost_labels(fall.lost)] for fall in falls_of(losses)]
+    falls = [[round(fall.time, 6), fall.before, fall.after, lost_labels(fall.lost)] for fall in falls_of(run, losses)]
     branches = present_of(run.recorder).branches.between(run.start, run.end) if has_diverged(run.recorder) else []
     return {
         "bands": [band.as_json() for band in bands],
@@ -211,7 +211,7 @@ def _loss_clause(run: Recording) -> Clause | None:
     """Returns the line about lost writes, or without any that about the first violation."""
     periods = periods_of(run.recorder)
     if losses := periods.reverts.bars:
-        sentence, time = loss_sentence(losses, periods.past.violation), largest_of(losses).arrow
+        sentence, time = loss_sentence(losses, periods.past.violation), arrow_time(run, largest_of(losses))
         return Clause(sentence.lead, Band(time, time, False, REVERTED, sentence.reason, ()))
     if periods.past.violation:
         time, property, why = periods.past.violation

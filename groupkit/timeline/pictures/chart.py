@@ -23,9 +23,19 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from groupkit.timeline.figure.bars import DURATION, LEADS, MINORITY, OUTAGE, STUCK, VIOLATION, WIPE, Bar
+from groupkit.timeline.figure.bars import (
+    DURATION,
+    LEADS,
+    MINORITY,
+    OUTAGE,
+    STUCK,
+    VIOLATION,
+    WIPE,
+    Bar,
+    without_short_breaks,
+)
 from groupkit.timeline.figure.bursts import discards_among, shared_labels, with_bursts, without_discards
-from groupkit.timeline.figure.commit_lane import BranchLine, branch_lines, guides, waiting_peers
+from groupkit.timeline.figure.commit_lane import BranchLine, branch_lines, guides, owners, waiting_peers
 from groupkit.timeline.figure.content import Commits, Content
 from groupkit.timeline.figure.measures import (
     APART,
@@ -122,7 +132,7 @@ class Chart:
         """Returns a row of leaders, more if several lead at once, and one for the original of a fork."""
         if self.content.leaders is None:
             return []
-        bars = sorted(self._visible(self.content.leaders), key=lambda bar: bar.start)
+        bars = sorted(self._visible(without_short_breaks(self.content.leaders, self.time)), key=lambda bar: bar.start)
         leading = [bar for bar in bars if bar.style == LEADS]
         pale = [bar for bar in bars if bar.style == MINORITY and self._needs_bar(bar, leading)]
         rows: list[list[Bar]] = [[] for _ in range(MOST_LEADER_ROWS)]
@@ -367,7 +377,7 @@ class Chart:
     def _branches(
         self, branches: Sequence[BranchLine], times: Sequence[float], own: Sequence[int], index: Scale
     ) -> Iterator[Shape]:
-        """Yields the line of each branch, and its label where that has room. ``own`` are the indexes of the group."""
+        """Yields the line of each branch, and the labels that have room. ``own`` are the indexes of the group."""
 
         def points_of(indexes: Sequence[int], first: int) -> list[Point]:
             return [(self.time.pixel(times[step]), index.pixel(value)) for step, value in enumerate(indexes, first)]
@@ -404,6 +414,14 @@ class Chart:
                 if self._is_clear(left, right, y, taken):
                     taken += [(x, y + side) for x in (left, (left + right) / 2, right) for side in (-5, 5)]
                     yield Label(text, left, y, "quiet", "left", SIZE)
+                    break
+        for text, columns in owners(self.content.commits, shown, times) if self.content.commits else ():
+            for column in columns:
+                right, y = self.time.pixel(times[column]) - 3, index.pixel(own[column]) - 9
+                left = right - self.measure(text, SIZE)
+                if self._is_clear(left, right, y, taken):
+                    taken += [(x, y + side) for x in (left, (left + right) / 2, right) for side in (-5, 5)]
+                    yield Label(text, left, y, "ink", "left", SIZE)
                     break
 
     def _is_clear(self, left: float, right: float, y: float, points: Sequence[Point]) -> bool:
