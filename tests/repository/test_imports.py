@@ -47,13 +47,12 @@ def test_the_simulated_world_knows_no_protocol():
 
 @pytest.mark.habit
 def test_check_stands_alone_on_the_standard_library():
+    shared = [f"groupkit.internal.{name}." for name in ("bases", "formulas", "interruptible")]
     strangers = [
         (file, name)
         for file, name in imports_of(ALONE.replace(".", "/"))
         if name.split(".")[0] not in sys.stdlib_module_names | {"matplotlib"}
-        and not name.startswith(
-            (ALONE, "groupkit.history.", "groupkit.internal.bases.", "groupkit.internal.interruptible.")
-        )
+        and not name.startswith((ALONE, "groupkit.history.", *shared))
     ]
     assert strangers == [("groupkit/check/monitor.py", "psutil")]  # which works without it, too
     ask = f"import sys, {ALONE}; print('matplotlib' in sys.modules)"  # only when somebody asks for a picture
