@@ -79,7 +79,7 @@ class Divergences:
         self._highest = max(indexes, key=lambda name: (indexes[name], name == self._highest), default=None)
 
     def _judge(self, name: str, cause: Row) -> None:
-        """Adds a row if the peer has diverged anew, or no longer."""
+        """Adds a row if the peer has just diverged, or has rejoined the history."""
         before, first = self._diverged.get(name), self._first_other_entry(name)
         if first is not None and before != (first, first.is_replaced):
             self._diverged[name] = first, first.is_replaced

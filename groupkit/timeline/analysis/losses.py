@@ -198,7 +198,7 @@ class Losses:
         return f"{why}, while the rules {listed(self._rules_off)} were off" if self._rules_off else why
 
     def _minority_reason(self, reverted: Sequence[Entry]) -> str:
-        """Returns as text who has committed one of these entries that no majority ever held; "" if nobody has."""
+        """Returns as text who has committed one of these entries that no majority ever held; "" if no peer has."""
         if self._is_raft:  # it always waits for a majority of the peers that it counts
             return ""
         # A node without a term and without a log may be a client or a proxy.
