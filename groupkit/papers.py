@@ -423,7 +423,7 @@ async def divided(seed: int, shape: str, quorum: str, seconds: float = 3.0) -> d
     dict
         ``acknowledged``, the number of acknowledged writes; ``lost``, how many of them no peer has in the end;
         ``unavailable``, the share of the partition in which a client could not write (mean of the five); and
-        ``rejoined``, the seconds from healing until all peers agree (None: not in time).
+        ``rejoined``, the seconds from healing until open writes have ended and all peers agree (None: not in time).
     """
     async with Cluster(5, machine=KeyValue, seed=seed, config=QUICK, quorum=quorum, record=False) as cluster:
         clock = cluster.clock
@@ -438,15 +438,13 @@ async def divided(seed: int, shape: str, quorum: str, seconds: float = 3.0) -> d
         healed = clock.now
         for client in clients:
             client.stopped = True
+        await asyncio.gather(*[task for task, client in zip(writing, clients) if not client.pauses])
         try:
             await cluster.when().converged(timeout=20.0)
             rejoined: float | None = clock.now - healed
         except TimeoutError:
             rejoined = None
         await asyncio.gather(*writing)
-        if rejoined is not None:  # the last writes may have come after that
-            with suppress(TimeoutError):
-                await cluster.when().converged(timeout=20.0)
         kept: set[str] = set()
         for client in clients:
             kept |= set((await client.group.query(KeyValue.Items(), "weak")).result)
@@ -486,6 +484,7 @@ class _Client:
     def __init__(self, group: Group) -> None:
         self.group = group
         self.stopped = False
+        self.pauses = False  # between two writes
         self.acknowledged: dict[str, float] = {}  # key -> when
         self._waits: list[tuple[float, float]] = []  # from a first try to the next success
 
@@ -502,7 +501,10 @@ class _Client:
             except CommandError:
                 continue  # it may be there in the end, but it was not acknowledged
             self._waits.append((first_try, clock.now))
-            await clock.sleep(PAUSE)
+            if not self.stopped:
+                self.pauses = True
+                await clock.sleep(PAUSE)
+                self.pauses = False
             first_try = clock.now
         self._waits.append((first_try, clock.now))  # the last tries may all have failed
 

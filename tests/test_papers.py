@@ -125,7 +125,11 @@ def test_the_numbers_of_a_partition_are_those_of_its_recording(shape, quorum):
     stuck = timeline.outages(clients=True)[["start", "end"]].clip(start, end)
     seconds = (stuck["end"] - stuck["start"]).sum()
     assert row["unavailable"] == pytest.approx(seconds / 5 / (end - start))
-    changes = [end, *timeline.events().query("kind in ['state', 'committed', 'log', 'online', 'bond']")["time"]]
+    changes = [
+        end,
+        *timeline.events().query("kind in ['state', 'committed', 'log', 'online', 'bond', 'command']")["time"],
+    ]
     assert pytest.approx(end + row["rejoined"]) in changes
     after = timeline.until(end + row["rejoined"] + 1e-9).status(every=None).iloc[-1]
+    assert not (timeline.commands()["committed"] > end + row["rejoined"] + 1e-9).any()
     assert after["leader"].nunique() == after["committed"].nunique() == 1
