@@ -37,6 +37,7 @@ from groupkit import (
     sweep,
     textbook,
 )
+from groupkit.runtime.event_loop.sync_waits import fallback_loop
 from groupkit.sim import world
 from tests import interrupts
 
@@ -323,6 +324,7 @@ CHECKS = [
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_features_work_together(seed, tmp_path, monkeypatch):
     monkeypatch.setattr(world, "TRIM_EVERY", 50)
+    fallback_loop()  # asyncio complains of a loop whose constructor was interrupted, so make it before
     case = Case(seed)
     print(case.names, case.places)
     script = Script(case).play()
