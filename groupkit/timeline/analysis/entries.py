@@ -131,6 +131,7 @@ class _Peer:
     leader: str | None = None
     leadership: Leadership | None = None  # while it leads
     voters: frozenset[str] = frozenset()  # those in its log; empty while those of the configuration count
+    installed: int = 0  # the index of the last snapshot that it got from a leader
     is_down: bool = False
     reads_disk: float | None = None  # the time of a start or crash: a "log" row of that time shows its disk
     disk_fault: str = RESTARTED  # why that row may lack entries
@@ -276,6 +277,10 @@ class Entries:
             base = added[0].previous if added else self._last_of_snapshot(peer, last, last_term, from_disk)
             lacking, replaced = self._follow_snapshot(peer, first - 1, base)
             added, removed = lacking + added, replaced + removed
+            if from_disk:
+                peer.installed = min(peer.installed, last)
+            elif lacking:
+                peer.installed = last
         if not added and last not in peer.log:  # the log ends with an entry that no row has shown
             self._unknown = max(self._unknown, last)
         kept = set(added).intersection(removed)
@@ -341,6 +346,9 @@ class Entries:
         source = peer if from_disk else self.peers.get(peer.leader or "")
         sources = [source] if source else [other for other in self.peers.values() if other.leader == other.name]
         fitting = [entry for entry in self._at.get(index, ()) if int(entry.term) == term]
+
+        if from_disk and index < peer.installed:  # the disk has lost that snapshot, and has what it had replaced
+            fitting = [entry for entry in fitting if peer.name in entry.discarded_by] or fitting
 
         # Prefer the entry of the source, then one that is new to this peer, then a committed one.
         def rank(entry: Entry) -> tuple[bool, bool, bool]:
