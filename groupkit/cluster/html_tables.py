@@ -69,7 +69,7 @@ def raft_row(host: RaftHost, *, bold: bool = False) -> str:
 
 def bond_state(host: RaftHost, other: str) -> str:
     """Returns the state of a bond that ``host`` holds: "up", or the fault that keeps messages from passing."""
-    outward, inward = host.world.link(host.id, other).cut, host.world.link(other, host.id).cut
+    outward, inward = host.world.peek_link(host.id, other).cut, host.world.peek_link(other, host.id).cut
     if outward and inward:
         return UNNOTICED_CUT
     if outward or inward:

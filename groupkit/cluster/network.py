@@ -379,7 +379,7 @@ class Network(HelpfulHandle):
             You can set its ``latency`` in seconds, and the fractions ``loss``, ``duplicate`` and ``reorder``.
         """
         src, dst = faults.two_peers(self._world, a, b)
-        return Link(self._run, self._world.link(src, dst))
+        return Link(self._run, self._world.peek_link(src, dst))
 
     def drift(self, peer: Any, rate: float) -> None:
         """Let the clock of a peer run faster or slower than the others.

@@ -172,6 +172,7 @@ class World:
         # By peer: the number of its last start that has left a command on any disk with which this run began.
         self.stored_lives: dict[str, int] = {}
         self.links: dict[tuple[str, str], SimLink] = {}  # By source and destination. Each is created at its first use.
+        self.unused_links: dict[tuple[str, str], SimLink] = {}  # Those that were only looked at, see ``peek_link``.
         self.rules: list[DropRule] = []
         self.random_faults: RandomFaults | None = None  # While they last.
         self.skipped_faults: set[float] = set()  # The times at which random faults do nothing, in a fork.
@@ -323,13 +324,21 @@ class World:
         """Returns the link from ``src`` to ``dst``, and creates it on first use."""
         link = self.links.get((src, dst))
         if link is None:
-            link = self.links[src, dst] = SimLink(src, dst, *self.latency.between(src, dst))
+            link = self.links[src, dst] = self.peek_link(src, dst)
+            del self.unused_links[src, dst]
             self.update_link(link)
+        return link
+
+    def peek_link(self, src: str, dst: str) -> SimLink:
+        """Returns a link without using it. ``heal()`` follows the order of ``links``, which a look must not change."""
+        link = self.links.get((src, dst)) or self.unused_links.get((src, dst))
+        if link is None:
+            link = self.unused_links[src, dst] = SimLink(src, dst, *self.latency.between(src, dst))
         return link
 
     def joined(self, a: str, b: str) -> bool:
         """Whether neither direction between two processes is cut."""
-        return self.link(a, b).cut is None and self.link(b, a).cut is None
+        return self.peek_link(a, b).cut is None and self.peek_link(b, a).cut is None
 
     def update_link(self, link: SimLink) -> None:
         """Update ``faulty`` and ``closed``. Call this after a change of the link, or of the process at its end."""

@@ -119,3 +119,18 @@ async def test_random_faults_do_not_undo_my_stop_of_the_peer_that_they_had_stopp
     await cluster.clock.sleep(5)
     cluster.end_random_faults()
     assert cluster.timeline.faults().query("open")[["verb", "peer"]].to_numpy().tolist() == [[verb, stopped[0]]]
+
+
+@virtual
+async def test_a_look_at_the_links_does_not_change_the_run():
+    digests = set()
+    for look in (cut_links, lambda cluster: None):
+        cluster = Cluster(4, seed=1)
+        cluster.random_faults(2)
+        cluster.cut("a", "d", one_way=True)
+        for call in (cluster.add_peer, cluster.heal, cluster.close):
+            await cluster.clock.sleep(1)
+            look(cluster)
+            call()
+        digests.add(cluster.timeline.digest())
+    assert len(digests) == 1

@@ -131,7 +131,7 @@ def for_peer(host: RaftHost, hosts: Sequence[RaftHost], outcome: str) -> str:
         return peer_stopped(host.process)
     electable = [other for other in hosts if can_lead(other, hosts)] if outcome else []
     # The group can elect a leader, but not this peer, and the link from each possible leader to this peer is cut.
-    if electable and host not in electable and all(host.world.link(other.id, host.id).cut for other in electable):
+    if electable and host not in electable and all(host.world.peek_link(other.id, host.id).cut for other in electable):
         return f"{host.id} is cut off from the majority: it can follow no leader until the links are healed"
     return for_group(hosts, outcome)
 
@@ -195,7 +195,7 @@ def _sides(hosts: Sequence[RaftHost]) -> list[list[RaftHost]]:
 
 
 def _passes(source: RaftHost, destination: RaftHost) -> bool:
-    return source.world.link(source.id, destination.id).cut is None
+    return source.world.peek_link(source.id, destination.id).cut is None
 
 
 def _missing_voters(witness: RaftHost, hosts: Sequence[RaftHost], outcome: str) -> str:
@@ -297,7 +297,7 @@ def _keeps_following(host: RaftHost, leader: RaftHost) -> bool:
         return False
     if host is leader:  # it may step down after a change of the voters (queued or joint), or a leadership transfer
         return not (node.asked or node.before or node.transfer)
-    links: list[Any] = [host.world.link(*ends) for ends in ((host.id, leader.id), (leader.id, host.id))]
+    links: list[Any] = [host.world.peek_link(*ends) for ends in ((host.id, leader.id), (leader.id, host.id))]
     # The longest time from one heartbeat until the answer to the next one. ``rate`` is the speed of a peer's clock,
     # and ``low + span`` the highest latency of a link. The election timeout must outlast it on the faster clock.
     slowest = max(leader.heartbeat_range) / leader.process.rate + sum(link.low + link.span for link in links)

@@ -187,6 +187,7 @@ class NodeModel(ProtocolModel):
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update(state)
+        self._world.unused_links = {}
         self._world.corrected = getattr(self._world, "corrected", False)  # a search of 0.10.0 goes on as it began
 
     def _shared_attributes(self) -> dict[str, Any]:
