@@ -88,7 +88,7 @@ def _longest_election_timeout(host: RaftHost) -> float:
 def _changed_links(world: World) -> dict[tuple[str, str], dict[str, Any]]:
     """Returns the settings of the links that differ from how they were built."""
     changed = {}
-    for ends, link in world.links.items():
+    for ends, link in (world.links | world.unused_links).items():
         low, high = link.low, link.low + link.span
         built_low, built_high = world.built.between(*ends)
         if link.faulty or abs(low - built_low) > 1e-12 or abs(high - built_high) > 1e-12:

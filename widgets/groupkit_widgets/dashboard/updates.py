@@ -110,7 +110,8 @@ class FrameWriter:
         messages: bool,
         caption: Callable[[Network], str] = lambda _: "",
     ) -> None:
-        self._row_writer = RowWriter(network.recorder)  # ``recorder`` raises LookupError unless one group is recorded
+        _ = network.recorder  # raises LookupError unless one group is recorded
+        self._row_writer: RowWriter  # the first frame is a full one, which makes it
         self._with_feed = says
         self._caption = caption
         self._with_messages = messages
