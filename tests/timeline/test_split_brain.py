@@ -10,6 +10,7 @@ from random import Random
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Rules, Timeline, run, textbook
+from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.figure.commit_lane import index_range
 from groupkit.timeline.figure.content import content_of
 from groupkit.timeline.figure.layout import Layout
@@ -135,10 +136,13 @@ def test_each_history_has_one_line_with_its_peers_and_its_index(kind, seed):
             lines = {frozenset(one.peers_at(time)): one.line.at(time) for one in branches}
             others = frozenset(peers).difference(*lines)
             assert {**lines, others: commits.group.at(time)} == histories
-            if kind == "bonded":
+            if kind != "bonded":
+                assert others.issuperset(split.winners)
+            elif timeline is split.during:
                 assert commits.group.at(time) == max(histories.values())
             else:
-                assert others.issuperset(split.winners)
+                _, at_last = split.ledger[-1]
+                assert {at_last[name][0] for name in others} == {max(index for index, _ in at_last.values())}
 
 
 @pytest.mark.parametrize(("kind", "seed"), CASES)
@@ -371,23 +375,94 @@ def test_an_arrow_and_its_bar_end_a_line_that_is_dropped_soon(kind, seed):
         assert fall.time == bar.end == (branch.end if branch.end - lost <= 1 else lost)
 
 
-def test_the_line_of_the_group_is_named_while_only_one_side_has_it():
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("seed", range(12))
+def test_a_deposed_leader_that_commits_has_its_own_line_also_if_the_other_side_writes_nothing(seed):
     async def main():
-        async with Cluster(5, node=NeedsTwoCopies, seed=1) as cluster:
-            old = await cluster.when().leader_elected()
+        async with Cluster(5, node=NeedsTwoCopies, seed=seed, strict=False) as cluster:
+            await cluster.clock.advance(2)
+            old, polls = cluster.leader(), []
             side = sorted([str(old), next(str(peer.id) for peer in cluster if peer.id != old)])
             with cluster.client(every=0.2, peer=old):
                 await cluster.clock.advance(1)
                 cluster.partition(set(side))
-                await cluster.clock.advance(3)
-            cluster.heal()
+                for _ in range(4):
+                    await cluster.clock.advance(1)
+                    polls.append((cluster.clock.now, cluster[old].node.committed))
+            shared = len(cluster[cluster.leader()].node.log)
+            if seed % 2:
+                cluster.heal()
             await cluster.clock.advance(0.5)
             with cluster.client(every=0.2, peer=cluster.leader()):
                 await cluster.clock.advance(1)
-            return ", ".join(side), cluster.timeline
+            return f"{', '.join(side)} diverged", shared, polls, cluster.timeline
 
-    side, timeline = run(main)
-    assert side in labels(figure_shapes(timeline)) and side in labels_of_both_charts(timeline, 0, timeline.end)
+    text, shared, polls, whole = run(main)
+    for timeline in whole, whole.last(4.6):
+        commits = content_of(timeline, timeline.start, timeline.end).commits
+        (branch,), (fall,) = commits.branches, commits.falls
+        assert commits.group.values == sorted(commits.group.values) and fall.after == shared
+        for time, index in polls:
+            assert (branch.line.at(time), commits.group.at(time)) == (index, shared)
+    assert text in labels(figure_shapes(whole)) and text in labels_of_both_charts(whole, 0, whole.end)
+
+
+async def bonded_split(seed, turns):
+    """In each turn one side writes until it is ahead. Returns the indexes of a and c after each turn, and the run."""
+    async with Cluster(5, machine=Counter, seed=seed, quorum="bonded", config=ConsensusConfig(**QUICK)) as cluster:
+        await cluster.clock.advance(3)
+        await cluster["a"].group.execute(ONE)
+        await cluster.clock.advance(1)
+        cluster.partition({"a", "b"})
+        await cluster.clock.advance(3)
+        polls = []
+        for turn, name in enumerate(turns):
+            for _ in range(8 if turn else 4):
+                await cluster[name].group.execute(ONE)
+                await cluster.clock.advance(0.4)
+            polls.append((cluster.clock.now - 0.01, {name: int(cluster[name].group.committed()) for name in "ac"}))
+        cluster.heal()
+        await cluster.clock.advance(5)
+        return polls, cluster.timeline
+
+
+@pytest.mark.sampled(3)
+@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("turns", ["ac", "ca", "aca", "cacac"])
+def test_sides_that_overtake_each_other_keep_their_lines(turns, seed):
+    polls, timeline = run(lambda: bonded_split(seed, turns))
+    *_, thin, bold = turns
+    commits = content_of(timeline, 0, timeline.end).commits
+    branch = commits.branches[0]
+    for time, indexes in polls:
+        assert (branch.line.at(time), commits.group.at(time)) == (indexes[thin], indexes[bold])
+        assert branch.peers_at(time) == set({"a": "ab", "c": "cde"}[thin])
+    assert branch.line.values == sorted(branch.line.values)
+    labels_of_both_charts(timeline, 0, timeline.end)
+
+
+def test_the_line_of_the_group_is_named_if_it_is_one_side_and_that_loses():
+    async def main():
+        async with Cluster(5, machine=Counter, seed=1, quorum="bonded", config=ConsensusConfig(**QUICK)) as cluster:
+            await cluster.clock.advance(3)
+            cluster.partition({"a", "b"})
+            with cluster.client(every=0.2, peer="a"):
+                await cluster.clock.advance(8)
+            cluster.kill("a", "b")
+            await cluster["c"].group.query(Counter.Value())
+            await cluster.clock.advance(3)
+            return cluster.timeline
+
+    timeline = run(main)
+    assert "a, b" in labels(figure_shapes(timeline)) and "a, b" in labels_of_both_charts(timeline, 0, timeline.end)
+
+
+@pytest.mark.parametrize(("kind", "seed"), CASES)
+def test_writes_that_are_lost_by_a_time_are_not_lost_after_it(kind, seed):
+    timeline = played(kind, seed).timeline
+    largest = max(periods_of(timeline.recorder).reverts.bars, key=lambda bar: bar.count)
+    word, seconds = re.search(r" (at|by) ([\d.]+) s", first_line(timeline)).groups()
+    assert 0 <= float(seconds) - largest.newest.time < 1 if word == "by" else abs(float(seconds) - largest.time) <= 0.5
 
 
 @pytest.mark.parametrize(("seconds", "bars"), [(0.01, 1), (0.5, 2)])

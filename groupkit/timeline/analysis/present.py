@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from copy import copy
 
 from groupkit.sim.places import Latencies
@@ -25,6 +26,8 @@ class Present:
         self.group = Steps([run.start], [0])
         self.branches = Branches(self.group)
         self._left: set[str] = set()
+        self._is_bonded = run.meta.get("quorum") == "bonded"
+        self._elected: list[tuple[float, int, str]] = []  # time, term and peer of each new leader
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -33,6 +36,10 @@ class Present:
             self._left.add(row[PEER])
         elif row[KIND] == "join":
             self._left.discard(row[PEER])
+        elif row[KIND] == "state":
+            time, _, peer, role, term, leader = row
+            if peer in self.committed and shown_role(peer, role, leader) == "leader":
+                self._elected.append((time, term or 0, peer))
         if row[KIND] in INDEX_KINDS:
             time, peer = row[TIME], row[PEER]
             if peer in self.committed:
@@ -43,6 +50,24 @@ class Present:
                 self.branches.diverge(time, peer, divergence)
             elif row[KIND] == "committed" and peer in self.state.group.diverged:
                 self.branches.commit(time, peer, int(self.state.peers[peer].committed))
+            elif row[KIND] == "loss":
+                _, _, _, loss = row
+                if loss.first:
+                    self._take_loss(time, loss.first - 1)
+
+    def _take_loss(self, time: float, shared: int) -> None:
+        """Gives each side of a split brain its own line, now that the entries after the index ``shared`` are lost."""
+        if self._is_bonded:
+            self.branches.untangle(time, shared)
+            return
+        step = bisect_left(self.group.times, time) - 1
+        if step < 0 or self.group.values[step] <= max(shared, self.group.values[-1]):
+            return  # the line of the group has not fallen
+        last_rise = self.group.times[step]
+        side = [peer for peer, line in self.committed.items() if line.at(last_rise) > shared]
+        _, _, newest = max((one for one in self._elected if one[0] <= last_rise), default=(0.0, 0, None))
+        if side and newest is not None and newest not in side:
+            self.branches.move_lost(time, shared, side)
 
     def peers(self) -> dict[str, PeerState]:
         """Returns a copy of the state of each peer that has not left, with the role that pictures show."""

@@ -8,6 +8,7 @@ A write can come back, if another copy of it is committed later. Then it is take
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -153,10 +154,11 @@ class LossSentence(NamedTuple):
 def loss_sentence(bars: Sequence[Reverted], violation: Sequence[Any] | None) -> LossSentence:
     """Returns the sentence about these losses. ``violation`` is the first one of the run, as ``Past`` has it."""
     largest, count = largest_of(bars), sum(bar.count for bar in bars)
-    word, moment = "at", largest.time
+    when, moment = f"at {moment_text(largest.time)}", largest.time
     if largest.newest.time - largest.time > ONE_MOMENT:
-        word, moment = "by", largest.newest.time  # the end of its bar
-    when, why = f"{word} {moment_text(moment)}", loss_reason(largest.why, largest.count)
+        moment = largest.newest.time  # the end of its bar
+        when = f"by {moment_text(math.ceil(moment) if moment > 10 else math.ceil(10 * moment) / 10)}"
+    why = loss_reason(largest.why, largest.count)
     lead = f"{lost_text(count)} {'was' if count == 1 else 'were'} lost"
     lead += f" {when}" if len(bars) == 1 else f", {largest.count:,} of them {when}"
     if violation is None:

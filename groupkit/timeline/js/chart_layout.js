@@ -25,7 +25,7 @@ import { BOLD, Scale, area, arrowDown, colourOfTerm, fitting, label, line, range
 /** @typedef {{group: Steps, peers: Map<string, Steps>, absences: {peer: string, start: number, end: number}[], original: Steps | null, falls: Fall[], branches: Branch[]}} Commits */
 /**
  * Another history than the group's: see groupkit/timeline/analysis/branches.py. A time is null while it has not come.
- * @typedef {{shared: number, line: Steps, end: number | null, peers: [name: string, until: number | null, since: number][], moved: Span | null}} Branch
+ * @typedef {{shared: number, line: Steps, end: number | null, peers: [name: string, until: number | null, since: number][], moved: Span | null, instead: Steps | null}} Branch
  */
 /** @typedef {{branch: Branch, first: number, indexes: number[]}} BranchLine its index in each column from `first` on */
 /** @typedef {[time: number, before: number, after: number, labels: string[]]} Fall of the committed index, where writes were lost */
@@ -393,9 +393,9 @@ export class Chart {
 export function indexesOf({ group, original, branches }, times) {
   const known = original ? times.filter((time) => time <= original[original.length - 1][0]) : [];
   const own = times.map((time) => indexAt(group, time));
-  for (const { moved, shared } of branches) {
-    if (!moved) continue;
-    for (const [step, time] of times.entries()) if (moved[0] <= time && time < moved[1]) own[step] = Math.min(own[step], shared);
+  for (const { moved, instead } of branches) {
+    if (!moved || !instead) continue;
+    for (const [step, time] of times.entries()) if (moved[0] <= time && time < moved[1]) own[step] = Math.min(own[step], indexAt(instead, time));
   }
   return [own, known.map((time) => indexAt(original ?? [], time))];
 }

@@ -13,7 +13,7 @@ from itertools import pairwise
 from typing import Any, NamedTuple
 
 from groupkit.timeline.analysis.branches import Branch
-from groupkit.timeline.analysis.derived_rows import has_diverged
+from groupkit.timeline.analysis.derived_rows import has_diverged, losses_of
 from groupkit.timeline.analysis.outage_causes import sides_text
 from groupkit.timeline.analysis.outages import Outage, outages_of, totals_of
 from groupkit.timeline.analysis.periods import periods_of
@@ -98,7 +98,8 @@ def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
         titled.append([peer, round(start, 6), None if math.isinf(end) else round(end, 6), style, term, labels])
     losses = periods_of(run.recorder).reverts.bars[-most if most else 0 :]
     falls = [[round(fall.time, 6), fall.before, fall.after, lost_labels(fall.lost)] for fall in falls_of(run, losses)]
-    branches = present_of(run.recorder).branches.between(run.start, run.end) if has_diverged(run.recorder) else []
+    may_branch = losses_of(run.recorder) or has_diverged(run.recorder)
+    branches = present_of(run.recorder).branches.between(run.start, run.end) if may_branch else []
     return {
         "bands": [band.as_json() for band in bands],
         "sentence": sentence,
@@ -114,17 +115,21 @@ def _branch_as_json(branch: Branch) -> dict[str, Any]:
     def rounded(time: float) -> float | None:
         return None if math.isinf(time) else round(time, 6)
 
-    times, indexes = branch.line
-    kept = sorted({*range(0, len(times), math.ceil(len(times) / MAX_BRANCH_STEPS)), len(times) - 1})
-    line = [[rounded(times[0]), indexes[0]]]
-    for before, step in pairwise(kept):  # a sample also has the time since which the line rises to it
-        line.append([rounded(times[step]), indexes[step], *([rounded(times[before + 1])] if step > before + 1 else [])])
+    def samples(times: Sequence[float], indexes: Sequence[int]) -> list[list[float | None]]:
+        kept = sorted({*range(0, len(times), math.ceil(len(times) / MAX_BRANCH_STEPS)), len(times) - 1})
+        line = [[rounded(times[0]), indexes[0]]]
+        for before, step in pairwise(kept):  # a sample also has the time since which the line rises to it
+            since = [rounded(times[before + 1])] if step > before + 1 else []
+            line.append([rounded(times[step]), indexes[step], *since])
+        return line
+
     return {
         "shared": branch.shared,
-        "line": line,
+        "line": samples(*branch.line),
         "end": rounded(branch.end),
         "peers": [[name, rounded(until), rounded(branch.joined[name])] for name, until in sorted(branch.peers.items())],
         "moved": branch.moved and [rounded(time) for time in branch.moved],
+        "instead": branch.instead and samples(*branch.instead),
     }
 
 
