@@ -121,7 +121,7 @@ REASONS: Final[dict[str, str]] = {
     "entries_differ_from_leader": "{} holds other entries from {} on than leader {} of term {} gave that index",
     "commit_went_back": "{} lowered its committed index from {} to {}",
     "commit_beyond_log": "{} committed up to index {}, though its log ends at {}",
-    "committed_other_entry": "{} committed another entry at index {} than others did",
+    "committed_other_entry": "{} committed another entry at index {} than others did earlier",
     "committed_again": "{} committed {} again at index {}, which was committed before",
     "machines_differ": (
         "{} has another machine at index {} than {}: they applied different commands, or {}.apply depends on more than "

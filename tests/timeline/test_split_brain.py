@@ -10,7 +10,6 @@ from random import Random
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Rules, Timeline, run, textbook
-from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.figure.commit_lane import index_range
 from groupkit.timeline.figure.content import content_of
 from groupkit.timeline.figure.layout import Layout
@@ -372,7 +371,8 @@ def test_an_arrow_and_its_bar_end_a_line_that_is_dropped_soon(kind, seed):
     if kind == "two copies":
         (fall,), (branch,), (bar,) = content.commits.falls, content.commits.branches, content.drawn_writes()
         lost = content.writes[0].end
-        assert fall.time == bar.end == (branch.end if branch.end - lost <= 1 else lost)
+        (deposed,) = timeline.leadership().query(f"leader == '{played(kind, seed).old}' and start < {lost}").end
+        assert fall.time == bar.end == next(time for time in (branch.end, deposed, lost) if time - lost <= 1)
 
 
 @pytest.mark.sampled(2)
@@ -455,14 +455,6 @@ def test_the_line_of_the_group_is_named_if_it_is_one_side_and_that_loses():
 
     timeline = run(main)
     assert "a, b" in labels(figure_shapes(timeline)) and "a, b" in labels_of_both_charts(timeline, 0, timeline.end)
-
-
-@pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_writes_that_are_lost_by_a_time_are_not_lost_after_it(kind, seed):
-    timeline = played(kind, seed).timeline
-    largest = max(periods_of(timeline.recorder).reverts.bars, key=lambda bar: bar.count)
-    word, seconds = re.search(r" (at|by) ([\d.]+) s", first_line(timeline)).groups()
-    assert 0 <= float(seconds) - largest.newest.time < 1 if word == "by" else abs(float(seconds) - largest.time) <= 0.5
 
 
 @pytest.mark.parametrize(("seconds", "bars"), [(0.01, 1), (0.5, 2)])

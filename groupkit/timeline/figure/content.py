@@ -37,7 +37,7 @@ from groupkit.timeline.figure.bars import (
     with_outages,
 )
 from groupkit.timeline.figure.harm import outage_bars, stuck_bars, with_stops
-from groupkit.timeline.figure.reverts import LossSentence, Reverted, loss_sentence
+from groupkit.timeline.figure.reverts import LossSentence, Reverted, largest_of, loss_sentence
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 
@@ -156,7 +156,7 @@ def content_of(run: Recording, start: float, end: float) -> Content:
     all_losses = periods_of(run.recorder).reverts.bars
     losses = [loss for loss in all_losses if loss.time <= end and max(loss.newest.time, arrow_time(run, loss)) >= start]
     falls = [fall for fall in falls if not _is_part_of(fall, all_losses)] + falls_of(run, losses)
-    commits = None
+    commits, violation = None, periods_of(run.recorder).past.violation
     if "committed" in attributes:
         present = present_of(run.recorder)
         peers = {peer: line.between(start, end) for peer, line in present.committed.items()}
@@ -175,7 +175,7 @@ def content_of(run: Recording, start: float, end: float) -> Content:
         fork["notes"],
         outages,
         stuck_bars(run, start, end),
-        loss_sentence(losses, periods_of(run.recorder).past.violation) if losses else None,
+        loss_sentence(losses, violation, arrow_time(run, largest_of(losses))) if losses else None,
         {loss.newest.time: arrow_time(run, loss) for loss in losses},
     )
 
@@ -186,13 +186,19 @@ def falls_of(run: Recording, losses: Iterable[Reverted]) -> list[Fall]:
 
 
 def arrow_time(run: Recording, loss: Reverted) -> float:
-    """Returns where the arrow of a loss stands: at the end of the lost history's own line, if that follows soon."""
+    """Returns where the arrow of a loss stands: where the lost history is dropped, or else its leader steps down.
+
+    If neither follows soon, it stands at the last lost commit.
+    """
     if has_diverged(run.recorder):
         for branch in present_of(run.recorder).branches.between(loss.arrow, loss.arrow):
             is_lost = (branch.shared, branch.line.at(loss.arrow)) == (loss.first - 1, loss.last)
             # A branch that is found only by the loss was the group's line until then. That falls, and keeps the arrow.
-            if is_lost and branch.found < loss.arrow and branch.end - loss.arrow <= election_time(run.meta):
-                return branch.end
+            if is_lost and branch.found < loss.arrow:
+                deposed = loss.newest.leadership.end if loss.newest.leadership else None
+                for time in branch.end, deposed:
+                    if time is not None and loss.arrow <= time <= min(run.end, loss.arrow + election_time(run.meta)):
+                        return time
     return loss.arrow
 
 

@@ -201,5 +201,6 @@ def _intersections(bar: Bar, outage: Outage, periods: Sequence[StartAndEnd]) -> 
     for start, end in periods:
         start, end = max(start, first), min(end, last)
         has_just_begun = outage.open and start == end == outage.end  # at the last moment of the run: no length yet
-        if start < end or has_just_begun:
+        is_instant = start == end == bar.start == bar.end == outage.start  # a leader that restarts at once
+        if start < end or has_just_begun or is_instant:
             yield start, end

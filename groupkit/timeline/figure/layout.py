@@ -294,7 +294,7 @@ def _stops(bar: Bar, time: Scale, top: float, bottom: float) -> Iterator[Area]:
     (first, last), (before, after) = _ends(bar, time), time.cuts(bar.start, bar.end)
     for part, (left, right) in painted([Bar("", *stop, OUTAGE, None, ()) for stop in bar.stops], time):
         left = min(max(left, first), last - MIN_BAR_WIDTH)
-        right = max(min(right, last), left + MIN_BAR_WIDTH)
+        right = last if part.end >= min(bar.end, time.high) else max(min(right, last), left + MIN_BAR_WIDTH)
         cut = before and part.start <= time.low, after and part.end >= time.high
         corners = bar_outline(left, top, right, bottom, cut)
         yield Area(corners, visible("pale_red", last - first))

@@ -8,7 +8,6 @@ A write can come back, if another copy of it is committed later. Then it is take
 
 from __future__ import annotations
 
-import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -151,13 +150,16 @@ class LossSentence(NamedTuple):
         return f"{self.why}. {self.violated}" if self.violated else self.why
 
 
-def loss_sentence(bars: Sequence[Reverted], violation: Sequence[Any] | None) -> LossSentence:
-    """Returns the sentence about these losses. ``violation`` is the first one of the run, as ``Past`` has it."""
+def loss_sentence(bars: Sequence[Reverted], violation: Sequence[Any] | None, arrow: float = 0.0) -> LossSentence:
+    """Returns the sentence about these losses. ``violation`` is the first one of the run, as ``Past`` has it.
+
+    ``arrow`` is the time at which the arrow of the largest loss stands.
+    """
     largest, count = largest_of(bars), sum(bar.count for bar in bars)
     when, moment = f"at {moment_text(largest.time)}", largest.time
     if largest.newest.time - largest.time > ONE_MOMENT:
-        moment = largest.newest.time  # the end of its bar
-        when = f"by {moment_text(math.ceil(moment) if moment > 10 else math.ceil(10 * moment) / 10)}"
+        moment = max(largest.newest.time, arrow)  # the end of its bar
+        when = f"by {moment:.1f} s"  # whole seconds could be well before the arrow
     why = loss_reason(largest.why, largest.count)
     lead = f"{lost_text(count)} {'was' if count == 1 else 'were'} lost"
     lead += f" {when}" if len(bars) == 1 else f", {largest.count:,} of them {when}"

@@ -162,7 +162,9 @@ export class Chart {
 
   /** @type {(text: string, ends: Span, taken: Span[], isRed: boolean) => Span | undefined} */
   roomAbove(text, ends, taken, isRed) {
-    const free = [this.centred(text, ends), this.beginningAt(text, ends[1] - 1 - this.measure(text, SIZE))].filter((room) => isFree(room, taken));
+    const rooms = [this.centred(text, ends), this.beginningAt(text, ends[1] - 1 - this.measure(text, SIZE))];
+    if (!isRed && ends[0] + APART < ends[1]) rooms.push(this.beginningAt(text, ends[0] + APART));
+    const free = rooms.filter((room) => isFree(room, taken));
     return free.find((room) => isRed && !this.isAbove(room, "stuck")) ?? free[0];
   }
 

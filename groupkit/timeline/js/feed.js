@@ -92,8 +92,8 @@ export class FeedPanel {
       seen.set(words, (seen.get(words) ?? 0) + 1);
       const key = `${words} ${seen.get(words)}`;
       const item = old.get(key) ?? makeSentence(event, key);
-      const fault = event.kind === "fault" || event.kind === "violation";
-      const colour = fault ? theme.red : event.term ? termColour(theme, event.term) : theme.faint;
+      const harm = { fault: theme.amber, violation: theme.red }[event.kind];
+      const colour = harm ?? (event.term ? termColour(theme, event.term) : theme.faint);
       setAttribute(item.querySelector(".gk-dot"), "style", `background:${colour}`);
       const until = event.until > event.time ? ` until ${formatTime(event.until)}` : "";
       setText(item.querySelector("b"), event.count > 1 ? `×${event.count}${until}` : until);

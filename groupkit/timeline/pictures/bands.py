@@ -216,7 +216,8 @@ def _loss_clause(run: Recording) -> Clause | None:
     """Returns the line about lost writes, or without any that about the first violation."""
     periods = periods_of(run.recorder)
     if losses := periods.reverts.bars:
-        sentence, time = loss_sentence(losses, periods.past.violation), arrow_time(run, largest_of(losses))
+        time = arrow_time(run, largest_of(losses))
+        sentence = loss_sentence(losses, periods.past.violation, time)
         return Clause(sentence.lead, Band(time, time, False, REVERTED, sentence.reason, ()))
     if periods.past.violation:
         time, property, why = periods.past.violation

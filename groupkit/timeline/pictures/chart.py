@@ -205,8 +205,10 @@ class Chart:
         The label is centred, or else right-aligned with the band. The latter helps if a loss ends the band, since the
         label of the loss takes the room to the right, or if an amber line follows a red band.
         """
-        _, right = ends
-        rooms = self._centred(text, ends), self._beginning_at(text, right - 1 - self.measure(text, SIZE))
+        left, right = ends
+        rooms = [self._centred(text, ends), self._beginning_at(text, right - 1 - self.measure(text, SIZE))]
+        if not is_red and left + APART < right:  # after the label of that red band
+            rooms.append(self._beginning_at(text, left + APART))
         free = [room for room in rooms if _is_free(room, taken)]
         return min(free, key=lambda room: is_red and self._is_above(room, STUCK), default=None)
 

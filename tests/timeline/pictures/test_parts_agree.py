@@ -51,8 +51,33 @@ def test_the_header_counts_each_term_once_and_no_lost_entry(kind, seed):
 def test_the_sentence_has_one_time_at_which_a_bar_of_lost_writes_ends(kind, seed):
     timeline = played(kind, seed).timeline
     content = content_of(timeline, 0, timeline.end)
-    endings = [f" {word} {moment_text(bar.end)}" for bar in content.writes for word in ("at", "by")]
+    endings = [f" at {moment_text(bar.end)}" for bar in content.writes]
+    endings += [f" by {fall.time:.1f} s" for fall in content.commits.falls]
     assert content.loss.lead.endswith(tuple(endings))
+
+
+@pytest.mark.parametrize("leads", [True, False])
+def test_a_restart_at_once_is_red_if_it_hits_the_leader(leads):
+    async def scenario(cluster):
+        await cluster.clock.advance(5)
+        peer = next(peer for peer in cluster if (peer.id == cluster.leader()) == leads)
+        cluster.kill(peer)
+        cluster.restart(peer)
+        await cluster.clock.advance(5)
+
+    (bar,) = content_of(recorded(scenario, 3, 1), 0, 10).faults
+    assert list(bar.stops) == [(5, 5)] * leads
+
+
+def test_a_fault_that_is_red_to_its_end_has_no_amber_edge():
+    async def scenario(cluster):
+        await cluster.clock.advance(5)
+        cluster.kill(*cluster)
+        await cluster.clock.advance(5)
+
+    shapes = figure_shapes(recorded(scenario, 3, 1))
+    amber, red = [shape for shape in shapes if shape.colour in ("pale_amber", "pale_red")][-2:]
+    assert (amber.colour, red.colour, red.points) == ("pale_amber", "pale_red", amber.points)
 
 
 def test_wipes_are_counted_and_their_bar_begins_with_the_first_acknowledgement():
@@ -118,7 +143,7 @@ def test_a_steep_line_does_not_touch_its_label():
         assert all(abs(y - label["y"]) > 7 for x, y in line["points"] if left - 2 <= x <= right)
 
 
-def test_the_thin_line_names_its_peers_before_and_after_one_side_overtakes_the_other():
+def test_the_thin_line_has_one_label_although_one_side_overtakes_the_other():
     async def scenario(cluster):
         await cluster.clock.advance(4)
         cluster.client(every=0.2, peer="d")
@@ -132,7 +157,8 @@ def test_the_thin_line_names_its_peers_before_and_after_one_side_overtakes_the_o
     timeline = recorded(scenario, 5, 42, quorum="bonded")
     charts = [[shape.get("text", "") for shape in shapes] for shapes in both_charts(timeline)]
     for texts in labels(figure_shapes(timeline)), *charts:
-        assert {"a, d", "b, c, e diverged"} <= set(texts)
+        assert [text for text in texts if text.startswith(("a, d", "b, c, e"))] == ["b, c, e diverged"]
+        assert any("stuck 4.3 s" in text for text in texts), "it follows an outage, whose label is in the way"
 
 
 @pytest.mark.parametrize(("reason", "ending"), [("'d'", " with the reply 'd'"), ("None", "")])
