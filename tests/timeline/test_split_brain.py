@@ -162,6 +162,8 @@ def test_each_lost_history_has_one_arrow_and_the_line_of_the_group_falls_nowhere
         "bonded": "each side commits",
     }.get(kind, "committed without a majority (1 of 5 peers)")
     assert cause in first_line(timeline)
+    if kind == "new election":
+        assert f"the log of {split.during.leadership().leader.iloc[-1]} won" in first_line(timeline)
 
 
 @pytest.mark.parametrize(("kind", "seed"), CASES)

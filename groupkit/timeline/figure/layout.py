@@ -116,6 +116,8 @@ class Layout:
         yield from self._lane_name("leader", rows)
         for bars, edges in zip(self.leader_rows, rows):
             for bar in bars:
+                if bar.style == MINORITY and not bar.lasts and self.time.apart(bar.start, bar.end) < THIN_BAR_WIDTH:
+                    continue  # a pale hairline looks like a flaw of the picture
                 top, bottom = _outer_edges(rows) if bar.style == LEADERLESS else edges  # "no leader" spans all rows
                 yield from bar_shapes(bar, self.time, top, bottom, measure)
 

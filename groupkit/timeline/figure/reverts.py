@@ -156,11 +156,13 @@ def loss_sentence(bars: Sequence[Reverted], violation: Sequence[Any] | None, arr
     ``arrow`` is the time at which the arrow of the largest loss stands.
     """
     largest, count = largest_of(bars), sum(bar.count for bar in bars)
-    when, moment = f"at {moment_text(largest.time)}", largest.time
+    when, moment, why = f"at {moment_text(largest.time)}", largest.time, largest.why
     if largest.newest.time - largest.time > ONE_MOMENT:
         moment = max(largest.newest.time, arrow)  # the end of its bar
         when = f"by {moment:.1f} s"  # whole seconds could be well before the arrow
-    why = loss_reason(largest.why, largest.count)
+        if largest.newest.first and _still_leads(largest.newest, largest.newest.time):
+            why = largest.newest.why  # the winning side may have another leader by then
+    why = loss_reason(why, largest.count)
     lead = f"{lost_text(count)} {'was' if count == 1 else 'were'} lost"
     lead += f" {when}" if len(bars) == 1 else f", {largest.count:,} of them {when}"
     if violation is None:

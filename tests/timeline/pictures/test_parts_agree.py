@@ -69,6 +69,18 @@ def test_a_restart_at_once_is_red_if_it_hits_the_leader(leads):
     assert list(bar.stops) == [(5, 5)] * leads
 
 
+@pytest.mark.parametrize(("seconds", "bars"), [(0.02, 0), (0.5, 1)])
+def test_a_pale_bar_is_drawn_unless_it_would_be_a_hairline(seconds, bars):
+    async def scenario(cluster):
+        await cluster.clock.advance(5)
+        cluster.isolate(leader := cluster.leader())
+        await cluster.clock.advance(seconds)
+        cluster.kill(leader)
+        await cluster.clock.advance(5)
+
+    assert sum(getattr(shape, "opacity", 1) == 0.3 for shape in figure_shapes(recorded(scenario, 3, 1))) == bars
+
+
 def test_a_fault_that_is_red_to_its_end_has_no_amber_edge():
     async def scenario(cluster):
         await cluster.clock.advance(5)
