@@ -325,7 +325,7 @@ export function drawMessages(context, ring, theme, store, time, reducedMotion) {
       const [x, y] = lane.at(progress);
       const colour = lost && progress / lostAt > 0.5 ? theme.red : termColour(theme, message.term);
       drawMessage(context, theme, message, x, y, colour, lane.angle);
-      if (!store.rate) drawArrow(context, lane.at(Math.min(1, progress + 0.06)), lane.angle, 4, termColour(theme, message.term));
+      if (!store.rate) drawArrow(context, [x + 10 * Math.cos(lane.angle), y + 10 * Math.sin(lane.angle)], lane.angle, 4, termColour(theme, message.term));
       drawn.push({ x, y, message });
     }
   }
