@@ -233,7 +233,7 @@ def _faults_in_force(world: World) -> str:
 
 def other_threads() -> set[threading.Thread]:
     """Returns the threads besides this one. The monitor of tqdm is left out: each progress bar leaves it behind."""
-    threads = {thread for thread in threading.enumerate() if thread.name != "tqdm_monitor"}
+    threads = {thread for thread in threading.enumerate() if type(thread).__name__ != "TMonitor"}
     return threads - {threading.current_thread()}
 
 
