@@ -324,8 +324,8 @@ class World:
         """Returns the link from ``src`` to ``dst``, and creates it on first use."""
         link = self.links.get((src, dst))
         if link is None:
-            link = self.links[src, dst] = self.peek_link(src, dst)
-            del self.unused_links[src, dst]
+            link = self.unused_links.pop((src, dst), None) or SimLink(src, dst, *self.latency.between(src, dst))
+            self.links[src, dst] = link
             self.update_link(link)
         return link
 
