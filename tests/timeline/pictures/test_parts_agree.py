@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from groupkit import Cluster, Counter, run
+from groupkit import Cluster, Counter, Rules, run
 from groupkit.timeline.figure.content import content_of
 from groupkit.timeline.figure.shapes import BOLD, moment_text
 from groupkit.timeline.pictures.bands import bands_of, sentence_of
@@ -79,6 +79,24 @@ def test_a_pale_bar_is_drawn_unless_it_would_be_a_hairline(seconds, bars):
         await cluster.clock.advance(5)
 
     assert sum(getattr(shape, "opacity", 1) == 0.3 for shape in figure_shapes(recorded(scenario, 3, 1))) == bars
+
+
+def test_the_arrow_of_a_history_that_nobody_drops_stands_where_its_leader_steps_down():
+    async def scenario(cluster):
+        old = await cluster.when().leader_elected()
+        added = [cluster.add_peer().id for _ in range(2)]
+        cluster.client(every=0.3, peer=old)
+        await cluster.clock.advance(2)
+        cluster.partition({old, *added})
+        await cluster[old].group.change_voters(add=added)
+        cluster.client(every=0.6, peer=next(name for name in "abc" if name != old))
+        await cluster.clock.advance(8)
+        cluster.kill(old, *added)
+        await cluster.clock.advance(3)
+
+    timeline = recorded(scenario, 3, 1, rules=Rules().without("joint_consensus"))
+    (fall,) = content_of(timeline, 0, timeline.end).commits.falls
+    assert fall.time == timeline.leadership().end[0]
 
 
 def test_a_fault_that_is_red_to_its_end_has_no_amber_edge():
