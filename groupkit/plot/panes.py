@@ -171,7 +171,8 @@ def _at_arrow(closeup: CloseUp, whole: Pane) -> CloseUp:
     bar = closeup.outage
     if bar.style != REVERTED:
         return closeup
-    time = min(closeup.end, max(bar.end, whole.content.arrows.get(bar.end, bar.end)))
+    ends = [whole.content.drawn_end(writes) for writes in whole.content.writes if writes.end == bar.end]
+    time = min(closeup.end, max(ends, default=bar.end))
     return closeup._replace(outage=bar._replace(start=time, end=time))
 
 

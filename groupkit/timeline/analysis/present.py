@@ -66,7 +66,7 @@ class Present:
         last_rise = self.group.times[step]
         side = [peer for peer, line in self.committed.items() if line.at(last_rise) > shared]
         _, _, newest = max((one for one in self._elected if one[0] <= last_rise), default=(0.0, 0, None))
-        if side and newest is not None and newest not in side:
+        if side and newest is not None and newest not in side:  # a deposed leader has made the last rise
             self.branches.move_lost(time, shared, side)
 
     def peers(self) -> dict[str, PeerState]:

@@ -105,7 +105,7 @@ class Content(NamedTuple):
     ``writes`` are those that were reverted. A mark is a bar without a length. ``original`` has the leaders and faults
     of the run that was forked. ``notes`` are the wordings of a warning about the whole figure, the longest first.
     ``outages`` are the group's, and ``stuck`` those of clients.
-    ``loss`` is the sentence about the ``writes``. ``arrows`` maps the end of such a bar to the time of its arrow.
+    ``loss`` is the sentence about the ``writes``. ``arrows`` maps (start, end) of such a bar to its arrow's time.
     """
 
     leaders: Sequence[Bar] | None
@@ -119,11 +119,15 @@ class Content(NamedTuple):
     outages: Sequence[Bar] = ()
     stuck: Sequence[Bar] = ()
     loss: LossSentence | None = None
-    arrows: Mapping[float, float] = {}
+    arrows: Mapping[tuple[float, float], float] = {}
 
     def drawn_writes(self) -> list[Bar]:
         """Returns the bars of the ``writes``, each extended to its arrow."""
-        return [bar._replace(end=max(bar.end, self.arrows.get(bar.end, bar.end))) for bar in self.writes]
+        return [bar._replace(end=self.drawn_end(bar)) for bar in self.writes]
+
+    def drawn_end(self, bar: Bar) -> float:
+        """Returns the end of a bar, or the time of its arrow if that is later."""
+        return max(bar.end, self.arrows.get((bar.start, bar.end), bar.end))
 
     def bars(self) -> list[Bar]:
         """Returns the bars of all lanes."""
@@ -176,7 +180,7 @@ def content_of(run: Recording, start: float, end: float) -> Content:
         outages,
         stuck_bars(run, start, end),
         loss_sentence(losses, violation, arrow_time(run, largest_of(losses))) if losses else None,
-        {loss.newest.time: arrow_time(run, loss) for loss in losses},
+        {(loss.start, loss.newest.time): arrow_time(run, loss) for loss in losses},
     )
 
 

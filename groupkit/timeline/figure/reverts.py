@@ -150,7 +150,7 @@ class LossSentence(NamedTuple):
         return f"{self.why}. {self.violated}" if self.violated else self.why
 
 
-def loss_sentence(bars: Sequence[Reverted], violation: Sequence[Any] | None, arrow: float = 0.0) -> LossSentence:
+def loss_sentence(bars: Sequence[Reverted], violation: Sequence[Any] | None, arrow: float) -> LossSentence:
     """Returns the sentence about these losses. ``violation`` is the first one of the run, as ``Past`` has it.
 
     ``arrow`` is the time at which the arrow of the largest loss stands.

@@ -52,7 +52,8 @@ def test_the_sentence_has_one_time_at_which_a_bar_of_lost_writes_ends(kind, seed
     timeline = played(kind, seed).timeline
     content = content_of(timeline, 0, timeline.end)
     endings = [f" at {moment_text(bar.end)}" for bar in content.writes]
-    endings += [f" by {fall.time:.1f} s" for fall in content.commits.falls]
+    endings += [f" by {bar.end:.1f} s" for bar in content.drawn_writes()]
+    assert sorted(bar.end for bar in content.drawn_writes()) == sorted(fall.time for fall in content.commits.falls)
     assert content.loss.lead.endswith(tuple(endings))
 
 
