@@ -62,7 +62,8 @@ def test_these_are_the_documented_steps():
 @pytest.mark.slow
 @pytest.mark.in_ci
 def test_every_frame_sentence_and_picture_shows_a_new_fault_of_links(tmp_path):
-    shutil.copytree(ROOT / "groupkit", tmp_path / "groupkit")
+    # Files come and go in __pycache__ while other tests import modules.
+    shutil.copytree(ROOT / "groupkit", tmp_path / "groupkit", ignore=shutil.ignore_patterns("__pycache__"))
     for name, additions in STEPS.items():
         path = tmp_path / "groupkit" / name
         lines = path.read_text(encoding="utf-8").splitlines()

@@ -35,7 +35,8 @@ def test_each_mutant_of_the_new_lines_gets_its_fate_and_the_source_stays(tmp_pat
         return subprocess.run(command, cwd=tmp_path, capture_output=True, encoding="utf-8", check=True).stdout
 
     for folder in ("tests/mutation", "tests/exercises/mutation"):
-        shutil.copytree(tree.ROOT / folder, tmp_path / folder)
+        # Files come and go in __pycache__ while other tests import modules.
+        shutil.copytree(tree.ROOT / folder, tmp_path / folder, ignore=shutil.ignore_patterns("__pycache__"))
     shutil.copy(tree.ROOT / "dev.py", tmp_path)
     (tmp_path / "pytest.ini").write_text("[pytest]\naddopts = -p no:groupkit\n", encoding="utf-8")
     (tmp_path / "tests/test_rules.py").write_text(TESTS, encoding="utf-8")
