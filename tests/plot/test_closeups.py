@@ -13,6 +13,7 @@ from groupkit.timeline.figure.shapes import Scale, duration_text
 from tests.helpers import virtual
 from tests.plot.long_runs import long_run
 from tests.timeline.conftest import Story
+from tests.timeline.lossy_runs import CommitsAlone
 
 SEEDS = [1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (0, 2, 3))]
 SEEDS += [pytest.param(seed, marks=pytest.mark.long) for seed in range(4, 12)]
@@ -56,6 +57,29 @@ def test_each_close_up_has_its_outage_with_the_true_duration(seed):
         assert not [text for text in texts(near) if text.isdigit() and text != str(number)], "it has no total"
         inside = timeline.outages().query(f"{low} < start and end < {high}")
         assert any(duration_text(inside["duration"].max()) in text for text in texts(near))
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("seed", range(4))
+@virtual
+async def test_the_caption_of_a_loss_has_the_time_at_which_the_old_leader_drops_its_writes(seed):
+    async with Cluster(3, node=CommitsAlone, seed=seed, strict=False) as cluster:
+        await cluster.clock.advance(40)
+        old = cluster[cluster.leader()]
+        cluster.isolate(old)
+        new = cluster[await cluster.when().leader_changed()]
+        for peer in old, new, old:
+            await peer.request(f"to {peer.id}")
+            await cluster.clock.advance(0.1)
+        cluster.heal()
+        cluster.clock.pause()
+        while old.node.log != new.node.log:
+            await cluster.clock.step()
+        dropped = cluster.clock.now
+        await cluster.clock.advance(100)
+        figure = cluster.timeline.plot().figure
+    figure.draw_without_rendering()
+    assert f"close-up at {round(dropped, 1):g} s" in texts(figure.axes[1])
 
 
 @pytest.mark.sampled(2)
