@@ -10,5 +10,6 @@ It depends on no protocol and no event loop. Start reading at ``world.py``, then
 - ``verbs.py``: each fault described as data, for files, menus and labels
 - ``random_faults.py``: faults that keep coming at random
 - ``disks.py``: slow and unsynced disks
+- ``releases.py``: by the rules of which release a run goes
 - ``recorder.py``: the recording of a run; ``entries.py`` lets its rows share log entries
 """

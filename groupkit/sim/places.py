@@ -9,7 +9,7 @@ from typing import Any
 from groupkit.internal.arguments import latency_range
 from groupkit.plain import short_repr
 from groupkit.sim.links import USUAL
-from groupkit.sim.recorder import CORRECTED
+from groupkit.sim.releases import release_of
 
 Range = tuple[float, float]  # lowest and highest latency, in seconds
 Latency = float | Range | Mapping[tuple[str, str], float | Range]  # what ``Cluster`` takes
@@ -35,7 +35,7 @@ class Latencies:
         named = {(a, b): (low, high) for a, b, low, high in meta.get("latencies", ())}
         places = {str(peer): place for place, peers in meta.get("places", {}).items() for peer in peers}
         built = cls((low, high), named, places)
-        built.one_reason = CORRECTED not in meta
+        built.one_reason = release_of(meta) < (0, 11)
         return built
 
     def as_meta(self) -> dict[str, Any]:
