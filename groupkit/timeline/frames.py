@@ -23,6 +23,7 @@ from groupkit.timeline.analysis.faults import faults as recorded_faults
 from groupkit.timeline.analysis.majority import event_texts
 from groupkit.timeline.analysis.outages import outages_of
 from groupkit.timeline.analysis.periods import ELECTION_OUTCOMES, Election, LeaderSpan, periods_of
+from groupkit.timeline.analysis.reads import READ_OUTCOMES, reads
 from groupkit.timeline.analysis.state import committed_steps, log_steps
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.analysis.timers import TimerSetting, timer_settings
@@ -37,6 +38,7 @@ if TYPE_CHECKING:
 
 FATES = ("delivered", "on its way", *schema.FATES)
 NO_ENTRIES = "The entries of your own protocol are recorded if self.log is a list of plain tuples (term, command)."
+NO_QUERIES = "A protocol of your own gets its reads as requests, so they are in timeline.commands()."
 NO_STATES = (
     "states() is for protocols of your own. Raft's roles, terms and indexes are in timeline.status(). The values "
     'of its machines are not recorded: read cluster["a"].node.machine, or for an earlier time '
@@ -268,6 +270,31 @@ def commands(run: Recording, details: bool) -> pd.DataFrame:
     if details:
         frame["applied"] = pd.array(applied_of(run.recorder, ident), dtype="Int64")
     return frame
+
+
+def queries(run: Recording) -> pd.DataFrame:
+    found = reads(run)
+    ident, origin, query, consistency, client = columns(found, "ident", "origin", "query", "consistency", "client")
+    submitted, answered, waited_until = map(floats, columns(found, "submitted", "answered", "waited_until"))
+    outcome, reason = columns(found, "outcome", "why")
+    frame = pd.DataFrame(
+        {
+            "ident": ints(ident),
+            "origin": category(origin, run.peers),
+            **_place_column(run, origin),
+            "query": texts(list(map(short_repr, query))),
+            "consistency": category(consistency, ("strong", "weak")),
+            "submitted": submitted,
+            "answered": answered,
+            "latency": answered - submitted,
+            "outcome": category(outcome, READ_OUTCOMES),
+            "why": reasons(reason),
+            "reason": codes(reason),
+            "waited": waited_until - submitted,
+            "client": _client_column(client),
+        }
+    )
+    return frame if _is_built_in_raft(run) else _not_recorded(frame, NO_QUERIES)
 
 
 @collector_paused()

@@ -479,6 +479,7 @@ class Timeline(Recording):
         """Returns a frame with a row for each call that writes, whatever its outcome.
 
         These are ``execute``, ``feed``, the writes of ``client()``, and each ``request`` to a node of your own.
+        Reads are in ``queries()``.
         A call of which only the first commands are committed is ``unknown``, with the ``reason`` partly_committed.
 
         Its columns are:
@@ -509,6 +510,40 @@ class Timeline(Recording):
             that no entry matches. Then they cannot show its loss, either.
         """
         return self._frame("commands", details)
+
+    def queries(self) -> pd.DataFrame:
+        """Returns a frame with a row for each read, whatever its outcome.
+
+        These are ``query`` and the reads of ``client()``. A node of your own gets its reads as requests, so they are in
+        ``commands()``. The columns are named as there:
+
+        - ``ident`` (0 if the peer was down), ``origin``, ``query`` (its text; write ``frame["query"]``) and
+          ``consistency`` (strong or weak). In a cluster with places, ``place`` is where the origin is.
+        - ``submitted`` and ``answered`` (s; NaN: not so far), and ``latency``, the time between them.
+        - ``outcome``, ``why``, and the ``reason`` as a code.
+        - ``waited`` (s, from submitted to any outcome; while it is pending, to the end of the run). Take percentiles
+          from this column: ``latency`` leaves out the reads that have failed.
+        - ``client``: the name of a client of ``cluster.client()``, such as "client 1". Other calls have "".
+
+        The outcomes are:
+
+        - ``answered``, or ``pending``;
+        - ``offline``: the peer was down, has stopped, or found no leader to confirm the read;
+        - ``timed out``: the caller gave up after its ``timeout``;
+        - ``error``: the state machine raised an exception;
+        - ``unknown``: it has no answer, in a file so old that it lacks failures. ``waited`` is NaN.
+
+        If a message of a strong read is lost, the peer asks again after ``ConsensusConfig.query_timeout``. So that
+        setting decides the tail of ``waited``.
+
+        Examples
+        --------
+        >>> cluster = Cluster(3, machine=Counter, seed=7)
+        >>> answer = await cluster["b"].group.query(Counter.Value())
+        >>> cluster.timeline.queries()["outcome"].tolist()
+        ['answered']
+        """
+        return self._frame("queries")
 
     def entries(self) -> pd.DataFrame:
         """Returns a frame with a row for each entry that any log has held, and what became of it.

@@ -49,6 +49,11 @@ COLUMNS = {
         "indexed": "float64", "committed": "float64", "term": "int64", "index": "int64", "latency": "float64",
         "outcome": "category", "why": "str", "reason": "str", "waited": "float64", "client": "category",
     },
+    "queries": {
+        "ident": "int64", "origin": "category", "query": "str", "consistency": "category", "submitted": "float64",
+        "answered": "float64", "latency": "float64", "outcome": "category", "why": "str", "reason": "str",
+        "waited": "float64", "client": "category",
+    },
 }  # fmt: skip
 
 

@@ -18,6 +18,7 @@ TIME_AND_PEER = {
     "elections": ("start", "peer"), "votes": ("time", "voter"), "voters": ("start", "peer"),
     "messages": ("sent", "src"), "bonds": ("start", "a"), "faults": ("time", "peer"),
     "commands": ("submitted", "origin"), "states": ("time", "peer"), "entries": ("appended", "leader"),
+    "queries": ("submitted", "origin"),
 }  # fmt: skip
 
 

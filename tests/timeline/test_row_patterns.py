@@ -35,7 +35,7 @@ DETAILS: dict[str, Any] = {**RECORDED, **schema.PICTURE_ROWS}
 ALSO_ACTIONS = {"query", "leave", "request"}  # a storm's action, (time, verb, ...), has these verbs in second place
 FRAMES = (
     "events", "committed", "log", "leadership", "roles", "elections", "votes", "timers", "messages", "bonds", "faults",
-    "commands", "voters", "states", "status", "outages", "entries",
+    "commands", "voters", "states", "status", "outages", "entries", "queries",
 )  # fmt: skip
 
 

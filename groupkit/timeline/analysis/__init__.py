@@ -7,6 +7,7 @@ Start with ``state.py``.
 - ``links.py``, ``faults.py``: the links at one time; each fault from its start to its end.
 - ``periods.py``: who led, who was down, and how each election ended.
 - ``spans.py``: roles, voters, bonds and submitted commands, for their frames.
+- ``reads.py``: each query and its outcome, for its frame.
 - ``entries.py``: what became of each log entry, and which peer discarded it when.
 - ``writes.py``, ``losses.py``: the entries of each write; the acknowledged writes that are lost, and why.
 - ``divergence.py``, ``branches.py``: the peers that hold another history than the group; its line over time.
