@@ -336,6 +336,10 @@ class Numbers:
             number = self._known[key] = len(self.values) - 1
         return number
 
+    def renew_keys(self, key_of: Callable[[Any], Any]) -> None:
+        """Computes the key of each value again. The values keep their numbers."""
+        self._known = {key_of(value): number for number, value in enumerate(self.values)}
+
     def keys(self) -> Iterable[Any]:
         """Returns all keys, in the order of their numbers."""
         return self._known.keys()

@@ -1,0 +1,75 @@
+"""Each old rule has a stored run that replays and forks as it did, and that parts from its recording without the rule.
+
+``tests/data/write_old_rules.py`` and ``write_corrected.py`` wrote the runs, each with its release.
+"""
+
+import json
+from importlib import import_module
+from pathlib import Path
+from pkgutil import iter_modules
+from types import FunctionType
+
+import pytest
+
+from groupkit import ReplayDiverged, Timeline, replay
+from groupkit.cluster import old_rules
+from tests.data.write_old_rules import SCRIPTS, code_of, digest_of_a_fork
+from tests.helpers import virtual
+
+DATA = Path(__file__).parents[1] / "data"
+MET_IN = {
+    "up_to_0_10.OldRequests.placed": "corrected-0.10.0/order",
+    "up_to_0_10.OldRequests._ends_forward": "old-rules-0.10.0/unanswered_forward",
+    "up_to_0_10.OldRequests._forget_old_timeouts": "corrected-0.10.0/ended_requests",
+    "up_to_0_10.OldRequests._forget_old_read_timeouts": "old-rules-0.10.0/ended_read",
+    "up_to_0_10.OldRequests._await_former_entries": "old-rules-0.10.0/entry_of_a_dead_leader",
+    "up_to_0_10.OldRequests._forget_read_indexes": "old-rules-0.10.0/read_index_of_a_former_leader",
+    "up_to_0_10.OldRequests._is_overtaken": "old-rules-0.10.0/overtaken",
+    "up_to_0_10.OldRequests._queue_again": "corrected-0.10.0/order",
+    "up_to_0_10.OldRequests._pending_up_to": "corrected-0.10.0/order",
+    "up_to_0_10.OldRaft.set_others_needed": "old-rules-0.10.0/second_voter",
+    "up_to_0_10.OldBondedRaft.set_others_needed": "old-rules-0.10.0/second_bonded_peer",
+    "up_to_0_10.OldHost._report_lost_voters": "corrected-0.10.0/wiped_voters",
+    "up_to_0_10.OldHost.read": "old-rules-0.10.0/frozen_query",
+    "up_to_0_10.OldHost.withdraw": "old-rules-0.10.0/read_behind_a_timeout",
+    "up_to_0_10.OldHost.vote_beside_snapshot": "old-rules-0.10.0/vote_in_a_snapshot",
+}
+LARGE = ("node_is_flooded", "far_behind", "bonded_far_behind")
+
+
+def old_methods():
+    """Returns the class of each method in ``old_rules``, by "module.Class.method"."""
+    classes = {}
+    for found in iter_modules(old_rules.__path__):
+        module = import_module(f"{old_rules.__name__}.{found.name}")
+        for cls in vars(module).values():
+            if isinstance(cls, type) and cls.__module__ == module.__name__:
+                methods = [name for name, value in vars(cls).items() if isinstance(value, FunctionType | property)]
+                classes |= {f"{found.name}.{cls.__name__}.{name}": cls for name in methods}
+    return classes
+
+
+@pytest.mark.parametrize("method", sorted({*old_methods(), *MET_IN}))
+@virtual
+async def test_a_stored_run_needs_each_old_method(method, monkeypatch):
+    timeline = Timeline.load(DATA / f"{MET_IN[method]}.jsonl.gz")
+    monkeypatch.delattr(old_methods()[method], method.rpartition(".")[2])
+    with pytest.raises(ReplayDiverged):
+        replay(timeline)
+
+
+@pytest.mark.parametrize(
+    ("release", "name"),
+    [
+        pytest.param(release, script.__name__, marks=[pytest.mark.slow] * (script.__name__ in LARGE))
+        for release, scripts in SCRIPTS.items()
+        for script in scripts
+    ],
+)
+@virtual
+async def test_a_stored_run_replays_and_forks_as_it_did(release, name):
+    folder = DATA / f"old-rules-{release}"
+    timeline = Timeline.load(folder / f"{name}.jsonl.gz")
+    again = replay(timeline, **code_of(timeline)).timeline
+    assert again.digest() == timeline.digest()
+    assert await digest_of_a_fork(again) == json.loads((folder / "forks.json").read_text(encoding="utf-8"))[name]
