@@ -100,4 +100,7 @@ class StormWarning(RuntimeWarning, GroupkitWarning):
 
 
 class SweepWarning(UserWarning, GroupkitWarning):
-    """A sweep was interrupted, lost some of its workers, or all of its runs ended in an error."""
+    """A sweep was interrupted, lost some of its workers, or all of its runs ended in an error.
+
+    A plot of a sweep gives it if runs with an error have a value, and ``errors=`` does not say whether they count.
+    """

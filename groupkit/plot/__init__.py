@@ -17,7 +17,7 @@ The files of this package; start with ``over_time.py``:
 - ``call_marks.py``: the calls of clients and their answers, in ``spacetime``.
 - ``log_chart.py``, ``election_chart.py``: ``logs`` and ``elections``.
 - ``scene.py``: axes with a lane for each peer, for ``spacetime``, ``logs`` and ``elections``.
-- ``distributions.py``: ``cdf`` and ``heatmap``.
+- ``distributions.py``: ``cdf`` and ``heatmap``. ``setting_labels.py`` names the values of their parameters.
 - ``drawing.py``: paints a drawing of a fixed size, such as the sequence diagram of ``explore``.
 - ``glyphs.py``: escapes the characters of users' values that matplotlib's fonts lack.
 - ``alternative.py``: the text alternative of a figure, in a notebook and in an SVG.

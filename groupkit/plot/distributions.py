@@ -2,26 +2,26 @@
 
 from __future__ import annotations
 
-import dataclasses
 import math
 import numbers
+import warnings
 from collections.abc import Callable, Sequence
-from itertools import zip_longest
-from typing import Any
+from typing import Any, Literal
 
 import matplotlib as mpl
 import matplotlib.pyplot as plt
 import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
+from matplotlib.colors import to_hex, to_rgb
 from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullFormatter, NullLocator
 
-from groupkit.plain import cut
+from groupkit.internal.warning_types import SweepWarning
 from groupkit.plot.axes import WIDTH, left_title, literal, theme_of
 from groupkit.plot.checks import check_axes, check_scale
+from groupkit.plot.setting_labels import labels_of, numbered
 from groupkit.timeline.sentences import counted
 
-LONGEST_LABEL = 40  # characters of a label
 DASHES: tuple[Any, ...] = ("-", (0, (5, 2)), (0, (1, 1.5)), (0, (6, 2, 1, 2)), (0, (3, 1)), (0, (8, 2, 1, 2, 1, 2)))
 PALETTE = "viridis"  # not the colours of terms; also readable in grey and for the colour-blind
 MOST_LINES = 40  # more cannot be distinguished
@@ -37,11 +37,12 @@ def cdf(
     scale: float = 1.0,
     log: bool = False,
     ax: Axes | None = None,
+    errors: Literal["drop", "count"] | None = None,
 ) -> Axes:
     """Draws the cumulative distribution of a result of a sweep: the share of runs in which it was at most so much.
 
     Runs that ended in an error or have no value are left out, and the title says how many. Infinite values count, so
-    the line ends below 1.
+    the line ends below 1. In an ``ax`` that has curves already, the new ones get other colours.
 
     Parameters
     ----------
@@ -57,6 +58,10 @@ def cdf(
         Whether the x axis is logarithmic. Values of 0 or less are then left of it.
     ax : Axes, optional
         Where to draw, in place of a new figure.
+    errors : {"drop", "count"}, optional
+        What to do with a run that ended in an error and has a value all the same, as in ``frame.seconds.fillna(30)``.
+        By default such runs give a ``SweepWarning`` and are dropped. But they count if all other runs have one and the
+        same value, as in ``frame.error.isna()``. In ``frame.error.notna()`` they count without a warning.
 
     Returns
     -------
@@ -66,7 +71,7 @@ def cdf(
     check_scale(scale)
     names = _as_list(by)
     _check_columns(frame, [value, *names])
-    runs = _valid_runs(frame, value)
+    runs = _valid_runs(frame, value, errors)
     groups = _grouped(runs, names) if names else [("", runs)]
     if len(groups) > MOST_LINES:
         raise ValueError(
@@ -76,14 +81,11 @@ def cdf(
     if log and not (runs[value] * scale > 0).any():
         raise ValueError(f"no {value!r} is above 0, so a logarithmic axis has no place for any: leave out log=True")
     ax = ax or plt.figure(figsize=(WIDTH, 3.8), layout="constrained").subplots()
-    darkest, lightest = (0.3, 1.0) if theme_of(ax).dark else (0.0, 0.85)  # the part that is visible on the background
-    colours = mpl.colormaps[PALETTE](np.linspace(darkest, lightest, len(groups)))
-    for number, (name, part) in enumerate(groups):
+    for (name, part), (colour, dash) in zip(groups, _line_styles(ax, len(groups))):
         label = literal(f" {name}" if name.startswith("_") else name)  # matplotlib leaves "_…" out of a legend
         values = np.sort(part[value].to_numpy(dtype=float) * scale)
         values, shares = np.append(values[:1], values), np.arange(len(values) + 1) / len(values)  # it begins at 0
-        dash = DASHES[number % len(DASHES)]
-        ax.step(values, shares, where="post", color=colours[number], linestyle=dash, label=label or None, linewidth=1.6)
+        ax.step(values, shares, where="post", color=colour, linestyle=dash, label=label or None, linewidth=1.6)
     ax.set_ylim(0, 1.02)
     if log:
         ax.set_xscale("log")
@@ -108,11 +110,12 @@ def heatmap(
     how: str | Callable[[Any], float] = "median",
     scale: float = 1.0,
     ax: Axes | None = None,
+    errors: Literal["drop", "count"] | None = None,
 ) -> Axes:
     """Draws a result of a sweep over two parameters, as a table of coloured cells with their numbers.
 
     Runs that ended in an error or have no value are left out, and the title says how many. A cell without runs stays
-    empty. For the share of errors, draw the mean of a column ``frame.error.notna()``: there all runs count.
+    empty. For the share of errors, draw the mean of a column ``frame.error.notna()``.
 
     Parameters
     ----------
@@ -128,6 +131,10 @@ def heatmap(
         A factor for the values. 1000 shows seconds as milliseconds.
     ax : Axes, optional
         Where to draw, in place of a new figure.
+    errors : {"drop", "count"}, optional
+        What to do with a run that ended in an error and has a value all the same, as in ``frame.seconds.fillna(30)``.
+        By default such runs give a ``SweepWarning`` and are dropped. But they count if all other runs have one and the
+        same value, as in ``frame.error.isna()``. In ``frame.error.notna()`` they count without a warning.
 
     Returns
     -------
@@ -138,9 +145,9 @@ def heatmap(
     if not callable(how) and not (isinstance(how, str) and callable(getattr(pd.Series, how, None))):
         raise TypeError(f'how is "median", "mean", "max", or a function of a series, not {how!r}')
     _check_columns(frame, [value, x, y])
-    if _count_errors(frame) and frame[value].dropna().tolist() == _has_error(frame).tolist():
-        frame = frame.assign(error=None)  # the errors themselves are the result
-    runs = _valid_runs(frame, value)
+    if errors is None and _marks_errors(frame, value):
+        frame = frame.assign(error=None)  # the title need not name them
+    runs = _valid_runs(frame, value, errors)
     columns, rows = _distinct_values(frame[x]), _distinct_values(frame[y])
     table = np.full((len(rows), len(columns)), np.nan)
     for key, part in runs.groupby([_positions(runs[y], rows), _positions(runs[x], columns)])[value]:
@@ -148,7 +155,7 @@ def heatmap(
     finite = table[np.isfinite(table)]
     if not finite.size:
         raise ValueError(f"how={how!r} gives no finite number of {value!r} for any cell")
-    x_labels, y_labels = _labels(columns), _labels(rows)
+    x_labels, y_labels = labels_of(columns), labels_of(rows)
     letters = max(len(label) for label in x_labels)
     inches = WIDTH - 2 if ax is None else ax.get_window_extent().width / ax.figure.dpi
     horizontal = letters * len(columns) <= 11 * inches  # whether the labels of the columns have room
@@ -168,11 +175,31 @@ def heatmap(
             ink = "black" if number - lowest >= 0.6 * (highest - lowest) else "white"
         else:  # the cell has no colour
             ink = theme_of(ax).ink
-        ax.text(column, row, f"{number:.3g}", ha="center", va="center", color=ink, fontsize=9)
+        ax.text(column, row, _cell_text(number), ha="center", va="center", color=ink, fontsize=9)
     ax.figure.colorbar(image, ax=ax, shrink=0.9)
     name = how if isinstance(how, str) else getattr(how, "__name__", "summary")
     _add_title(ax, frame, runs, f"{name} of {value}{'' if scale == 1.0 else f' × {scale:g}'}")
     return ax
+
+
+def _line_styles(ax: Axes, count: int) -> list[tuple[Any, Any]]:
+    """Returns the colour and the dashes of ``count`` new lines. No line in ``ax`` has one of these colours."""
+    darkest, lightest = (0.3, 1.0) if theme_of(ax).dark else (0.0, 0.85)  # the part that is visible on the background
+    colours = list(mpl.colormaps[PALETTE](np.linspace(darkest, lightest, count)))
+    taken = [to_rgb(line.get_color()) for line in ax.lines]
+    first_dash = 0
+    if set(map(to_hex, taken)) & set(map(to_hex, colours)):
+        first_dash = len(taken)
+        choices = mpl.colormaps[PALETTE](np.linspace(darkest, lightest, 256))[:, :3]
+        for number in range(count):
+            distances = [np.linalg.norm(choices - colour, axis=1) for colour in taken]
+            colours[number] = choices[np.min(distances, axis=0).argmax()]  # the farthest from all that are taken
+            taken.append(colours[number])
+    return [(colour, DASHES[number % len(DASHES)]) for number, colour in enumerate(colours, first_dash)]
+
+
+def _cell_text(number: float) -> str:
+    return f"{number:.0f}" if 100 <= abs(number) < 1e9 else f"{number:.3g}"  # 2114, not 2.11e+03
 
 
 def _as_list(names: str | Sequence[str] | None) -> list[str]:
@@ -199,31 +226,6 @@ def _missing(value: Any) -> bool:
     return value is None or value is pd.NA or value is pd.NaT or (isinstance(value, float) and value != value)
 
 
-def _labels(values: Sequence[Any]) -> list[str]:
-    """Returns a short label for each value. If labels are equal when cut, they show the part where they differ."""
-    full = [_full_label(value, values) for value in values]
-    if len(set(full)) < len(full):  # floats that are equal when rounded
-        full = [str(value) if isinstance(value, float) else text for value, text in zip(values, full)]
-    short = [cut(text, LONGEST_LABEL) for text in full]
-    if len(set(short)) == len(set(full)):
-        return short
-    first_difference = next(position for position, letters in enumerate(zip_longest(*full)) if len(set(letters)) > 1)
-    start = max(0, first_difference - 8)
-    return [text if len(text) <= LONGEST_LABEL else f"…{text[start : start + LONGEST_LABEL]}" for text in full]
-
-
-def _full_label(value: Any, values: Sequence[Any]) -> str:
-    """Returns the text of a value. For a dataclass it has only the fields that differ among ``values``."""
-    if isinstance(value, float):
-        return f"{value:g}"
-    if not dataclasses.is_dataclass(value) or isinstance(value, type):
-        return str(value)
-    alike = [other for other in values if type(other) is type(value)]
-    names = [field.name for field in dataclasses.fields(value)]
-    changed = [name for name in names if any(getattr(value, name) != getattr(other, name) for other in alike)]
-    return ", ".join(f"{name}={getattr(value, name)}" for name in changed) or type(value).__name__
-
-
 def _log_ticks(ax: Axes) -> None:
     lowest, highest = ax.get_xlim()
     narrow = highest < 5 * lowest
@@ -242,10 +244,18 @@ def _check_columns(frame: pd.DataFrame, columns: Sequence[str]) -> None:
             raise ValueError(f"there is no column {column!r}; this frame has {', '.join(map(str, frame.columns))}")
 
 
-def _valid_runs(frame: pd.DataFrame, value: str) -> pd.DataFrame:
-    """Returns the runs that ended without an error, and have a number in the column ``value``."""
+def _valid_runs(frame: pd.DataFrame, value: str, errors: str | None) -> pd.DataFrame:
+    """Returns the runs to draw. They have a number in the column ``value``."""
+    if errors not in (None, "drop", "count"):
+        raise ValueError(f'errors is "drop" or "count", not {errors!r}')
     # A run with an error has no results, but it has a value in a derived column such as ``frame.downtime > 1``.
-    runs = frame[frame[value].notna() & ~_has_error(frame)]
+    runs = frame[frame[value].notna()]
+    failed_with_value, succeeded = _count_errors(runs), runs[~_has_error(runs)]
+    is_unclear = errors is None and failed_with_value > 0 and not _marks_errors(frame, value)
+    if errors is None:  # a single value is not worth a plot, so there the failed runs must be the point
+        errors = "count" if len(set(map(str, succeeded[value]))) <= 1 else "drop"
+    if errors == "drop":
+        runs = succeeded
     if runs[value].dtype.kind == "O" and all(isinstance(result, numbers.Real | np.bool_) for result in runs[value]):
         runs = runs.assign(**{value: runs[value].astype(float)})  # bools, with missing values where a run failed
     if runs[value].dtype.kind not in "biuf" and not runs.empty:
@@ -253,7 +263,19 @@ def _valid_runs(frame: pd.DataFrame, value: str) -> pd.DataFrame:
     if runs.empty:
         failed = _count_errors(frame)
         raise ValueError(f"no run has a {value!r}: {failed} of {len(frame)} ended in an error, see frame.error")
+    if is_unclear:
+        fate = "counted" if errors == "count" else "left out"
+        text = (
+            f"{value!r} has a value for {counted(failed_with_value, 'run', ',')} that ended in an error. Such runs are "
+            f'{fate} here: choose with errors="drop" or errors="count"'
+        )
+        warnings.warn(text, SweepWarning, stacklevel=3)
     return runs
+
+
+def _marks_errors(frame: pd.DataFrame, value: str) -> bool:
+    """Whether the column ``value`` is ``frame.error.notna()``, so that the errors themselves are the result."""
+    return frame[value].dropna().tolist() == _has_error(frame).tolist()
 
 
 def _has_error(frame: pd.DataFrame) -> pd.Series[bool]:
@@ -275,13 +297,14 @@ def _heatmap_size(columns: int, rows: int, letters: int, horizontal: bool) -> tu
 def _grouped(runs: pd.DataFrame, names: Sequence[str]) -> list[tuple[str, pd.DataFrame]]:
     """Returns the label and the runs of each combination of values in the columns ``names``."""
     distinct = [_distinct_values(runs[name]) for name in names]
-    labels_by_column = [_labels(values) for values in distinct]
+    labels_by_column = [labels_of(values) for values in distinct]
     # By position, since the values themselves may be missing or have no order.
     groups = runs.groupby([_positions(runs[name], values) for name, values in zip(names, distinct)], sort=False)
-    return [
-        (", ".join(labels[position] for labels, position in zip(labels_by_column, key)), part)  # type: ignore[call-overload]
-        for key, part in groups
-    ]
+    texts, parts = [], []
+    for key, part in groups:
+        texts.append(", ".join(labels[position] for labels, position in zip(labels_by_column, key)))  # type: ignore[call-overload]
+        parts.append(part)
+    return list(zip(numbered(texts), parts))
 
 
 def _summary(part: pd.Series[Any], how: str | Callable[[Any], float]) -> float:
@@ -292,9 +315,12 @@ def _summary(part: pd.Series[Any], how: str | Callable[[Any], float]) -> float:
 
 
 def _add_title(ax: Axes, frame: pd.DataFrame, runs: pd.DataFrame, text: str, extra: Sequence[str] = ()) -> None:
-    failed = _count_errors(frame)
+    drawn_errors = _count_errors(runs)
+    failed = _count_errors(frame) - drawn_errors
     missing = len(frame) - len(runs) - failed
     parts = [f"{text}: {counted(len(runs), 'run', ',')}"]
+    if drawn_errors:
+        parts[0] += f" ({drawn_errors:,} of them with an error)"
     parts += [f"{failed:,} ended in an error"] if failed else []
     parts += [f"{missing:,} without a value"] if missing else []
     parts += [*extra, *(["interrupted"] if frame.attrs.get("interrupted") else [])]

@@ -1,13 +1,17 @@
 """Frames of sweeps plot as they are."""
 
 import functools
+import warnings
+from random import Random
 
 import matplotlib.pyplot as plt
 import numpy as np
 import pandas as pd
 import pytest
+from matplotlib.colors import to_hex
 
-from groupkit import ConsensusConfig, plot, sweep
+from groupkit import ConsensusConfig, Rules, SweepWarning, plot, sweep
+from groupkit.plot.setting_labels import LONGEST_LABEL, labels_of
 from tests.experiments.sweep.scenarios import drawn, sometimes
 
 quiet = functools.partial(sweep, progress=False)
@@ -134,9 +138,10 @@ def test_runs_with_an_error_are_left_out_of_derived_columns(no_error):
     errors = [no_error, "TimeoutError", no_error, "TimeoutError", no_error]
     runs = pd.DataFrame({"x": 1, "y": 2, "time": [1, None, 3, None, 5], "error": errors}, index=[0, 1, 2, 0, 1])
     runs = runs.assign(slow=runs["time"] > 2, filled=runs["time"].fillna(np.inf))
-    ax = plot.heatmap(runs, "slow", "x", "y", how="mean")
+    with pytest.warns(SweepWarning, match="'slow' has a value for 2 runs that ended in an error"):
+        ax = plot.heatmap(runs, "slow", "x", "y", how="mean")
     assert (ax.get_title("left"), ax.texts[0].get_text()) == ("mean of slow: 3 runs, 2 ended in an error", "0.667")
-    ax = plot.cdf(runs, "filled")
+    ax = plot.cdf(runs, "filled", errors="drop")
     assert (ax.get_title("left"), list(ax.lines[0].get_xdata())) == (
         "filled: 3 runs, 2 ended in an error",
         [1, 1, 3, 5],
@@ -152,3 +157,86 @@ def test_a_heatmap_shows_the_share_of_errors_and_tells_close_parameters_apart():
 def test_a_cdf_with_a_negative_scale_rises():
     [line] = plot.cdf(pd.DataFrame({"gain": [1, 2]}), "gain", scale=-1).lines
     assert line.get_xydata().tolist() == [[-2, 0], [-2, 0.5], [-1, 1]]
+
+
+FAILED = pd.DataFrame({"x": 1, "y": 2, "took": [1, None, 3, 2], "error": [None, "TimeoutError", None, None]})
+# The values of all runs, those of the runs without an error, and what happens without ``errors=``.
+DERIVED = {
+    "result": (FAILED.took, [1, 2, 3], [1, 2, 3], "drop", False),
+    "filled": (FAILED.took.fillna(30), [1, 2, 3, 30], [1, 2, 3], "drop", True),
+    "slow": (FAILED.took > 1, [0, 0, 1, 1], [0, 1, 1], "drop", True),
+    "successes": (FAILED.error.isna(), [0, 1, 1, 1], [1, 1, 1], "count", True),
+    "per cent": (FAILED.error.notna() * 100, [0, 0, 0, 100], [0, 0, 0], "count", True),
+    "failures": (FAILED.error.notna(), [0, 0, 0, 1], [0, 0, 0], "count", False),
+}
+
+
+@pytest.mark.parametrize("errors", [None, pytest.param("drop", marks=pytest.mark.slow), "count"])
+@pytest.mark.parametrize("name", DERIVED)
+def test_failed_runs_with_a_value_are_dropped_or_counted_and_never_in_silence(name, errors):
+    column, all_values, without_failed, default, warns = DERIVED[name]
+    expected = all_values if (errors or default) == "count" else without_failed
+    frame = FAILED.assign(value=column)
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        (line,) = plot.cdf(frame, "value", errors=errors).lines
+        (cell,) = plot.heatmap(frame, "value", "x", "y", how="mean", errors=errors).texts
+    assert line.get_xdata()[1:].tolist() == expected
+    assert float(cell.get_text()) == pytest.approx(np.mean(expected), rel=0.01)
+    assert [(one.category, one.filename) for one in caught] == [(SweepWarning, __file__)] * 2 * (warns and not errors)
+    fate = "counted" if default == "count" else "left out"
+    assert all(f'{fate} here: choose with errors="drop"' in str(one.message) for one in caught)
+
+
+def test_the_title_counts_the_failed_runs_that_are_drawn():
+    title = plot.cdf(FAILED.fillna({"took": 30}), "took", errors="count").get_title("left")
+    assert title == "took: 4 runs (1 of them with an error)"
+    with pytest.raises(ValueError, match=r'errors is "drop" or "count", not .ignore.'):
+        plot.cdf(FAILED, "took", errors="ignore")
+
+
+def test_rules_are_named_by_what_is_switched_off():
+    names = ("pre_vote", "check_quorum", "timers_randomised")
+    frame = pd.DataFrame({"rules": [Rules(), *(Rules().without(name) for name in names)], "seconds": 1.0})
+    _, labels = plot.cdf(frame, "seconds", by="rules").get_legend_handles_labels()
+    assert labels == ["default", *(f"{name}=False" for name in names)]
+
+
+def test_different_settings_have_different_short_labels():
+    random = Random(1)
+    kinds = [
+        lambda: random.choice([1, "1", None, "None", "", 0.1, 0.1000000001, "0.1", "x", "x (1)", "x (2)"]),
+        lambda: tuple(random.choice([10] * 20 + [11]) for _ in range(30)),
+        lambda: ", ".join(f"setting_{number}={random.random() < 0.9}" for number in range(8)),
+        lambda: Rules(pre_vote=random.random() < 0.5, check_quorum=random.random() < 0.5),
+        lambda: ConsensusConfig(election_timeout=random.choice([2, 3]), forward_timeout=random.choice([1, 2])),
+        lambda: type("Model", (), {"__str__": lambda self: "x"})(),
+    ]
+    for _ in range(300):
+        chosen = random.sample(kinds, random.randint(1, 2))
+        values = list(dict.fromkeys(random.choice(chosen)() for _ in range(random.randint(1, 8))))
+        labels = labels_of(values)
+        assert len(set(labels)) == len(values) and all(0 < len(label) < LONGEST_LABEL + 10 for label in labels), labels
+
+
+def test_long_labels_that_differ_in_several_places_show_these():
+    texts = [", ".join(f"setting_{number}={number != off}" for number in range(9)) for off in (0, 8)]
+    assert labels_of([*texts, texts[0].replace("False", "True")]) == [
+        "setting_0=False, …, setting_8=True", "setting_0=True, …, setting_8=False", "setting_0=True, …, setting_8=True",
+    ]  # fmt: skip
+    frame = pd.DataFrame({"a": ["x, y", "x"], "b": ["z", "y, z"], "seconds": 1.0})
+    assert len(set(plot.cdf(frame, "seconds", by=["a", "b"]).get_legend_handles_labels()[1])) == 2
+
+
+def test_curves_in_one_axes_have_different_colours():
+    ax = plot.cdf(FAILED, "took")
+    for by in (None, "took", "took"):
+        plot.cdf(FAILED, "took", by=by, ax=ax)
+    assert len({to_hex(line.get_color()) for line in ax.lines}) == len(ax.lines) == 8
+    assert ax.lines[0].get_linestyle() != ax.lines[1].get_linestyle()
+
+
+def test_a_heatmap_writes_thousands_without_an_exponent():
+    frame = pd.DataFrame({"seconds": [2.114, 0.9997, 0.01234], "x": [1, 2, 3], "y": 1})
+    ax = plot.heatmap(frame, "seconds", "x", "y", scale=1000)
+    assert [text.get_text() for text in ax.texts] == ["2114", "1000", "12.3"]
