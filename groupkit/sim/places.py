@@ -4,12 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import permutations
-from typing import Any
+from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.internal.arguments import latency_range
 from groupkit.plain import short_repr
+from groupkit.sim.latency_table import pairs_of_frame
 from groupkit.sim.links import USUAL
 from groupkit.sim.releases import release_of
+
+if TYPE_CHECKING:
+    from groupkit.sim.world import World
+
+UNUSUAL: Final = 1.0  # seconds: no real link is so slow
 
 Range = tuple[float, float]  # lowest and highest latency, in seconds
 Latency = float | Range | Mapping[tuple[str, str], float | Range]  # what ``Cluster`` takes
@@ -91,15 +97,31 @@ class Latencies:
         return min(low for low, _ in ranges), max(high for _, high in ranges)
 
 
+def latencies_text(world: World) -> str:
+    """Returns the latencies that the links have now, for the explanation of a wait."""
+    links = [world.peek_link(a, b) for a, b in permutations(world.processes, 2)]
+    low, high = min(link.low for link in links), max(link.low + link.span for link in links)
+    text = f"links have a latency of {low:g} s" if low == high else f"links have latencies of {low:g} to {high:g} s"
+    return f"{text} (latencies are in seconds: divide milliseconds by 1000)" if high >= UNUSUAL else text
+
+
+def unusual_latencies(world: World) -> str:
+    """Returns "; links have latencies of ..." if a link is so slow that milliseconds may be meant, or else ""."""
+    is_unusual = any(link.low + link.span >= UNUSUAL for link in world.links.values() if link.src != link.dst)
+    return f"; {latencies_text(world)}" if is_unusual else ""
+
+
 def _pair(a: str, b: str) -> tuple[str, str]:
     return (a, b) if a <= b else (b, a)
 
 
 def checked_latencies(latency: Any, places: Any, peers: Sequence[str]) -> Latencies:
-    """Checks the arguments ``latency`` and ``places`` of a ``Cluster`` with these ``peers``, and combines them."""
+    """Checks the arguments ``latency`` and ``places`` of a ``Cluster`` with these ``peers``, and combines them.
+
+    ``peers`` are in the order in which the user gave them, which is that of a table without labels."""
     place_of = _checked_places(places, peers)
     if hasattr(latency, "columns"):  # a DataFrame, without importing pandas
-        latency = _pairs_of_frame(latency, peers)
+        latency = pairs_of_frame(latency, peers)
     if not isinstance(latency, Mapping):
         return Latencies(latency_range(latency), {}, place_of)
     place_names = set(place_of.values())
@@ -116,30 +138,6 @@ def checked_latencies(latency: Any, places: Any, peers: Sequence[str]) -> Latenc
                 "holds in both directions, so give it once. For one direction set cluster.link(a, b).latency"
             )
     return Latencies(USUAL, named, place_of)
-
-
-def _pairs_of_frame(frame: Any, peers: Sequence[str]) -> dict[tuple[str, str], Any]:
-    """Returns the latencies in a square ``DataFrame`` by row and column, without its diagonal and its empty cells."""
-    rows, columns = list(frame.index), list(frame.columns)
-    if rows == columns == list(range(len(peers))):  # it has no labels
-        rows = columns = list(peers)
-    if set(rows) != set(columns) or not len(rows) == len(columns) == len(set(rows)):
-        raise ValueError(
-            f"latency has the rows {short_repr(rows)} and the columns {short_repr(columns)}: name each peer or place "
-            "once in both. For a file, write pd.read_csv(path, index_col=0)"
-        )
-    pairs = {}
-    for a, values, filled in zip(rows, frame.to_numpy().tolist(), frame.notna().to_numpy()):
-        for b, value, is_filled in zip(columns, values, filled):
-            if a != b and is_filled:
-                pairs[a, b] = value
-    for (a, b), value in pairs.items():
-        if pairs.get((b, a), value) != value:
-            raise ValueError(
-                f"latency has {value!r} from {a!r} to {b!r}, but {pairs[b, a]!r} back: give (frame + frame.T) / 2. "
-                "For one direction set cluster.link(a, b).latency"
-            )
-    return pairs
 
 
 def _checked_places(places: Any, peers: Sequence[str]) -> dict[str, str]:

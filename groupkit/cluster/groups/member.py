@@ -26,6 +26,7 @@ from groupkit.raft.protocol import LEADER
 from groupkit.runtime.futures import RevealingWait, Wait
 from groupkit.runtime.reactions import ANSWER
 from groupkit.sim.faults import name_of
+from groupkit.sim.places import unusual_latencies
 
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run
@@ -146,4 +147,5 @@ class Member:
         return (
             f"{host.id} is {node.role} of term {int(node.term)} and {follows}; "
             f"committed {host.committed}, log ends at {node.log.last}, bonds up: {len(host.bonds)}"
+            f"{unusual_latencies(host.world)}"
         )

@@ -25,6 +25,7 @@ from groupkit.raft.host import Listener, RaftHost
 from groupkit.raft.types import Cursor, Index, Quorum
 from groupkit.runtime.futures import Wait
 from groupkit.runtime.subscriptions import NOT_YET, Check, PositionTopic, Topic
+from groupkit.sim.places import unusual_latencies
 from groupkit.timeline.analysis.state import leads
 
 if TYPE_CHECKING:
@@ -265,9 +266,9 @@ class ClusterChanges(Listener):
             for host in self.live()
         ]
         if peers:
-            return "; ".join(peers)
+            return "; ".join(peers) + unusual_latencies(self.run.world)
         alive = [node.id for node in self.protocol.nodes()]  # these take no part in elections
-        return f"alive: {', '.join(alive)}" if alive else "no peer is alive"
+        return f"alive: {', '.join(alive)}{unusual_latencies(self.run.world)}" if alive else "no peer is alive"
 
 
 def committed_of(host: Any) -> Any:

@@ -17,6 +17,8 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.raft.host import RaftHost
 from groupkit.raft.protocol import LEADER
+from groupkit.sim.places import latencies_text
+from groupkit.timeline.schema import rows_of_kind
 from groupkit.timeline.sentences import counted
 
 if TYPE_CHECKING:
@@ -65,7 +67,7 @@ def _no_progress(hosts: Sequence[RaftHost]) -> str:
     leaders = [host for host in hosts if host.awake and host.node.role == LEADER]
     lone_leaders = [host for host in leaders if not has_majority(host, hosts)]
     if not lone_leaders:
-        why = no_majority(hosts, NO_LEADER)
+        why = no_majority(hosts, NO_LEADER) or slow_links(hosts, NO_LEADER)
         return why and why + _waiting_writes(hosts)
     leader = max(lone_leaders, key=lambda host: host.node.term)
     if why := no_majority(hosts, NO_COMMIT):
@@ -122,7 +124,38 @@ def for_group(hosts: Sequence[RaftHost], outcome: str) -> str:
 
     ``outcome`` says what is impossible without a majority. It is "" for a wait that needs no majority.
     """
-    return no_majority(hosts, outcome) if outcome else ""
+    if not outcome:
+        return ""
+    return no_majority(hosts, outcome) or (slow_links(hosts, outcome) if _never_had_a_leader(hosts) else "")
+
+
+def slow_links(hosts: Sequence[RaftHost], outcome: str) -> str:
+    """Returns the reason why no election can be won: the votes of a majority take longer than its timeout. Or ""."""
+    running = [host for host in hosts if host.awake]
+    if len(running) < 2 or any(host.node.role == LEADER or host.node.config.bonded for host in running):
+        return ""
+    for host in running:
+        config, factor = host.spec.config, host.replica.machine.leadership.factor
+        longest = (config.election_timeout + config.election_timeout_jitter) * factor / host.process.rate
+        near = [other for other in running if other is host or _least_round_trip(host, other) <= longest]
+        if host.process.write_time or can_lead(host, near):  # a slow disk delays the timer, too
+            return ""
+    timeout = running[0].spec.config.election_timeout
+    return (
+        f"votes take longer than the election timeout of {timeout:g} s, so {outcome}: "
+        f"{latencies_text(running[0].world)}"
+    )
+
+
+def _least_round_trip(a: RaftHost, b: RaftHost) -> float:
+    return a.world.peek_link(a.id, b.id).low + a.world.peek_link(b.id, a.id).low
+
+
+def _never_had_a_leader(hosts: Sequence[RaftHost]) -> bool:
+    """Whether the links are as they were built, and the logs empty. Else a former leader's messages may still come."""
+    if not hosts or any(host.node.log.last for host in hosts):
+        return False
+    return not rows_of_kind(hosts[0].world.history, "fault")
 
 
 def for_peer(host: RaftHost, hosts: Sequence[RaftHost], outcome: str) -> str:
@@ -220,7 +253,8 @@ def lost_majority(host: RaftHost) -> str:
     hosts: list[Any] = [process.hosts[host.group] for process in processes if host.group in process.hosts]
     voters = " and ".join([" ".join(names) for names in (host.node.before, host.node.voters) if names])
     if not (voters and host.awake and no_majority(hosts, NO_COMMIT)):
-        return ""
+        slow = slow_links(hosts, NO_LEADER)
+        return slow and f"; {slow}"
     outcome = f"the majority of the voters {voters} is lost"
     return f"; {_missing_voters(host, hosts, outcome) or _links_cut(hosts, outcome)}"
 

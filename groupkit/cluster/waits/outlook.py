@@ -67,8 +67,12 @@ class Outlook:
         return _settled(self._relevant(hosts, host), clients, self.writes) if clients else obstacles.settled(hosts)
 
     def likely_obstacle(self, run: Run, hosts: Sequence[RaftHost], host: RaftHost | None = None) -> str:
-        """Returns why the clients will probably not end the wait, or "". A script waits an hour before it gives up."""
-        if not run.clients or run.changes_later():
+        """Returns why the wait will probably not end, or "". A script waits an hour before it gives up."""
+        if run.changes_later():
+            return ""
+        if self.outcome and (why := obstacles.slow_links(hosts, self.outcome)):
+            return why
+        if not run.clients:
             return ""
         hosts = self._relevant(hosts, host)
         leader, names = steady_leader(hosts), {other.id for other in hosts}

@@ -1,0 +1,77 @@
+"""Reads the latencies in a square ``DataFrame``, for the argument ``latency`` of ``Cluster``. It imports no pandas."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+from groupkit.plain import short_repr
+
+BLANKS: Final = ("", "-", "–", "—")  # what people write into a cell without a value
+
+Cells = dict[tuple[str, str], Any]  # by row and column
+
+
+def pairs_of_frame(frame: Any, peers: Sequence[str]) -> Cells:
+    """Returns the latencies without the diagonal and the empty cells. ``peers`` name a table without labels."""
+    rows, columns = list(frame.index), list(frame.columns)
+    if rows == columns == list(range(len(peers))):
+        rows = columns = list(peers)
+    if set(rows) != set(columns) or not len(rows) == len(columns) == len(set(rows)):
+        raise ValueError(
+            f"latency has the rows {short_repr(rows)} and the columns {short_repr(columns)}: name each peer or place "
+            "once in both. For a file, write pd.read_csv(path, index_col=0)"
+        )
+    cells = {}
+    # Without ``object``, numpy would turn a timedelta into its nanoseconds.
+    for a, values, filled in zip(rows, frame.astype(object).to_numpy().tolist(), frame.notna().to_numpy()):
+        for b, value, is_filled in zip(columns, values, filled):
+            is_blank = isinstance(value, str) and value.strip() in BLANKS
+            if a != b and is_filled and not is_blank:
+                cells[a, b] = _in_seconds(value, a, b)
+    cells = _without_half_of_zeros(cells, rows)
+    _check_symmetry(cells, is_full=len(cells) == len(rows) * (len(rows) - 1))
+    return cells
+
+
+def _in_seconds(value: Any, a: str, b: str) -> Any:
+    if hasattr(value, "total_seconds"):  # a timedelta
+        return value.total_seconds()
+    if not isinstance(value, str):
+        return value
+    try:
+        return float(value)  # one dash makes pandas read its whole column as text
+    except ValueError:
+        way_out = 'pd.read_csv(..., decimal=",") reads a decimal comma' if "," in value else "write 40 ms as 0.04"
+        raise TypeError(
+            f"between {a!r} and {b!r}: latency is a number of seconds, not {short_repr(value)}: {way_out}"
+        ) from None
+
+
+def _without_half_of_zeros(cells: Cells, rows: Sequence[str]) -> Cells:
+    """Returns the one half of a triangle whose other half is filled with zeros, as by ``np.triu``; else ``cells``."""
+    position = {name: number for number, name in enumerate(rows)}
+    upper = {(a, b): value for (a, b), value in cells.items() if position[a] < position[b]}
+    lower = {pair: value for pair, value in cells.items() if pair not in upper}
+    for half, other in ((upper, lower), (lower, upper)):
+        if all(value == 0 for value in other.values()) and all((b, a) in half for a, b in other):
+            return half
+    return cells
+
+
+def _check_symmetry(cells: Cells, *, is_full: bool) -> None:
+    differing = [(a, b) for (a, b), value in cells.items() if cells.get((b, a), value) != value]
+    if not differing:
+        return
+    with_zero = [(a, b) for a, b in differing if cells[b, a] == 0]
+    if with_zero:  # a mean would halve the latency
+        way_out = "if 0 stands for an empty cell, give frame.mask(frame == 0)"
+    elif is_full:
+        way_out = "give (frame + frame.T) / 2"
+    else:  # the sum would be empty wherever one direction is
+        way_out = "give pd.concat([frame, frame.T]).groupby(level=0).mean()"
+    a, b = (with_zero or differing)[0]
+    raise ValueError(
+        f"latency has {cells[a, b]!r} from {a!r} to {b!r}, but {cells[b, a]!r} back: {way_out}. "
+        "For one direction set cluster.link(a, b).latency"
+    )

@@ -1,0 +1,130 @@
+"""A table of latencies is read as people write it, and a wait names latencies that are far too long."""
+
+from io import StringIO
+from itertools import permutations
+from random import Random
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from groupkit import Cluster, CommandError, Rules, run, textbook
+from groupkit.cluster.waits.obstacles import why_no_progress
+from tests.helpers import virtual
+
+NAMES = ["east", "west", "asia"]
+SECONDS = np.array([[0, 0.04, 0.11], [0.04, 0, 0.075], [0.11, 0.075, 0]])
+MILLISECONDS = pd.DataFrame(SECONDS * 1000, NAMES, NAMES)
+SLOW = r"latencies of 40 to 110 s \(latencies are in seconds"
+
+
+def written(random, seconds, names):
+    """Returns the symmetric matrix as a frame, in one of the ways in which people write it."""
+    frame = pd.DataFrame(seconds, names, names)
+    diagonal = np.eye(len(names), dtype=bool)
+    upper = np.triu(~diagonal)
+    empty = random.choice([diagonal, ~upper, ~upper.T])
+    filler = random.choice([0, np.nan, "-", " – "])
+    frame = frame.astype(object).mask(empty, filler)
+    if isinstance(filler, str):
+        frame = pd.read_csv(StringIO(frame.to_csv()), index_col=0)
+    elif random.random() < 0.5:
+        frame = frame.astype(float).apply(pd.to_timedelta, unit="s")
+    else:
+        frame = frame.astype(float)
+    if random.random() < 0.5:
+        return frame[random.sample(names, len(names))]
+    return frame.reset_index(drop=True).set_axis(range(len(names)), axis=1)
+
+
+@pytest.mark.parametrize("cases", [25, pytest.param(300, marks=pytest.mark.slow)])
+@virtual
+async def test_each_link_has_the_latency_of_its_cell(cases):
+    random = Random(cases)
+    for _ in range(cases):
+        names = random.sample(["east", "west", "asia", "n10", "n2"], random.randint(2, 5))
+        half = np.triu([[random.randint(0, 9) / 64 for _ in names] for _ in names], 1)
+        if not half.any():
+            continue
+        seconds = half + half.T
+        frame = written(random, seconds, names)
+        peers = random.choice([list, tuple, iter, pd.Index, lambda names: dict.fromkeys(names, textbook.Raft)])(names)
+        async with Cluster(peers, latency=frame, record=False) as cluster:
+            for (row, a), (column, b) in permutations(enumerate(names), 2):
+                assert cluster.link(a, b).latency == (seconds[row, column],) * 2, frame
+
+
+@pytest.mark.parametrize(
+    ("cells", "advice", "expected"),
+    [
+        ([[0, 2, 4], [4, 0, 6], [4, 6, 0]], "(frame + frame.T) / 2", [3, 4, 6]),
+        ([[0, 2, 4], [4, 0, None], [4, 6, 0]], "pd.concat([frame, frame.T]).groupby(level=0).mean()", [3, 4, 6]),
+        ([[0, 2, 0], [2, 0, 6], [4, 0, 0]], "frame.mask(frame == 0)", [2, 4, 6]),
+    ],
+)
+@virtual
+async def test_the_advice_for_two_directions_keeps_the_latencies(cells, advice, expected):
+    frame = pd.DataFrame(cells, list("abc"), list("abc"))
+    with pytest.raises(ValueError, match="back") as refusal:
+        Cluster(3, latency=frame)
+    assert f"give {advice}." in str(refusal.value)
+    async with Cluster(3, latency=eval(advice)) as cluster:
+        assert [cluster.link(a, b).latency[0] for a, b in ("ab", "ac", "bc")] == expected
+
+
+@pytest.mark.parametrize(("cell", "advice"), [("0,04", 'decimal=","'), ("40 ms", "write 40 ms as 0.04")])
+@virtual
+async def test_a_cell_that_is_no_number_is_named(cell, advice):
+    with pytest.raises(TypeError, match=f"between 'a' and 'b'.* not '{cell}': .*{advice}"):
+        Cluster(2, latency=pd.DataFrame([["-", cell], [cell, "-"]]))
+
+
+@virtual
+async def test_waits_name_latencies_in_milliseconds():
+    async with Cluster(NAMES, latency=MILLISECONDS, seed=1) as cluster:
+        assert "votes take longer than the election timeout of 2 s" in why_no_progress(cluster)
+        for when in (cluster.when(), cluster["east"].group.when()):
+            with pytest.raises(TimeoutError, match=SLOW):
+                await when.leader_elected(timeout=5)
+        for timeout in (None, 1):
+            with pytest.raises(CommandError, match=SLOW):
+                await cluster["east"].group.execute("x", timeout=timeout)
+    async with Cluster(NAMES, node=textbook.Raft, latency=MILLISECONDS, seed=1) as cluster:
+        with pytest.raises(TimeoutError, match=SLOW):
+            await cluster.when().leader_elected(timeout=5)
+
+
+def test_a_script_gives_up_a_wait_for_a_leader_that_cannot_come():
+    async def main():
+        async with Cluster(NAMES, latency=MILLISECONDS, seed=1) as cluster:
+            await cluster.when().leader_elected()
+
+    with pytest.raises(RuntimeError, match=f"cannot end.*{SLOW}"):
+        run(main)
+
+
+@pytest.mark.slow
+def test_latencies_that_were_set_later_are_named_after_an_hour():
+    async def main():
+        async with Cluster(3, seed=1) as cluster:
+            await cluster.when().leader_elected()
+            cluster.set_latency(40)
+            await cluster.clock.advance(200)
+            await cluster.when().leader_elected()
+
+    with pytest.raises(RuntimeError, match=r"an hour .* links have a latency of 40 s"):
+        run(main)
+
+
+@pytest.mark.parametrize("cases", [12, pytest.param(200, marks=pytest.mark.slow)])
+@virtual
+async def test_links_are_called_too_slow_only_if_no_leader_comes(cases):
+    random, verdicts = Random(cases), set()
+    for seed in range(cases):
+        names = "abcde"[: random.randint(2, 5)]
+        latency = {(a, b): random.choice([0.1, 1.1, 1.3, 1.3, 3, 20]) for a in names for b in names if a < b}
+        async with Cluster(len(names), latency=latency, rules=Rules(pre_vote=seed % 2 == 0), seed=seed) as cluster:
+            too_slow = "votes take longer" in why_no_progress(cluster)
+            await cluster.clock.advance(60)
+        verdicts.add((too_slow, cluster.timeline.leadership().empty))
+    assert {(True, True), (False, False)} <= verdicts and (True, False) not in verdicts
