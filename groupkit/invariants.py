@@ -3,19 +3,26 @@
     >>> from groupkit.invariants import RAFT_SAFETY
     >>> cluster = Cluster(5, node=textbook.Raft, invariants=RAFT_SAFETY)
 
-They read the attributes ``role``, ``term``, ``log`` and ``committed``. A log begins at index 1, and each entry begins
-with its term and its command. In a cluster with named groups, each group that has all four is checked alone.
-Other nodes, such as clients and watchers, are left out. So give a group that only elects ``log = ()`` and
-``committed = 0``.
+They read the attributes ``role``, ``term``, ``log`` and ``committed``. A log begins at index 1. Of an entry that is a
+tuple or a list, only the term and the command are compared, which come first or follow the index. Any other entry is
+compared whole.
+
+In a cluster with named groups, each group that has all four attributes is checked alone. Other nodes, such as clients
+and watchers, are then left out. So give a further group that only elects ``log = ()`` and ``committed = 0``.
 
 None stands for an entry, a term or a command that a peer has not kept, and equals any other. The ``log`` of groupkit's
 own Raft begins after its snapshot; the entries in the snapshot count as None.
 
 A node leads if its ``role`` is "leader". So does a "primary", "master" or "coordinator", unless its ``leader`` names
-another peer. Capital letters do not matter, and a role may be a member of an ``Enum``.
+another peer. Capital letters do not matter, and a role may be a member of an ``Enum``. Any other role, such as a
+number, needs a constant ``LEADER`` in the node's class or in its module.
 
 Where ``committed_entries_equal`` is among the invariants, each peer is also compared with itself before the step: what
 a running peer has committed never changes. A restart begins with no past, and ``committed`` itself may go back.
+
+The functions themselves keep nothing between two calls. But a cluster or a storm that has them among its invariants
+remembers the leaders and committed entries of your nodes, so it also compares with peers that have crashed. It stops
+that in a group once a disk there was wiped or has lost writes. ``explore`` compares only the peers of one state.
 
 A subclass of ``textbook.Raft`` that overrides ``term_at`` may store its log differently. By default, it is checked only
 with ``one_leader_a_term``.
@@ -23,15 +30,18 @@ with ``one_leader_a_term``.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+import warnings
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
 from itertools import combinations, product
 from typing import Any, Final, NamedTuple
 
+from groupkit.internal.warning_types import InvariantWarning
+from groupkit.nodes.roles import leader_constant, role_of
 from groupkit.plain import short_repr
 from groupkit.plain.sameness import same_value
 from groupkit.textbook import Raft
-from groupkit.timeline.analysis.state import LEADING
+from groupkit.timeline.analysis.state import leads
 
 __all__ = ["RAFT_SAFETY", "committed_entries_equal", "leader_has_committed_entries", "one_leader_a_term"]
 
@@ -40,10 +50,10 @@ OF_RAFT: Final = ("role", "term", "log", "committed")
 
 def one_leader_a_term(nodes: Sequence[Any]) -> None:
     """At most one peer leads in a term (Election Safety, Raft 5.2)."""
-    for group in _groups(nodes, ("role", "term")):
+    for group in raft_groups(nodes, ("role", "term")):
         leaders: dict[int, str] = {}
         for node in group:
-            if _leads(node) and leaders.setdefault(node.term, node.id) != node.id:
+            if acts_as_leader(node) and leaders.setdefault(node.term, node.id) != node.id:
                 raise AssertionError(f"{leaders[node.term]} and {node.id} both lead in term {node.term}")
 
 
@@ -52,19 +62,19 @@ def committed_entries_equal(nodes: Sequence[Any]) -> None:
 
     As an invariant, it also fails in a step that replaces or removes an entry which a running peer has committed.
     """
-    for group in _groups(nodes, OF_RAFT, ("log", "committed")):
+    for group in raft_groups(nodes, OF_RAFT, ("log", "committed")):
         for node, other in combinations(group, 2):
             both = min(node.committed, other.committed)
-            if _differ(_log_up_to(node, both), _log_up_to(other, both)):
+            if logs_differ(log_up_to(node, both), log_up_to(other, both), node):
                 raise AssertionError(f"{node.id} and {other.id} have committed different entries")
 
 
 def leader_has_committed_entries(nodes: Sequence[Any]) -> None:
     """A leader has all entries that were committed up to its term (Leader Completeness, Raft 5.4)."""
-    for group in _groups(nodes, OF_RAFT):
-        for leader, node in product([node for node in group if _leads(node)], group):
+    for group in raft_groups(nodes, OF_RAFT):
+        for leader, node in product([node for node in group if acts_as_leader(node)], group):
             committed = node.committed
-            if node.term <= leader.term and _differ(_log_up_to(leader, committed), _log_up_to(node, committed)):
+            if node.term <= leader.term and logs_differ(log_up_to(leader, committed), log_up_to(node, committed), node):
                 raise AssertionError(
                     f"{leader.id} leads in term {leader.term} without all entries that {node.id} has committed"
                 )
@@ -100,7 +110,7 @@ def committed_entries(node: Any) -> list[Any]:
     """Returns the entries that ``node`` has committed; none if it does not run Raft."""
     try:
         # ``role`` and ``term`` are read only to raise ``AttributeError`` for a node that lacks them.
-        _, _, entries = node.role, node.term, _log_up_to(node, node.committed)
+        _, _, entries = node.role, node.term, log_up_to(node, node.committed)
     except AttributeError:
         return []
     return entries if type(entries) is list else list(entries)
@@ -111,29 +121,32 @@ def changed_entry(before: Sequence[Any], node: Any) -> ChangedEntry | None:
 
     This is the part of ``committed_entries_equal`` that no single state shows. The step must not be a restart.
     """
-    if not before or (log := _log_up_to(node, len(before))) == before:
+    if not before or (log := log_up_to(node, len(before))) == before:
         return None
     for index, entry in enumerate(before, 1):
         now = list(log[index - 1 : index])
-        if _differ([entry], now) and not same_value([entry], now):  # a command may be unequal to its own copy
+        if logs_differ([entry], now, node) and not same_value([entry], now):  # a command may be unequal to its own copy
             has = short_repr(now[0]) if now else "no entry"
             text = f"{node.id} had committed {short_repr(entry)} at index {index}, and now has {has} there"
             return ChangedEntry(node.id, index, f"{committed_entries_equal.__name__} does not hold: {text}")
     return None
 
 
-def _leads(node: Any) -> bool:
-    """Whether ``node`` has the role of a leader. Unlike a wait for a leader, this needs no attribute ``leader``."""
+def acts_as_leader(node: Any) -> bool:
+    """Whether ``node`` leads. One that names no ``leader`` counts as its own. A role without a name gives a warning."""
     role = node.role
-    if role == "leader":
-        return True
-    for word in (role.name, role.value) if isinstance(role, Enum) else (role,):
-        if isinstance(word, str) and word.lower() in LEADING:
-            return word.lower() == "leader" or getattr(node, "leader", None) in (None, node.id)
-    return False
+    if type(role) is str and role in ("leader", "follower"):  # nearly all calls
+        return role == "leader"
+    if not isinstance(role, str | Enum | None) and type(leader_constant(node)) is not type(role):
+        _warn(
+            f"cannot tell which role of {type(node).__name__} leads, so it checks no leader: use the text 'leader' or "
+            "an Enum, or set the constant LEADER in the class to that role"
+        )
+    leader = getattr(node, "leader", None)
+    return leads(node.id, role_of(node), node.id if leader is None else leader)
 
 
-def _log_up_to(node: Any, index: int) -> Any:
+def log_up_to(node: Any, index: int) -> Any:
     """Returns the entries of ``node`` from index 1 to ``index``, with None for each one in its snapshot."""
     in_snapshot = getattr(node, "_entries_in_snapshot", 0)  # only the views of groupkit's Raft have it
     if not in_snapshot:
@@ -141,32 +154,73 @@ def _log_up_to(node: Any, index: int) -> Any:
     return ([None] * in_snapshot + node.log)[:index]
 
 
-def _groups(nodes: Sequence[Any], *choices: Sequence[str]) -> Iterable[Sequence[Any]]:
+def raft_groups(nodes: Sequence[Any], *choices: Sequence[str]) -> Iterable[Sequence[Any]]:
     """Returns the nodes of each group that runs Raft.
 
-    Without named groups, those are the nodes with the first of these ``choices`` of attributes that any node has.
-    With named groups (``node.groups`` is not empty), a node needs all of ``OF_RAFT``, and its ``peers`` are its group.
+    Those are the nodes with the first of these ``choices`` of attributes that any node has. With named groups
+    (``node.groups`` is not empty), ``OF_RAFT`` is tried first, and the ``peers`` of a node are its group.
     """
-    if not nodes or not getattr(nodes[0], "groups", None):
-        for names in choices:
-            if rafts := [node for node in nodes if isinstance(node, Raft) or all(hasattr(node, one) for one in names)]:
-                return [rafts]
-        # No live node has the attributes. If some peers are down, those may be the Raft peers: check nothing.
-        # Otherwise the class lacks an attribute: return all nodes, so that the invariant raises ``AttributeError``.
-        down_peers = getattr(nodes, "_down", ())  # see ``Nodes``; a plain list has none
-        return [] if down_peers else [nodes]
-    groups: dict[tuple[str, ...], list[Any]] = {}
-    for node in nodes:
-        if all(hasattr(node, name) for name in OF_RAFT):
-            groups.setdefault(tuple(node.peers), []).append(node)
-    return groups.values()
+    if nodes and getattr(nodes[0], "groups", None):
+        return _named_groups(nodes, choices)
+    for names in choices:
+        if rafts := [node for node in nodes if isinstance(node, Raft) or all(hasattr(node, one) for one in names)]:
+            return [rafts]
+    # No live node has the attributes. If some peers are down, those may be the Raft peers: check nothing.
+    # Otherwise the class lacks an attribute: return all nodes, so that the invariant raises ``AttributeError``.
+    down_peers = getattr(nodes, "_down", ())  # see ``Nodes``; a plain list has none
+    return [] if down_peers else [nodes]
 
 
-def _differ(log: Sequence[Any], other: Sequence[Any]) -> bool:
-    """Whether two logs differ in length, in a term or in a command. None stands for what a peer has not kept."""
+def _named_groups(nodes: Sequence[Any], choices: Sequence[Sequence[str]]) -> Iterable[Sequence[Any]]:
+    """Does ``raft_groups`` for a cluster with named groups."""
+    for names in (OF_RAFT, *choices):
+        groups: dict[tuple[str, ...], list[Any]] = {}
+        for node in nodes:
+            if all(hasattr(node, name) for name in names):
+                groups.setdefault(tuple(node.peers), []).append(node)
+        if groups:
+            return groups.values()
+        live = {node.id for node in nodes}
+        if any(live.isdisjoint(group) for group in nodes[0].groups.values()):
+            return []  # the group that is missing may be the one that runs Raft
+    if all(live.issuperset(group) for group in nodes[0].groups.values()):
+        _warn(f"finds no group whose nodes have the attributes {', '.join(choices[-1])}: add them, also as properties")
+    return []
+
+
+def logs_differ(log: Sequence[Any], other: Sequence[Any], node: Any) -> bool:
+    """Whether two logs differ in length, in a term or in a command. ``node`` is the owner of one of them."""
     if log == other:
         return False
-    # The pairs of terms and the pairs of commands, at each index where both logs have kept the entry.
-    parts = (pair for x, y in zip(log, other) if x and y for pair in zip(x[:2], y[:2]))
-    unequal = ((x, y) for x, y in parts if x != y and x is not None and y is not None)
-    return len(log) != len(other) or not all(same_value(x, y) for x, y in unequal)  # NaN is unequal to its own copy
+    if len(log) != len(other):
+        return True
+    width = 3 if _entries_begin_with_index(node) else 2
+    for entry, other_entry in zip(log, other):
+        for ours, theirs in zip(_compared_parts(entry, width), _compared_parts(other_entry, width)):
+            is_kept = ours is not None and theirs is not None
+            if is_kept and ours != theirs and not same_value(ours, theirs):  # NaN is unequal to its own copy
+                return True
+    return False
+
+
+def _compared_parts(entry: Any, width: int) -> Sequence[Any]:
+    """Returns the first ``width`` parts of an entry, since peers may add notes of their own; or else all of it."""
+    if hasattr(entry, "__getitem__") and not isinstance(entry, str | bytes | Mapping):
+        parts: Sequence[Any] = entry[:width]
+        return parts
+    return () if entry is None else (entry,)
+
+
+def _entries_begin_with_index(node: Any) -> bool:
+    """Whether the entries of ``node`` are certainly (index, term, command), and not (term, command, a note)."""
+    last = node.log[-1] if len(node.log) else None
+    if not isinstance(last, tuple | list) or len(last) < 3:
+        return False
+    first, term = last[0], getattr(node, "term", None)
+    if type(first) is not int or first not in (len(node.log), len(node.log) - 1):  # counted from 1 or from 0
+        return False
+    return getattr(last, "_fields", ())[1:2] == ("term",) or (type(term) is int and first > term)
+
+
+def _warn(text: str) -> None:
+    warnings.warn(f"RAFT_SAFETY {text}", InvariantWarning, stacklevel=1)

@@ -115,8 +115,8 @@ def _failed_node_requests(recorder: Recorder, requests: Requests) -> Iterator[Op
         for value in values:
             yield FailedOperation(client, call, ret, opened(value), outcome)
     # The second kind: the client is itself a node. Only requests from outside the simulation have rows.
-    for (from_outside, _client, _key), request in requests.operations.items():
-        if not from_outside and not request.counts:
+    for request in requests.begun:
+        if not request.outside and not request.counts:
             yield FailedOperation(request.client, request.call, None, kept_copy(request.value), "refused")
 
 

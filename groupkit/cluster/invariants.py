@@ -21,16 +21,18 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass
-from functools import partial
 from inspect import isasyncgen, isawaitable, iscoroutine, iscoroutinefunction, isgeneratorfunction, isroutine, signature
 from itertools import cycle
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from groupkit.cluster.committed_entries import CommittedEntries
 from groupkit.cluster.protocols.node_views import ReadOnly as ReadOnly  # its module in pickles of 0.4.0
+from groupkit.cluster.raft_memory import RaftMemory
+from groupkit.cluster.written_states import WrittenStates
 from groupkit.internal.arguments import check_function
 from groupkit.internal.warning_types import InvariantWarning
-from groupkit.invariants import checks_each_step, committed_entries_equal
+from groupkit.invariants import RAFT_SAFETY, checks_each_step, committed_entries_equal
+from groupkit.nodes.host import NodeHost
 from groupkit.nodes.node import NodeDown, Nodes
 from groupkit.sim import links
 
@@ -39,7 +41,6 @@ if TYPE_CHECKING:
     from groupkit.cluster.protocols.raft_cluster import RaftCluster
     from groupkit.cluster.run import Run
     from groupkit.runtime.futures import Wait
-    from groupkit.sim.world import World
 
 # The function, and which of the arguments "messages" and "history" it takes besides the nodes.
 Invariant = tuple[Callable[..., Any], frozenset[str]]
@@ -94,12 +95,13 @@ class InvariantMonitor:
 
     A violation is reported when it begins, and again only after the invariant has held in between.
 
-    Two invariants get special treatment:
+    Some invariants get special treatment:
 
     - ``Linearizable`` has ``after_answers = True``: it is called after each new answer to a client, and is
       skipped after all other events. It is also replaced by a faster check, see ``_continued_check``.
     - ``committed_entries_equal`` has a second half, ``_check_step``, which compares each node before and after an
       event. ``checks_each_step(functions)`` only says whether this invariant is among the functions.
+    - The functions of ``RAFT_SAFETY`` also compare users' nodes with their past, which ``RaftMemory`` keeps.
     """
 
     def __init__(self, run: Run, protocol: RaftCluster | NodeProtocol) -> None:
@@ -112,6 +114,10 @@ class InvariantMonitor:
         self._answers: dict[int, int] = {}  # only for ``after_answers``: the number of answers at the last check
         self._continued: dict[int, Callable[..., Any] | None] = {}  # for each ``Linearizable``
         self._committed: CommittedEntries | None = None  # if ``committed_entries_equal`` is among the invariants
+        self._memory: RaftMemory | None = None  # if users' nodes are checked with functions of ``RAFT_SAFETY``
+        self._written = WrittenStates(run.world, ())
+        self._node_hosts: list[NodeHost] = []  # none for groupkit's Raft
+        self._sees_writes: set[int] = set()  # the positions of the invariants that may see unfinished writes
         # With ``strict``, for the report of a storm: the first invariant that was violated, and its failed assert.
         self.first_broken: tuple[Any, AssertionError | None] | None = None
         # A storm watches whether users' functions read the real clock. That is slow, so only 1 check in 97 is watched.
@@ -123,6 +129,21 @@ class InvariantMonitor:
         self._invariants = invariants
         if checks_each_step(check for check, _ in invariants):
             self._committed = CommittedEntries(self._protocol.host)
+        world = self._run.world
+        if world.release >= (0, 12):
+            hosts = [host for process in world.processes.values() for host in process.hosts.values()]
+            self._node_hosts = [host for host in hosts if isinstance(host, NodeHost)]
+            # These functions remember nothing, so it does no harm if a crash undoes what they have seen.
+            of_raft = {position: check for position, (check, _) in enumerate(invariants) if _is_raft_safety(check)}
+            self._sees_writes.update(of_raft)
+            if of_raft and self._node_hosts:
+                self._memory = RaftMemory(self._node_hosts, list(of_raft.values()))
+        # An ``after_answers`` invariant gets all nodes as they are, since it is not called again until the next answer.
+        for position, (check, _) in enumerate(invariants):
+            if getattr(check, "after_answers", False):
+                self._sees_writes.add(position)
+        if len(self._sees_writes) < len(invariants):
+            self._written = WrittenStates(world, self._node_hosts)
         self.check()
         self._update_hook()
 
@@ -170,6 +191,10 @@ class InvariantMonitor:
                 self._check_invariant(position, check, wanted, nodes)
             if self._committed is not None:
                 self._check_step(self._committed, nodes)
+            if self._memory is not None:
+                for invariant, peer, index, why in self._memory.conflicts(nodes):
+                    self._report_at(invariant, peer, index, f"{name_of(invariant)} does not hold: {why}")
+            self._written.note()
         if self._conditions:
             self._conditions = [
                 (ref, condition) for ref, condition in self._conditions if not _resolve_if_true(ref, condition, nodes)
@@ -190,12 +215,10 @@ class InvariantMonitor:
             more["messages"] = [UnderWay(sent.src, sent.dst, sent.kind, sent.payload) for sent in in_flight]
         if "history" in wanted:
             more["history"] = self._protocol.history()
-        world, asserts = self._run.world, list[AssertionError]()
-        # ``world.writing`` has the nodes that wait for a slow disk. An ``after_answers`` invariant (those are the keys
-        # of ``_answers``) gets all nodes even then: it is not called again until the next answer.
-        if world.writing and position not in self._answers:
-            why = _why_violated_during_writes(partial(why_violated, check, more=more, asserts=asserts), nodes, world)
-            if not why:  # the invariant may not have seen all nodes, so an earlier violation stays in ``_broken``
+        asserts: list[AssertionError] = []
+        if self._run.world.writing and position not in self._sees_writes:  # some peers wait for their slow disks
+            why = self._why_violated_during_writes(check, nodes, more, asserts)
+            if why is None:  # an earlier violation stays in ``_broken``
                 return
         else:
             why = why_violated(check, nodes, more, asserts)
@@ -207,17 +230,41 @@ class InvariantMonitor:
                 self.first_broken = check, asserts[-1] if asserts else None
             self._run.report_broken_invariant(name_of(check), why)
 
-    def _check_step(self, committed: CommittedEntries, nodes: Nodes) -> None:
-        """Report the committed entries that the last event has changed, as violations of ``committed_entries_equal``.
+    def _why_violated_during_writes(
+        self, check: Any, nodes: Nodes, more: dict[str, Any], asserts: list[AssertionError]
+    ) -> str | None:
+        """Does ``why_violated`` while some nodes wait for slow disks. Returns None if there is no verdict now.
 
-        Nothing is reported while that invariant is violated already.
+        The invariant first gets the nodes without their unfinished writes. If it fails, a second call tells two cases
+        apart:
+
+        - "No term goes down" remembers the terms of its last call. It fails for 3 -> 2, and then holds for 2 -> 2. The
+          violation is real, and a further call would miss it. So the first reason is returned.
+        - "The token is at a node or in a message" fails both times if a node has taken it in an unfinished write. So a
+          third call, with the nodes as they are, decides. It also decides after an exception.
         """
+        with self._written.shown(nodes) as written, suppress(Exception):
+            why = why_violated(check, written, more, asserts) if written else ""
+            if not why:
+                return "" if len(written) == len(nodes) else None
+            if not why_violated(check, written, more, asserts):
+                return why
+        if "messages" in more:
+            held = [message for host in self._node_hosts for message in host.held_messages()]
+            more = {**more, "messages": [*more["messages"], *[UnderWay(*message) for message in held]]}
+        return why_violated(check, nodes, more, asserts) or None
+
+    def _check_step(self, committed: CommittedEntries, nodes: Nodes) -> None:
+        """Report the committed entries that the last event has changed."""
         for peer, index, why in committed.changes(nodes):
-            # True unless ``committed_entries_equal`` is among the invariants that are violated now.
-            if not checks_each_step(self._invariants[position][0] for position in self._broken):
-                if self._run.strict and self.first_broken is None:
-                    self.first_broken = committed_entries_equal, AssertionError(why)
-                self._run.report_broken_invariant(name_of(committed_entries_equal), why, (peer,), index)
+            self._report_at(committed_entries_equal, peer, index, why)
+
+    def _report_at(self, invariant: Callable[..., Any], peer: str, index: int, why: str) -> None:
+        """Report a violation that no single state shows, unless ``invariant`` is violated in this state already."""
+        if not any(self._invariants[position][0] is invariant for position in self._broken):
+            if self._run.strict and self.first_broken is None:
+                self.first_broken = invariant, AssertionError(why)
+            self._run.report_broken_invariant(name_of(invariant), why, (peer,), index)
 
     def _continued_check(self, position: int, check: Any, wanted: frozenset[str]) -> Invariant:
         """Returns, for a ``Linearizable``, a check that continues from its last call. Other invariants stay.
@@ -231,24 +278,8 @@ class InvariantMonitor:
         return (check, wanted) if continued is None else (continued, frozenset())
 
 
-def _why_violated_during_writes(why_not: Callable[[Nodes], str], nodes: Nodes, world: World) -> str:
-    """Returns ``why_not(nodes)``, the reason why an invariant does not hold, while some nodes wait for slow disks.
-
-    A crash would undo the state of those nodes, so an invariant that keeps state must not see it yet. The invariant
-    first gets only the other nodes, as if the waiting ones were down. If it fails, a second call tells two cases apart:
-
-    - "No term goes down" remembers the terms of its last call. It fails for 3 -> 2, and then holds for 2 -> 2. The
-      violation is real, and a call with all nodes would miss it. So the first reason is returned.
-    - "Some node has the token" fails both times if that node is left out. So a third call, with all nodes, decides.
-      That call also decides after an exception, which the missing nodes may have caused.
-    """
-    safe = {node.id: node for node in nodes if node.id not in world.writing}
-    others = Nodes(safe.values(), world.processes.keys() - safe.keys())
-    with suppress(Exception):
-        why = why_not(others) if safe else ""
-        if not why or not why_not(others):  # it holds, or has failed only the first time
-            return why
-    return why_not(nodes)
+def _is_raft_safety(check: Any) -> bool:
+    return any(check is function for function in RAFT_SAFETY)
 
 
 def _resolve_if_true(ref: weakref.ref[Wait[None]], condition: Callable[[Any], Any], nodes: Nodes) -> bool:

@@ -89,6 +89,7 @@ class Peer(HelpfulHandle):
             How long to wait for the answer, in virtual seconds.
         key : plain data, optional
             A client that tries again gives the same key. Its attempts are then one operation in ``cluster.history()``.
+            Another value with the same key is another operation.
 
         Raises
         ------

@@ -9,6 +9,7 @@ Start with ``node.py``, then read ``host.py``.
 - ``durable.py``: writes the durable attributes to the disk, and reads them after a restart.
 - ``faulty_disk.py``: a slow or unsynced disk.
 - ``recording.py``: records what has changed in a node, for timelines and pictures.
+- ``roles.py``: reads the role of a node in each of its spellings.
 - ``copies.py``: copies the attributes of a node, for ``peer.node``.
 - ``mistakes.py``: finds the usual mistakes in a user's class.
 """

@@ -15,7 +15,7 @@ the older ones that a crash brings back. A write passes three stages:
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
 from groupkit.plain.sameness import same_value
@@ -36,6 +36,11 @@ class FaultyDisk:
         self._acknowledged = dict(host.disk)  # the disk after the last acknowledged write
         # The acknowledged writes that are not synced, the oldest first: (time of the sync, the disk before the write).
         self._unsynced: deque[tuple[float, dict[str, Any]]] = deque()
+
+    @property
+    def waiting(self) -> Iterable[tuple[Callable[..., None], tuple[Any, ...]]]:
+        """The events that wait for a write, each as a function and its arguments."""
+        return self._queue.waiting
 
     def changed(self) -> None:
         """Adapts to a change in the faults of the disk: a write may end earlier, and all writes may be synced."""

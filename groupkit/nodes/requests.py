@@ -3,15 +3,21 @@
 A client is a node (``send_request``), or code outside the simulation (``peer.request``). Three classes describe what it
 asks: a ``Request`` is what a node gets; an ``Attempt`` is one call from outside that waits for its reply; and a
 ``RequestOperation`` combines all tries with one key, as the linearizability checker needs them.
+
+A try with a known key and the same value is a retry. With another value it is a new operation, or the checker would
+never see it. If the earlier one was answered, the client has begun its keys anew, as one does that forgets them in a
+crash. So all its answered keys are free again, and its next ``("read",)`` with such a key is no retry either.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Final
 
 from groupkit.plain import short_repr
+from groupkit.plain.sameness import same_value
 
 SECOND_CLIENT: Final = "client (own key)"  # see ``Request``
 
@@ -70,6 +76,10 @@ class RequestOperation:
     answered: bool = False
     ret: float | None = None  # the time at which the first answer reached the client
     output: Any = None  # that answer
+    outside: bool = False  # whether the client is code outside the simulation
+    number: int = 0  # its place in ``Requests.begun``
+    earlier: RequestOperation | None = None  # the operation that had its key before
+    results: tuple[Any, ...] = ()  # the different answers that nodes have sent to a client that is a node
 
     @property
     def counts(self) -> bool:
@@ -87,8 +97,14 @@ Operation = RequestOperation  # the name in pickles of earlier versions
 class Requests:
     """The requests of all clients of one cluster."""
 
+    compares_values = True  # False in the runs of 0.11.0 and earlier: there a known key always means a retry
+
     def __init__(self) -> None:
-        # By (whether the client is outside the simulation, client, key). A node may be called "client", too.
+        self.begun: list[RequestOperation] = []  # all operations, in the order of their first tries
+        # By (whether the client is outside, client): the operations before this number have given up their keys.
+        self._keys_begin: dict[tuple[bool, str], int] = {}
+        # The newest operation, by (whether the client is outside the simulation, client, key).
+        # A node may be called "client", too.
         self.operations: dict[tuple[bool, str, Any], RequestOperation] = {}
         self.attempts: dict[int, Attempt] = {}  # by number: those that wait for their reply
         self.operation_of_attempt: dict[int, RequestOperation] = {}
@@ -100,7 +116,7 @@ class Requests:
 
     def follow(self) -> dict[RequestOperation, None]:
         """Returns an ordered set of all operations. The caller may clear it; each that changes is added again."""
-        changed = dict.fromkeys(self.operations.values())
+        changed = dict.fromkeys(self.begun)
         self._change_sets.append(changed)
         return changed
 
@@ -122,16 +138,33 @@ class Requests:
 
     def called(self, client: str, key: Any, value: Any, now: float, *, attempt: int = 0) -> None:
         """Notes that a client tries a request. The first try begins its operation. For ``attempt`` see ``Request``."""
-        identity = (attempt > 0, client, key)
-        if identity not in self.operations:
+        outside = attempt > 0
+        operation = earlier = self.operations.get((outside, client, key))
+        if operation is None or not self._is_retry(operation, client, value):
             # Equal times would mean that the request overlaps with one that was answered before it.
-            self._last_call = max(now, self._last_answer + 1e-9)
-            operation = self.operations[identity] = RequestOperation(
-                "client" if attempt else client, value, self._last_call
-            )
+            call = self._last_call = max(now, self._last_answer + 1e-9)
+            if earlier is not None and not earlier.answered and earlier.counts:
+                # This may still be a retry, whose value counts the tries. Then the first try can have taken effect.
+                call = earlier.call
+            name = "client" if outside else client
+            operation = RequestOperation(name, value, call, outside=outside, number=len(self.begun), earlier=earlier)
+            self.operations[outside, client, key] = operation
+            self.begun.append(operation)
             self._changed(operation)
         if attempt:
-            self.operation_of_attempt[attempt] = self.operations[identity]
+            self.operation_of_attempt[attempt] = operation
+
+    def _is_retry(self, operation: RequestOperation, client: str, value: Any) -> bool:
+        """Whether ``value``, with the key of ``operation``, tries that again. Notes if the keys begin anew."""
+        if not self.compares_values:
+            return True
+        if operation.answered and operation.number < self._keys_begin.get((operation.outside, client), 0):
+            return False
+        if _equal(operation.value, value):
+            return True
+        if operation.answered:
+            self._keys_begin[operation.outside, client] = len(self.begun)
+        return False
 
     def name_client(self, attempt: int, name: str) -> None:
         """Gives the request of an ``attempt`` from outside another client in the history. Nodes still see "client"."""
@@ -154,11 +187,31 @@ class Requests:
             self._changed(operation)
 
     def _operation(self, request: Request) -> RequestOperation | None:
-        return self.operations.get((request.attempt > 0, request.client, request.key))
+        """Returns the operation of which ``request`` is a try. A node may have used its key again since."""
+        if request.attempt:
+            return self.operation_of_attempt.get(request.attempt)
+        operation = self.operations.get((False, request.client, request.key))
+        while operation is not None and operation.earlier is not None and not _equal(operation.value, request.value):
+            operation = operation.earlier
+        return operation
 
-    def answered(self, client: str, key: Any, value: Any, now: float, *, outside: bool) -> None:
+    def answer_sent(self, request: Request, result: Any) -> None:
+        """Notes that a node sends ``result`` to a client that is a node. That message names only the key."""
+        operation = self._operation(request)
+        if operation is not None and not operation.answered and not _is_among(result, operation.results):
+            operation.results += (result,)
+
+    def _awaiting(self, client: str, key: Any, result: Any) -> RequestOperation | None:
+        """Returns the operation of a node that an answer belongs to. If several have the key, ``result`` decides."""
+        operation = self.operations.get((False, client, key))
+        if operation is not None and operation.earlier is not None:
+            while operation is not None and (operation.answered or not _is_among(result, operation.results)):
+                operation = operation.earlier
+        return operation
+
+    def answered(self, client: str, key: Any, value: Any, now: float, *, attempt: int = 0) -> None:
         """Notes that an answer has reached its client. The first answer ends the operation."""
-        operation = self.operations.get((outside, client, key))
+        operation = self.operation_of_attempt.get(attempt) if attempt else self._awaiting(client, key, value)
         if operation is not None and not operation.answered:
             self._last_answer = max(now, self._last_call)
             operation.answered, operation.ret, operation.output = True, self._last_answer, value
@@ -167,7 +220,7 @@ class Requests:
 
     def history(self) -> list[RequestOperation]:
         """Returns the operations of all clients, without those that were only refused."""
-        return [operation for operation in self.operations.values() if operation.counts]
+        return [operation for operation in self.begun if operation.counts]
 
     def finish(self, number: int, outcome: str, value: Any) -> None:
         """Ends the attempt with this ``number``, and passes the outcome to its client. Later outcomes are ignored."""
@@ -178,6 +231,18 @@ class Requests:
     def held_by(self, peer: str) -> list[int]:
         """Returns the numbers of the attempts that ``peer`` has to answer."""
         return [number for number, attempt in self.attempts.items() if attempt.peer == peer]
+
+
+def _is_among(value: Any, values: tuple[Any, ...]) -> bool:
+    return any(_equal(value, other) for other in values)
+
+
+def _equal(value: Any, other: Any) -> bool:
+    """Whether two requests or results are equal. ``==`` alone fails for NaN, and gives no bool for an array."""
+    with suppress(Exception):
+        if value == other:
+            return True
+    return same_value(value, other)
 
 
 def check_key(key: object) -> None:

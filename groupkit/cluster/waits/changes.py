@@ -20,13 +20,13 @@ from typing import TYPE_CHECKING, Any
 from groupkit.cluster.invariants import InvariantMonitor
 from groupkit.cluster.waits.obstacles import NO_LEADER, NOT_YET_FOLLOWED, network_split
 from groupkit.cluster.waits.outlook import Outlook, Writes
+from groupkit.nodes.roles import node_leads
 from groupkit.plain import Names, PeerId
 from groupkit.raft.host import Listener, RaftHost
 from groupkit.raft.types import Cursor, Index, Quorum
 from groupkit.runtime.futures import Wait
 from groupkit.runtime.subscriptions import NOT_YET, Check, PositionTopic, Topic
 from groupkit.sim.places import unusual_latencies
-from groupkit.timeline.analysis.state import leads
 
 if TYPE_CHECKING:
     from groupkit.cluster.protocols.nodes import NodeProtocol
@@ -158,7 +158,7 @@ class ClusterChanges(Listener):
             followed = self.leader()
             if followed == leader:
                 return leader
-            leading = any(host.id == leader and _leads(host) for host in self.live())
+            leading = any(host.id == leader and node_leads(host.node) for host in self.live())
             if leading and followed is not None and self.protocol.quorum is Quorum.BONDED:
                 return leader  # each side of a partition has a leader of its own
             terms = {host.id: host.node.term for host in self.live()}
@@ -209,7 +209,11 @@ class ClusterChanges(Listener):
         best = None
         for host in self.live():
             node = host.node
-            if _leads(host) and self._is_followed(node.id, node.term) and (best is None or node.term > best.term):
+            if (
+                node_leads(host.node)
+                and self._is_followed(node.id, node.term)
+                and (best is None or node.term > best.term)
+            ):
                 best = node
         return None if best is None else PeerId(best.id)
 
@@ -220,7 +224,7 @@ class ClusterChanges(Listener):
         hosts, world = self.live(), self.run.world
         running = [host for host in hosts if not host.process.frozen]
         for winner in running:
-            if _leads(winner) and all(host.node.term <= winner.node.term for host in hosts):
+            if node_leads(winner.node) and all(host.node.term <= winner.node.term for host in hosts):
                 voters = self.protocol.voters_of(winner.node) or [host.id for host in hosts]
                 reached = [host for host in running if host is winner or world.joined(winner.id, host.id)]
                 live_voters = sum(host.id in voters for host in hosts)
@@ -234,7 +238,7 @@ class ClusterChanges(Listener):
         elected = self.elected()
         if elected is not None:
             return f"{elected} is {NOT_YET_FOLLOWED}"
-        claimed = any(_leads(host) for host in self.live())
+        claimed = any(node_leads(host.node) for host in self.live())
         return "no leader that a majority follows" if claimed else "no leader"
 
     def why_no_leader(self) -> str:
@@ -251,7 +255,7 @@ class ClusterChanges(Listener):
         """Whether ``leader`` leads in ``term``, and a majority of its live voters follows it."""
         hosts = self.live()
         for host in hosts:
-            if host.id == leader and _leads(host) and host.node.term == term:
+            if host.id == leader and node_leads(host.node) and host.node.term == term:
                 voters = self.protocol.voters_of(host.node)
                 nodes = [other.node for other in hosts if not voters or other.id in voters]  # no list: all count
                 following = [node for node in nodes if node.leader == leader and node.term == term]
@@ -274,7 +278,3 @@ class ClusterChanges(Listener):
 def committed_of(host: Any) -> Any:
     """Returns how far a peer has committed. A user's node is read itself, since its host has only what was recorded."""
     return host.committed if isinstance(host, RaftHost) else getattr(host.node, "committed", 0)
-
-
-def _leads(host: Any) -> bool:
-    return leads(host.id, host.node.role, host.node.leader)

@@ -15,6 +15,7 @@ from typing import Final
 
 from groupkit.experiments.explore.models.model import Action
 from groupkit.experiments.explore.space import HandlerFailed, Option, Space, State
+from groupkit.nodes.roles import node_leads
 
 MAX_STEPS: Final = 120  # steps of a walk
 RANK_CHANGES: Final = 4  # how often the links get new ranks in one walk
@@ -103,7 +104,7 @@ class Walks:
             return True
         model = self._space.model
         node = model.view(self._space.locals(state)[action.peer])
-        return getattr(node, "role", "leader") == "leader"
+        return not hasattr(node, "role") or node_leads(node)
 
     def _take(self, state: State, option: Option, way: Sequence[Action]) -> State | None:
         """Returns the next state, or None if the step causes a violation. ``way`` has led to ``state``.

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Callable, Collection, Container, Iterable, Sequence
+from enum import Enum
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final
 
@@ -142,17 +143,27 @@ def summarise(rows: Sequence[Row], peers: Sequence[str], time: float, built: Lat
 
 
 def leads(peer: str, role: object, leader: object) -> bool:
-    """Whether a peer leads for certain: its role is "leader", or it is its own ``leader`` as a "primary" or the like.
+    """Whether a peer leads: its role is "leader", or it is its own ``leader`` as a "primary" or the like.
 
-    Code that waits for a leader or sends requests uses this test. It is stricter than ``shown_role``: in some protocols
-    a peer is its own ``leader`` while it is still "recovering", and refuses requests until its role is "leader".
+    Capital letters do not matter, and a member of an ``Enum`` counts by its name and by its value. Waits, apps, storms,
+    invariants and pictures all use this test. To be its own ``leader`` is not enough: in some protocols a peer is that
+    while it is still "recovering", and refuses requests.
     """
-    return isinstance(role, str) and (role == "leader" or (role.lower() in LEADING and leader == peer))
+    if isinstance(role, Enum):
+        return leads(peer, role.name, leader) or leads(peer, role.value, leader)
+    if not isinstance(role, str):
+        return False
+    word = role.lower()
+    return word == "leader" or (word in LEADING and leader == peer)
 
 
 def shown_role(peer: str, role: str, leader: str | None) -> str:
-    """Returns the role of a peer in pictures. One that is its own ``leader`` leads, also as a "primary" or "peer"."""
-    return "leader" if leader == peer and role not in NOT_LEADING else role
+    """Returns the role of a peer in pictures: "leader" if it ``leads``.
+
+    A picture also gives the crown to a peer that is its own ``leader`` in an unknown role, such as "boss" or "peer".
+    """
+    claims_to_lead = leader == peer and role.lower() not in NOT_LEADING
+    return "leader" if claims_to_lead or leads(peer, role, leader) else role
 
 
 class GroupIndex:

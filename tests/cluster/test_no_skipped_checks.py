@@ -1,0 +1,291 @@
+"""An invariant gives the verdict of a poll of the live nodes: in each spelling, on busy disks, and after crashes."""
+
+from functools import partial
+from itertools import combinations, product
+from random import Random
+from types import SimpleNamespace
+
+import pytest
+
+from groupkit import Cluster, Counter, InvariantWarning, Node, textbook
+from groupkit.cluster.invariants import why_violated
+from groupkit.invariants import RAFT_SAFETY, committed_entries_equal, one_leader_a_term
+from tests.helpers import virtual
+from tests.nodes.spelled_rafts import ENTRIES, ROLES, spelled
+
+
+class Idle(Node):
+    pass
+
+
+MISTAKES = {
+    "none": {},
+    "no disk": {"durable": ()},
+    "no log on disk": {"durable": ("term", "vote")},
+    "commits alone": {"can_commit": lambda self, index: True},
+}
+LAYOUTS = {
+    "plain": lambda make: {"peers": 3, "node": make},
+    "groups": lambda make: {"peers": {"servers": dict.fromkeys("abc", make), "clients": {"x": Idle}}},
+}
+
+
+async def two_leaderships(roles, entries, layout, mistake, slow, seed):
+    """Returns the cluster after two leaders have taken writes, and whether two acknowledged writes share an index."""
+    node = type("Raft", (spelled(roles, entries),), MISTAKES[mistake])
+    cluster = Cluster(**LAYOUTS[layout](partial(node)), invariants=RAFT_SAFETY, seed=seed)
+    for peer in "abc" if slow else ():
+        cluster.slow_disk(peer, 0.01)
+    indexes = []
+    for turn in range(2):
+        leader = await cluster.when().leader_elected(timeout=10)
+        if mistake == "commits alone" and not turn:
+            cluster.isolate(leader)
+        indexes += [await cluster[leader].request(f"write {turn} {number}", timeout=5) for number in range(2)]
+        for peer in "abc":
+            cluster.kill(peer)
+        for peer in "abc":
+            if not (mistake == "commits alone" and peer == leader):
+                cluster.restart(peer)
+    return cluster, len(set(indexes)) < len(indexes)
+
+
+SPELLINGS = list(product(ROLES, ENTRIES, ["plain", "groups"], [False, True]))
+
+
+@pytest.mark.parametrize("count", [6, pytest.param(len(SPELLINGS), marks=pytest.mark.slow)])
+@virtual
+async def test_raft_safety_fails_exactly_if_two_acknowledged_writes_share_an_index(count):
+    for seed, (roles, entries, layout, slow) in enumerate(Random(3).sample(SPELLINGS, count)):
+        for mistake in MISTAKES:
+            cluster, shared = await two_leaderships(roles, entries, layout, mistake, slow, seed)
+            broken = {violation.property for violation in cluster.violations}
+            case = roles, entries, layout, slow, mistake
+            assert shared == (mistake != "none"), case
+            assert broken >= {"committed_entries_equal", "leader_has_committed_entries"} if shared else not broken, case
+            cluster.close()
+
+
+class Claims(Node):
+    """Does what clients say. Only ``saved`` is on its disk."""
+
+    durable = ("saved",)
+
+    def __init__(self):
+        self.role, self.term, self.log, self.committed, self.saved = "follower", 1, [], 0, 0
+
+    def on_client_request(self, request, values):
+        vars(self).update(values)
+        self.answer(request)
+
+
+LEADS = {"role": "leader", "saved": 1}
+
+
+@pytest.mark.parametrize(
+    ("fault", "expected"),
+    [("none", 1), ("wipe", 0), ("unsynced", 0), ("unfinished", 0), ("wiped client", 1), ("other group", 1)],
+)
+@virtual
+async def test_a_crashed_leader_counts_unless_a_disk_of_its_group_has_forgotten(fault, expected):
+    peers = {"one": {"a": Claims, "b": Claims, "x": Idle}, "two": {"c": Claims}}
+    cluster = Cluster(peers, invariants=[one_leader_a_term])
+    await cluster["c"].request(LEADS)
+    if fault in ("unsynced", "unfinished"):
+        (cluster.unsynced_disk if fault == "unsynced" else cluster.slow_disk)("a", 5)
+    answer = cluster["a"].request(LEADS)
+    await cluster.clock.advance(1)
+    for peer, wiped_by in {"a": "wipe", "x": "wiped client", "c": "other group"}.items():
+        cluster.kill(peer)
+        cluster.restart(peer, wipe=fault == wiped_by)
+    assert bool(answer.exception()) == (fault == "unfinished")
+    await cluster["b"].request(LEADS)
+    text = "one_leader_a_term does not hold: b leads in term 1, as a did"
+    assert [text in violation.text for violation in cluster.violations] == [True] * expected
+
+
+@pytest.mark.parametrize(("term", "expected"), [(1, []), (2, ["leader_has_committed_entries"])])
+@virtual
+async def test_only_a_leader_of_the_same_or_a_later_term_needs_the_entries_of_a_crashed_peer(term, expected):
+    for _ in range(2):  # the functions keep nothing from the first cluster
+        cluster = Cluster(2, node=Claims, invariants=RAFT_SAFETY)
+        await cluster["a"].request({"term": 2, "log": [(1, "x")], "committed": 1})
+        cluster.kill("a")
+        await cluster["b"].request({"term": term, "role": "leader"})
+        assert [violation.property for violation in cluster.violations] == expected
+
+
+@pytest.mark.parametrize(
+    ("make", "differ"),
+    [
+        (lambda index, command: f"set {command}", True),
+        (lambda index, command: command, True),
+        (lambda index, command: (index, 1, command), True),
+        (lambda index, command: [index - 1, 1, command], True),
+        (lambda index, command: (1, index, command), False),  # a note of the peer
+    ],
+)
+def test_entries_of_other_shapes_are_compared(make, differ):
+    nodes = []
+    for name, last in (("a", 0), ("b", 7)):
+        log = [make(index, command) for index, command in enumerate([5, 5, last], 1)]
+        nodes.append(SimpleNamespace(id=name, role="follower", term=1, log=log, committed=3))
+    assert bool(why_violated(committed_entries_equal, nodes, {})) == differ
+
+
+@virtual
+async def test_raft_safety_warns_of_what_it_cannot_read():
+    class Numbers(Node):
+        role, term = 2, 1
+
+    class Named(Numbers):
+        LEADER = 2
+
+    with pytest.warns(InvariantWarning, match="cannot tell which role of Numbers leads.* set the constant LEADER"):
+        Cluster(2, node=Numbers, invariants=[one_leader_a_term])
+    with pytest.warns(InvariantWarning, match="finds no group whose nodes have the attributes log, committed"):
+        cluster = Cluster(
+            {"servers": {"a": Named, "b": Named}}, invariants=[one_leader_a_term, committed_entries_equal]
+        )
+    assert [violation.property for violation in cluster.violations] == ["one_leader_a_term"]
+
+
+@pytest.mark.parametrize("roles", ROLES)
+@virtual
+async def test_waits_apps_and_pictures_find_the_same_leader(roles):
+    cluster, started = Cluster(3, node=spelled(roles), seed=1), []
+
+    @cluster.on_leader
+    async def app(peer):
+        started.append(peer.id)
+
+    leader = await cluster.when().leader_elected(timeout=5)
+    cluster.timeout_now(leader)
+    await cluster.clock.advance(0.2)
+    assert [cluster.leader()] == started == list(cluster.timeline.leadership()["leader"]) == [leader]
+    assert cluster[leader].node.term == 1
+
+
+# -- busy slow disks
+
+
+class Copy(Node):
+    """Appends values as they come, so two clients give different logs. ``length`` is not on the disk."""
+
+    durable = ("log",)
+
+    def __init__(self):
+        self.log = []
+
+    def on_start(self):
+        self.length = len(self.log)
+
+    def on_client_request(self, request, value):
+        self.on_copy(self.id, value)
+        self.broadcast("copy", value=value)
+        self.answer(request)
+
+    def on_copy(self, sender, value):
+        self.log.append(value)
+        self.length += 1
+
+
+def same_order(nodes):
+    return all(x == y for one, other in combinations(nodes, 2) for x, y in zip(one.log, other.log))
+
+
+@pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 150), marks=pytest.mark.slow)])
+@virtual
+async def test_on_busy_disks_invariants_see_all_peers_and_nothing_that_a_crash_undoes(seeds):
+    verdicts = set()
+    for seed in seeds:
+        random, longest = Random(seed), {}
+
+        def only_grows(nodes, longest=longest):
+            for node in nodes:
+                assert node.length == len(node.log) >= longest.get(node.id, 0)
+                longest[node.id] = node.length
+
+        cluster = Cluster(3, node=Copy, invariants=[same_order, only_grows], seed=seed)
+        for peer in "abc":
+            cluster.slow_disk(peer, random.uniform(0.04, 0.08))
+        for peer, command in zip("ab", random.choice(["xx", "xy"]), strict=True):
+            cluster.client(rate=30, peer=peer, command=command)
+            await cluster.clock.advance(random.uniform(0.001, 0.004))
+        await cluster.clock.advance(0.5)
+        polled = same_order([peer.node for peer in cluster])
+        assert [violation.property for violation in cluster.violations] == ([] if polled else ["same_order"]), seed
+        verdicts.add(polled)
+        cluster.kill("c")
+        cluster.restart("c")
+        await cluster.clock.advance(0.2)
+        assert "only_grows" not in [violation.property for violation in cluster.violations], seed
+        cluster.close()
+    assert verdicts == {True, False}
+
+
+@virtual
+async def test_an_invariant_may_count_messages_or_read_the_outside_world_during_writes():
+    outside = {}
+
+    class Ring(Node):
+        durable = ("turns",)
+
+        def __init__(self):
+            self.turns = outside[self.id] = 0
+
+        def on_start(self):
+            if self.id == "a":
+                self.send("b", "token")
+
+        def on_token(self, sender):
+            self.turns = outside[self.id] = self.turns + 1
+            self.send(sender, "token")
+
+    def one_token(nodes, messages):
+        return len(nodes) < 2 or len(messages) == 1
+
+    def reported(nodes):
+        return all(node.turns == outside[node.id] for node in nodes)
+
+    cluster = Cluster(2, node=Ring, invariants=[one_token, reported])
+    for peer in "ab":
+        cluster.slow_disk(peer, 0.05)
+    await cluster.clock.advance(0.5)
+    assert outside["a"] > 2 and not cluster.violations
+
+
+@virtual
+async def test_an_invariant_sees_the_written_state_of_all_busy_peers_of_groupkits_raft():
+    seen, longest = [], {}
+
+    def only_grows(nodes):
+        seen.append(len(nodes))
+        for node in nodes:
+            assert len(node.log) >= longest.get(node.id, 0) and node.committed <= len(node.log)
+            longest[node.id] = len(node.log)
+
+    cluster = Cluster(3, machine=Counter, invariants=[only_grows], seed=1)
+    leader = await cluster.when().leader_elected()
+    for peer in "abc":
+        cluster.slow_disk(peer, 0.03)
+    cluster.client(rate=100, peer=leader)
+    await cluster.clock.advance(0.5)
+    assert set(seen) == {3}
+    unwritten = len(cluster[leader].node.log)
+    cluster.kill(leader)
+    cluster.restart(leader)
+    assert len(cluster[leader].node.log) < unwritten and not cluster.violations
+
+
+@virtual
+async def test_raft_safety_sees_two_leaders_that_commit_on_busy_disks():
+    rash = type("Rash", (textbook.Raft,), MISTAKES["commits alone"])
+    cluster = Cluster(3, node=rash, seed=1, invariants=RAFT_SAFETY)
+    leader = await cluster.when().leader_elected()
+    for peer in "abc":
+        cluster.slow_disk(peer, 0.03)
+        cluster.client(rate=50, peer=peer)
+    cluster.isolate(leader)
+    await cluster.clock.advance(1)
+    assert "committed_entries_equal" in [violation.property for violation in cluster.violations]

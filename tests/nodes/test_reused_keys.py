@@ -1,0 +1,92 @@
+"""A request with a key that was used before stays in the history, unless it is a retry."""
+
+from random import Random
+from types import SimpleNamespace
+
+import pytest
+
+from groupkit import Cluster, Node, check
+from tests.helpers import virtual
+
+
+class Store(Node):
+    """A register. With ``once`` it answers a known key from its cache."""
+
+    def __init__(self, once=False):
+        self.once, self.value, self.answers = once, None, {}
+
+    def on_client_request(self, request, call):
+        if not (self.once and request in self.answers):
+            if call[0] == "write":
+                self.value = call[1]
+            self.answers[request] = self.value if call[0] == "read" else None
+        self.answer(request, self.answers[request])
+
+
+class Proxy(Node):
+    """A client that is a node. It sends the requests that it is given, and passes the first answer back."""
+
+    def on_client_request(self, request, calls):
+        self.request = request
+        for key, call in calls:
+            self.send_request("s", call, key=key)
+
+    def on_answer(self, sender, key, result):
+        self.answer(self.request, result)
+
+
+async def ask(cluster, by_node, key, call):
+    return await (cluster["x"].request([(key, call)]) if by_node else cluster["s"].request(call, key=key))
+
+
+def history_of(cluster, by_node):
+    return [one for one in cluster.history() if one.client == ("x" if by_node else "client")]
+
+
+@pytest.mark.parametrize("by_node", [False, True])
+@pytest.mark.parametrize("once", [False, True])
+@virtual
+async def test_the_history_has_what_a_client_saw_whose_keys_begin_again(by_node, once):
+    for seed in range(8):
+        random, seen = Random(seed), []
+        cluster = Cluster({"s": lambda: Store(once), "x": Proxy})
+        for life in range(random.randint(2, 3)):
+            calls = [("write", life), *random.choices([("read",), ("write", 9)], k=2), ("read",)]
+            for key, call in enumerate(calls):
+                answers = [await ask(cluster, by_node, key, call) for _ in range(random.randint(1, 2))]
+                seen.append((call, answers[0]))
+        assert [(one.input, one.output) for one in history_of(cluster, by_node)] == seen
+        assert once or check.linearizable(history_of(cluster, by_node), check.RegisterModel)
+
+
+@virtual
+async def test_two_open_requests_with_one_key_get_their_own_answers():
+    cluster = Cluster({"s": Store, "x": Proxy})
+    await cluster["x"].request([(1, ("write", 5)), (1, ("read",)), (1, ("write", 6))])
+    await cluster.clock.advance(1)
+    assert [(one.output, one.ret is not None) for one in history_of(cluster, True)] == [
+        (None, True),
+        (5, True),
+        (None, True),
+    ]
+
+
+@virtual
+async def test_a_retry_may_count_its_tries_in_the_value():
+    class Slow(Node):
+        def __init__(self):
+            self.total, self.results = 0, {}
+
+        def on_client_request(self, request, call):
+            if request not in self.results:
+                self.total = self.results[request] = self.total + 1
+            if call != ("add", "first try"):
+                self.answer(request, self.results[request])
+
+    model = SimpleNamespace(init=lambda: 0, step=lambda total, call, result: (result in (None, total + 1), total + 1))
+    cluster = Cluster(1, node=Slow, invariants=[check.Linearizable(model)])
+    first = cluster["a"].request(("add", "first try"), key="k")
+    assert await cluster["a"].request(("add",)) == 2
+    await cluster.clock.advance(1)
+    assert await cluster["a"].request(("add", "second try"), key="k") == 1
+    assert not cluster.violations and first.cancel()
