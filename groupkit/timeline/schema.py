@@ -371,6 +371,7 @@ META: Final[dict[str, Check]] = {
     "old_times": flag,  # whether its recorded requests may have reacted to what is different here
     "calls_end": seconds,  # the time of the last recorded request, or of the last stop of a client
     "original": _check_original,  # what the figure shows of its recording: see figure/content.py
+    "meant_messages": several(fields(seconds, whole, seconds, whole, name, name, text)),  # see playback.note_messages
     "first_settings": _check_settings,  # "config" and "rules" of the first recording, if they differ
     "attributes": several(text),
     "lacks_failed_reads": flag,  # see old_versions.py

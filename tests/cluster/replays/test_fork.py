@@ -378,14 +378,14 @@ async def test_a_stall_is_no_fault_to_leave_out():
 
 
 @virtual
-async def test_many_forks_compare_the_past_once_and_none_keeps_itself_alive(monkeypatch):
+async def test_each_fork_compares_its_past_and_none_keeps_itself_alive(monkeypatch):
     from groupkit.cluster.replays import fork as module
 
     recording, compared = await played(script(1), 1), []
     monkeypatch.setattr(module, "_compare_quickly", lambda *arguments: compared.append(arguments[-1]))
     forgotten = [weakref.ref(fork(recording, at, seed=seed)) for at in (20, 10) for seed in range(3)]
     gc.collect()
-    assert compared == [pytest.approx(20)] and not any(ref() for ref in forgotten)
+    assert compared == pytest.approx([20] * 3 + [10] * 3) and not any(ref() for ref in forgotten)
 
 
 @pytest.mark.parametrize("release", ["2d80049", "0.4.0"])
