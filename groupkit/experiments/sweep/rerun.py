@@ -60,7 +60,8 @@ def rerun(
     if scenario is not None:
         checked_scenario(scenario)
     values, attrs = _one_row(row)
-    plan = _plan_of(values, plans.get(attrs.get("sweep", "")), scenario)
+    label = row.index[0] if row.ndim == 2 else row.name
+    plan = _plan_of(values, label, plans.get(attrs.get("sweep", "")), scenario)
     networks: list[Any] = []
     token = rerun_networks.set(networks)  # each network that the run makes is recorded, and adds itself to this list
     try:
@@ -97,7 +98,7 @@ def _one_row(row: Any) -> tuple[dict[str, Any], dict[str, Any]]:
     return {name: python_number(value) for name, value in values.items()}, dict(row.attrs)
 
 
-def _plan_of(values: dict[str, Any], sweep: SweepPlan | None, scenario: Scenario | None) -> SweepPlan:
+def _plan_of(values: dict[str, Any], label: Any, sweep: SweepPlan | None, scenario: Scenario | None) -> SweepPlan:
     """Returns a plan with the one run of a row.
 
     The parameters come from the plan of its ``sweep`` if that is known, since a row of numbers has only floats.
@@ -105,7 +106,13 @@ def _plan_of(values: dict[str, Any], sweep: SweepPlan | None, scenario: Scenario
     """
     seed = _seed(values["seed"])
     if sweep is not None and seed in sweep.seeds:
-        for point in sweep.points:
+        points = list(sweep.points)
+        # Two points can give equal rows, as {} and {"victim": None} do. A row's label is the number of its run.
+        if is_whole(label) and 0 <= label < sweep.runs:
+            _, likely_point, its_seed = sweep.job(label)
+            if its_seed == seed:
+                points.insert(0, likely_point)
+        for point in points:
             if all(_equal(values.get(name), point.get(name)) for name in sweep.names):
                 return SweepPlan(scenario or sweep.scenario, (point,), (seed,))
     if scenario is None:

@@ -210,7 +210,8 @@ def _run_one(
 
 
 def _copied_parameter(value: Any) -> Any:
-    if not isinstance(value, list | dict | set | tuple | bytearray) and type(value).__name__ != "ndarray":
+    is_table = type(value).__name__ == "ndarray" or hasattr(type(value), "iloc")  # without importing numpy and pandas
+    if not isinstance(value, list | dict | set | tuple | bytearray) and not is_table:
         return value
     try:
         return deepcopy(value)

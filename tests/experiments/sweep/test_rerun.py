@@ -165,3 +165,24 @@ def test_a_seed_that_a_float_cannot_hold_is_not_guessed(tmp_path):
         rerun(read.assign(seed=0.5).iloc[0], scenario=kinds)
     with pytest.raises(TypeError, match="scenario is a function made by 'async def'"):
         rerun(read.iloc[0], scenario=3)
+
+
+def test_none_and_a_missing_parameter_are_two_points():
+    async def scenario(seed, victim="a"):
+        cluster = Cluster(3)
+        if victim is not None:
+            cluster.kill(victim)
+        return {"took": 0}
+
+    runs = sweep(scenario, [{}, {"victim": None}], 2, progress=False)
+    assert [len(rerun(row).faults()) for _, row in runs.iterrows()] == [1, 1, 0, 0]
+    assert rerun(runs.iloc[[3]]).faults().empty
+
+
+@pytest.mark.parametrize("table", [pd.DataFrame({"x": [1.0]}), pd.Series([1.0])], ids=["frame", "series"])
+def test_each_run_has_its_own_copy_of_a_table(table):
+    async def scenario(seed, table):
+        table *= 2
+        return {"sum": table.to_numpy().sum()}
+
+    assert sweep(scenario, [{"table": table}], 3, progress=False)["sum"].tolist() == [2, 2, 2]
