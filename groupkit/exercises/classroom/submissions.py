@@ -22,6 +22,7 @@ from groupkit.exercises.classroom.archives import (
 from groupkit.exercises.classroom.layouts import Name, Owner, UnclearLayout, owners
 
 DEEPEST: Final = 3  # archives in archives
+UUID: Final = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 OF_THE_SYSTEM: Final = "a hidden file, or one of the system"
 
 
@@ -131,9 +132,9 @@ def _restore_module_names(submission: Submission) -> None:
 
 
 def _without_numbers(path: Path) -> list[Path]:
-    """Returns ``lab-2.py`` and ``lab.py`` for ``lab-2-1.py``."""
+    """Returns ``lab-2.py`` and ``lab.py`` for ``lab-2-1.py``. After seven uploads, Canvas adds a UUID instead."""
     paths = []
-    while numbered := re.fullmatch(r"(.+)-\d+", path.stem):
+    while numbered := re.fullmatch(f"(.+)-{UUID}", path.stem) or re.fullmatch(r"(.+)-\d+", path.stem):
         path = path.with_stem(numbered[1])
         paths.append(path)
     return paths

@@ -10,7 +10,7 @@ from __future__ import annotations
 import ast
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 from textwrap import dedent
@@ -29,12 +29,16 @@ class LeftOut:
     """The doubtful names of one file.
 
     ``namespace`` has its globals. The file is in ``folder``, and ``%%writefile`` writes into ``written``.
+    ``run_written`` is called with such a file if ``%run`` names it.
     """
 
-    def __init__(self, namespace: dict[str, Any], written: str, folder: str) -> None:
+    def __init__(
+        self, namespace: dict[str, Any], written: str, folder: str, run_written: Callable[[Path], None]
+    ) -> None:
         self.doubtful: dict[str, str] = {}  # each name, with the reason. "*" stands for any name that is missing
         self.classes: dict[str, str] = {}  # the ``Node`` classes that were left out, with the reason
         self._namespace, self._written, self._folder = namespace, written, folder
+        self._run_written = run_written
         self._changes = Changes()
         # By name: the globals that its definition reads, and those that its functions change when they are called.
         self._uses: defaultdict[str, set[str]] = defaultdict(set)
@@ -121,6 +125,7 @@ class LeftOut:
         for file in (name, f"{name}.py"):
             with suppress(OSError, ValueError):
                 if Path(f"{self._written}/{file}").is_file():  # the grader has run it with its cell
+                    self._run_written(Path(f"{self._written}/{file}"))
                     return ""
                 blocks = read(Path(self._folder, file))
                 unknown = [ANY_NAME for block in blocks if block.magics]

@@ -41,6 +41,7 @@ MODULE: Final = "handed_in"
 DEFINES: Final = (ast.ClassDef, ast.FunctionDef, ast.Import, ast.ImportFrom)
 EXPERIMENTS: Final = ("explore", "storm", "sweep", "run", "run_sync")  # they take long, and define no class
 NO_EXPERIMENTS: Final = "experiments do not run while a file is graded"
+APPEND: Final = re.compile(r"(^|\s)(-a|--append)\b")  # the option of ``%%writefile``
 ENDLESS_SLEEP: Final = "a loop with time.sleep does not end"
 
 
@@ -82,7 +83,8 @@ class LoadedFile:
         self._namespace = vars(self._module)
         self._namespace.update(__file__=str(path), get_ipython=lambda: _IPython(self), display=do_nothing)
         self._student_folders = str(folder), str(Path(path).resolve().parent)
-        self.left_out = LeftOut(self._namespace, *self._student_folders)
+        self._names_of_files: dict[Path, dict[str, Any]] = {}  # what each file of ``%%writefile`` has defined
+        self.left_out = LeftOut(self._namespace, *self._student_folders, self._run_written)
         sys.path[:0] = self._student_folders
 
     def load(self, blocks: list[Block]) -> Self:
@@ -123,6 +125,28 @@ class LoadedFile:
 
     def run(self, block: Block) -> None:
         """Runs the statements of one cell or file."""
+        if not block.writes:
+            self._run_statements(block)
+            return
+        # The file of ``%%writefile`` may have the solution, so it runs. But it changes no name that the notebook has.
+        notebook = self._namespace
+        self._namespace = dict(notebook)
+        try:
+            self._run_statements(block)
+        finally:
+            of_file, self._namespace = self._namespace, notebook
+        changed = {
+            name: value for name, value in of_file.items() if name not in notebook or notebook[name] is not value
+        }
+        self._names_of_files[self._path_of(block)] = changed
+        for name, value in changed.items():
+            notebook.setdefault(name, value)
+
+    def _run_written(self, path: Path) -> None:
+        """Does what ``%run`` does for a file of ``%%writefile``: the notebook gets its names."""
+        self._namespace.update(self._names_of_files.get(path, {}))
+
+    def _run_statements(self, block: Block) -> None:
         if block.left_out:
             self.left_out.note_text(block.left_out, f"{block.name} (a cell magic)")
         try:
@@ -169,15 +193,16 @@ class LoadedFile:
 
     def _write_file(self, block: Block) -> str:
         """Does what ``%%writefile`` does, so that later cells can import the file. Returns the text of the file."""
-        name = re.sub(r"(^|\s)(-a|--append)\b", "", block.writes)
-        has_append_option = name != block.writes
-        parts = [part for part in re.split(r"[/\\:]", name.strip(" '\"")) if part.strip(". ")]
-        path = self._folder.joinpath(*parts)
+        path = self._path_of(block)
         path.parent.mkdir(parents=True, exist_ok=True)
-        with open(path, "a" if has_append_option else "w", encoding="utf-8") as file:
+        with open(path, "a" if APPEND.search(block.writes) else "w", encoding="utf-8") as file:
             file.write(block.text)
         importlib.invalidate_caches()
         return path.read_text(encoding="utf-8")
+
+    def _path_of(self, block: Block) -> Path:
+        name = APPEND.sub("", block.writes)
+        return self._folder.joinpath(*[part for part in re.split(r"[/\\:]", name.strip(" '\"")) if part.strip(". ")])
 
     def _note_error(self, error: BaseException, classes: list[str], nodes: list[ast.AST]) -> None:
         """Keeps an error as the reason why these classes, and the names that these syntax nodes bind, are missing."""

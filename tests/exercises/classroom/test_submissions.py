@@ -101,13 +101,16 @@ def test_an_unclear_layout_is_refused(names, option, tmp_path):
 
 
 @pytest.mark.slow
-def test_canvas_gets_its_table_and_every_file_is_accounted_for(tmp_path, monkeypatch, capsys):
+@pytest.mark.parametrize(
+    "upload", ["1", "3f2b8c1e-7a4d-4e0b-9c55-1d2e3f4a5b6c", "3f2b8c1e-7a4d-4e0b-9c55-123456789012"]
+)
+def test_canvas_gets_its_table_and_every_file_is_accounted_for(upload, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(archives, "LARGEST", 1000)
     kept = "('term', 'vote', 'log')"
     files = {
         "ann_101_1_disk.py": DISK.replace(kept, "()"),
-        "ann_101_2_helper-1.py": f"KEPT = {kept}",
+        f"ann_101_2_helper-{upload}.py": f"KEPT = {kept}",
         "ann_101_3_mine.py": "import helper\n" + DISK.replace(kept, "helper.KEPT"),
         "bob_102_4_disk.py": DISK * 100,
         "cy_103_5_disk.docx": packed({"word/document.xml": "text"}),
