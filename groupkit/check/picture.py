@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from html import escape
@@ -204,7 +205,7 @@ def lay_out(
         0.0
     ]
     start, last = min(times), max(times)
-    end = last + ((last - start) * 0.06 or 1.0)
+    end = last + max((last - start) * 0.06 or 1.0, 64 * math.ulp(last))  # 1.0 is too little for nanoseconds since 1970
     rows, row_of = _rows(shown)
     effects = _effects(order, end)
     bars = [

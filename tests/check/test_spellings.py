@@ -289,3 +289,21 @@ def test_a_state_may_fill_its_caches_but_they_hide_no_change(seeds):
             assert verdict(history, LazyRegister(in_place=True)) == expected, history
         except ValueError as error:
             assert "changed the state it was given" in str(error)
+
+
+@pytest.mark.parametrize("read", ["3.142", "2.718"])
+def test_a_read_with_three_decimals_gets_its_verdict_if_writes_have_them_too(read, tmp_path):
+    rows = [["a", "write 3.142", 1, 2, "ok"], ["b", "read", 3, 4, read]]
+    assert verdict(read_history(table(tmp_path, rows, "\t")), RegisterModel) == (read == "3.142")
+
+
+@pytest.mark.parametrize("word", ["done", "ok", "success", "ack", "yes"])
+def test_the_acknowledgement_of_an_append_is_not_its_new_text(word, tmp_path):
+    for read, expected in ((f"x{word[-1]}", True), (word, False)):
+        rows = [["a", "append k x", 0, 1, word], ["a", f"append k {word[-1]}", 2, 3, word], ["b", "get k", 4, 5, read]]
+        assert verdict(read_history(table(tmp_path, rows, ",")), KeyValueModel) == expected
+
+
+def test_a_verdict_is_drawn_if_its_large_times_are_almost_equal():
+    now = 1_700_000_000_000_000_000  # nanoseconds since 1970
+    assert "<svg" in check.linearizable([Operation("a", now, now + 50, ("read",), 2)], RegisterModel())._repr_html_()

@@ -228,6 +228,8 @@ def _result_of_change(call: Call, text: str) -> Any:
         if not repeats:
             return status
         raise ValueError(f"the result {text!r} may be the outcome or the value written: write ok, :fail or :info")
+    if name == "append" and word in SUCCESS_WORDS and not repeats and str(value).endswith(str(call[-1])):
+        return None  # the model would take the "done" of `append x e` for the whole new text
     if value is None or word in SUCCESS_WORDS or repeats:
         return value
     if name == "append" and isinstance(appended := call[-1], str):  # an append may return the whole new text

@@ -56,6 +56,7 @@ def check_thousands(rows: Callable[[], Iterable[TableRow]], decimal_marks: set[s
                 decimal_marks.add(number["mark"])
                 if word is row.result:
                     in_results.add(value_of(word))
+    marks_in_calls = {mark for row, word, mark in doubtful if word in row.arguments()}
     for row, word, mark in doubtful:
         if mark in decimal_marks or IP_ADDRESS.fullmatch(word):
             continue
@@ -63,7 +64,10 @@ def check_thousands(rows: Callable[[], Iterable[TableRow]], decimal_marks: set[s
         is_computed = model == "counter" or (model is None and type(as_read) is float)
         is_text = word not in row.arguments() and (has_appends or word in texts)
         has_other_spelling = as_thousands in in_calls or as_thousands in in_results
-        is_unexplained = mark in ".," and word not in in_calls and as_read not in in_calls
+        # A result that no call has written may be the value at the start. If calls have such numbers, it is like them.
+        is_unexplained = (
+            mark in ".," and mark not in marks_in_calls and word not in in_calls and as_read not in in_calls
+        )
         if is_text:
             continue
         if has_other_spelling or is_computed or is_unexplained:
