@@ -158,6 +158,14 @@ def test_an_edited_cell_ends_its_former_cluster_and_bindings(front, name):
     assert front.run(ended) == "(['the cell that made it was run again', '', ''], 0)"
 
 
+def test_a_task_of_an_earlier_execution_does_not_end_the_newer_cluster_of_its_cell(front):
+    front.run("go, tasks = asyncio.Event(), []")
+    cell = "async def later():\n    await go.wait()\n    Cluster(1).close()\ntasks.append(asyncio.create_task(later()))"
+    front.run(cell, cellId="twice")
+    front.run(f"newer = Cluster(1)\n{cell}", cellId="twice")
+    assert front.run("go.set()\nawait asyncio.gather(*tasks)\nnewer.view()['ended']") == "''"
+
+
 def test_a_plot_rests_until_a_page_shows_it(front):
     front.run("""
 from unittest.mock import patch
