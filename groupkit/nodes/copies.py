@@ -42,7 +42,7 @@ def copied_attributes(host: NodeHost) -> dict[str, Any]:
     classes = {type(part) for part in parts.values()}
     members: list[Any] = []
     for holder in [*memo.values(), *classes]:
-        members += islice(_members(holder), MOST_MEMBERS)
+        members += _nested_members(holder)
     memo.update({key: parts[key] for key in parts.keys() & map(id, members)})
     memo.update({key: part for key, part in parts.items() if _cannot_be_copied(part)})
     memo.update({id(part): part for part in gc.get_referents(*parts.values()) if isinstance(part, ModuleType)})
@@ -53,6 +53,19 @@ def copied_attributes(host: NodeHost) -> dict[str, Any]:
             copies[name], memo = deepcopy(value, tried), tried
     set_state(owner, copies)
     return copies
+
+
+def _nested_members(holder: Any) -> list[Any]:
+    """Returns up to ``MOST_MEMBERS`` values inside an outside object, the nearest first."""
+    found = list(islice(_members(holder), MOST_MEMBERS))
+    if issubclass(type(holder), ModuleType):
+        return found
+    for member in found:  # grows while it is read
+        if len(found) == MOST_MEMBERS:
+            break
+        if not issubclass(type(member), (ModuleType, type)):
+            found += islice(_members(member), MOST_MEMBERS - len(found))
+    return found
 
 
 def _members(holder: Any) -> Iterable[Any]:
