@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Collection, Sequence
 from typing import Any, Final
 
 from groupkit.plain import short_repr
@@ -12,19 +13,21 @@ BLANKS: Final = ("", "-", "–", "—")  # what people write into a cell without
 Cells = dict[tuple[str, str], Any]  # by row and column
 
 
-def pairs_of_frame(frame: Any, peers: Sequence[str]) -> Cells:
+def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) -> Cells:
     """Returns the latencies without the diagonal and the empty cells. ``peers`` name a table without labels."""
-    rows, columns = list(frame.index), list(frame.columns)
+    # Spreadsheets add empty rows and columns, and people write spaces beside a comma.
+    # Without ``object``, numpy would turn a timedelta into its nanoseconds.
+    frame = _without_empty_rows(_without_empty_rows(frame.astype(object)).T).T
+    rows, columns = ([_name(label, {*peers, *places}) for label in labels] for labels in (frame.index, frame.columns))
     if rows == columns == list(range(len(peers))):
         rows = columns = list(peers)
     if set(rows) != set(columns) or not len(rows) == len(columns) == len(set(rows)):
         raise ValueError(
             f"latency has the rows {short_repr(rows)} and the columns {short_repr(columns)}: name each peer or place "
-            "once in both. For a file, write pd.read_csv(path, index_col=0)"
+            "once in both. For a file, write pd.read_csv(path, index_col=0), with sep= if it has no commas"
         )
     cells = {}
-    # Without ``object``, numpy would turn a timedelta into its nanoseconds.
-    for a, values, filled in zip(rows, frame.astype(object).to_numpy().tolist(), frame.notna().to_numpy()):
+    for a, values, filled in zip(rows, frame.to_numpy().tolist(), frame.notna().to_numpy()):
         for b, value, is_filled in zip(columns, values, filled):
             is_blank = isinstance(value, str) and value.strip() in BLANKS
             if a != b and is_filled and not is_blank:
@@ -32,6 +35,16 @@ def pairs_of_frame(frame: Any, peers: Sequence[str]) -> Cells:
     cells = _without_half_of_zeros(cells, rows)
     _check_symmetry(cells, is_full=len(cells) == len(rows) * (len(rows) - 1))
     return cells
+
+
+def _without_empty_rows(frame: Any) -> Any:
+    """Returns the frame without the rows that have no value, and the label that ``read_csv`` gives an empty cell."""
+    has_name = [not re.fullmatch(r"nan|Unnamed: \d+", str(label)) for label in frame.index]
+    return frame.loc[frame.notna().any(axis=1).to_numpy(dtype=bool) | has_name] if has_name else frame
+
+
+def _name(label: Any, known: Collection[str]) -> Any:
+    return label.strip() if isinstance(label, str) and label not in known else label
 
 
 def _in_seconds(value: Any, a: str, b: str) -> Any:

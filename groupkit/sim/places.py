@@ -121,7 +121,7 @@ def checked_latencies(latency: Any, places: Any, peers: Sequence[str]) -> Latenc
     ``peers`` are in the order in which the user gave them, which is that of a table without labels."""
     place_of = _checked_places(places, peers)
     if hasattr(latency, "columns"):  # a DataFrame, without importing pandas
-        latency = pairs_of_frame(latency, peers)
+        latency = pairs_of_frame(latency, peers, set(place_of.values()))
     if not isinstance(latency, Mapping):
         return Latencies(latency_range(latency), {}, place_of)
     place_names = set(place_of.values())

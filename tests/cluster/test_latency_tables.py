@@ -72,6 +72,13 @@ async def test_the_advice_for_two_directions_keeps_the_latencies(cells, advice, 
         assert [cluster.link(a, b).latency[0] for a, b in ("ab", "ac", "bc")] == expected
 
 
+@virtual
+async def test_spaces_and_empty_rows_and_columns_of_a_file_are_ignored():
+    frame = pd.read_csv(StringIO(", a, b,\n a, -, 0.04,\nb , , ,\n,,,\n"), index_col=0)
+    async with Cluster(2, latency=frame) as cluster:
+        assert cluster.link("b", "a").latency == (0.04, 0.04)
+
+
 @pytest.mark.parametrize(("cell", "advice"), [("0,04", 'decimal=","'), ("40 ms", "write 40 ms as 0.04")])
 @virtual
 async def test_a_cell_that_is_no_number_is_named(cell, advice):
