@@ -96,7 +96,7 @@ class Latest(Handle, Generic[T]):
     def __init__(self, source: Source[T]) -> None:
         self._source = source
         self._last = source.read()
-        self._next: Wait[None] | None = None
+        self._next: _Change | None = None
         self.ended: Wait[None] = PassiveWait(source.pump, f"the end of {source.name}")
         _Subscription(source, None, self._end)
 
@@ -111,12 +111,12 @@ class Latest(Handle, Generic[T]):
     def changed(self) -> Wait[None]:
         """Returns a future that is done when the value differs from the last result of ``get()``, or at the end."""
         if self._next is None or self._next.done():
-            self._next = wait = _Change(self._source.pump, f"a change of {self._source.name}")
+            self._next = change = _Change(self._source.pump, f"a change of {self._source.name}")
             if self.ended.done() or self._source.read() != self._last:
-                wait.resolve(None)
+                change.resolve(None)
             else:
-                _Subscription(self._source, wait.happened, wait.happened)
-        return self._next
+                _Subscription(self._source, change.happened, change.happened)
+        return self._next.new_future()
 
     def _end(self, error: BaseException) -> None:
         self.get()  # keeps the last value
@@ -127,10 +127,27 @@ class Latest(Handle, Generic[T]):
 
 
 class _Change(PassiveWait[None]):
-    """The future of ``Latest.changed``. A new value and the end both resolve it."""
+    """The next change of a ``Latest``. A new value and the end both resolve it."""
+
+    def __init__(self, pump: Pump, what: str) -> None:
+        super().__init__(pump, what)
+        self._futures: list[Wait[None]] = []
+
+    def new_future(self) -> Wait[None]:
+        """Returns a future for one caller. A task that is cancelled also cancels the future that it awaits."""
+        future: Wait[None] = PassiveWait(self._pump, self.what)
+        if self.done():
+            future.resolve(None)
+        else:
+            while self._futures and self._futures[-1].done():
+                self._futures.pop()
+            self._futures.append(future)
+        return future
 
     def happened(self, value_or_error: object) -> None:
         self.resolve(None)
+        for future in self._futures:
+            future.resolve(None)
 
 
 def source_of(latest: Latest[T]) -> Source[T]:

@@ -16,6 +16,7 @@ from groupkit.internal.formulas import without_formulas
 from groupkit.plain import PeerId
 from groupkit.runtime.futures import Wait
 from groupkit.runtime.handles import Handle
+from groupkit.runtime.subscriptions import NOT_YET
 
 if TYPE_CHECKING:
     from groupkit.cluster.groups.group import Group
@@ -127,7 +128,8 @@ class Bonds(Handle):
         """Waits until a bond comes up or goes down. The result is this view."""
         member = self._group._member
         wait: Wait[Bonds] = member.future("bonds().changed()", timeout, change=missed_changes.BONDS, prefix="group.")
-        member.changes().bond_changes.add(wait, lambda: self)
+        had_bonds = len(self) > 0  # a kill is reported also if it ends no bond
+        member.changes().bond_changes.add(wait, lambda: self if had_bonds or len(self) else NOT_YET)
         return wait
 
     def __repr__(self) -> str:
