@@ -399,6 +399,9 @@ class Group(HelpfulHandle):
         host.requests.close(("left_group",))
         host.leave(("left_group",))
         host.spec.disk.close()
+        never_voted = host.node.observer and host.node.vote is None and host.id not in (host.spec.config.voters or ())
+        if never_voted and host.safety is not None:  # so it may join again with an empty disk
+            host.safety.wiped(host)
         member.run.touched()
         wait: Wait[None] = Wait(member.run.pump, f"leave() of {host.id}")
         wait.resolve(None)
