@@ -5,7 +5,7 @@ The docstring of ``Network.view`` lists the keys. The peers of users' protocols 
 
 from __future__ import annotations
 
-from itertools import islice
+from itertools import islice, permutations
 from typing import TYPE_CHECKING, Any
 
 from groupkit.plain import attributes
@@ -87,6 +87,9 @@ def _longest_election_timeout(host: RaftHost) -> float:
 
 def _changed_links(world: World) -> dict[tuple[str, str], dict[str, Any]]:
     """Returns the settings of the links that differ from how they were built."""
+    if world.latency is not world.built:  # after ``set_latency``, the links of a new peer differ before their first use
+        for ends in permutations(world.processes, 2):
+            world.peek_link(*ends)
     changed = {}
     for ends, link in (world.links | world.unused_links).items():
         low, high = link.low, link.low + link.span

@@ -104,6 +104,20 @@ async def test_errors_of_first_experiments_show_the_right_call():
         Cluster(5, pre_vote=False, election_timeout=1.0)
     with pytest.raises(TypeError, match=r"unexpected keyword argument 'colour'$"):
         Cluster(5, colour="red")
-    for name, hint in [("network", "the cluster itself"), ("slow", "set_latency")]:
+    for name, hint in [
+        ("network", "the cluster itself"),
+        ("slow", "set_latency"),
+        ("pause", "freeze.*clock.pause"),
+        ("remove", "remove_voter"),
+        ("add", "add_peer"),
+    ]:
         with pytest.raises(AttributeError, match=hint):
             getattr(Cluster(3), name)
+
+
+@virtual
+async def test_the_view_has_the_slow_links_of_a_new_peer():
+    cluster = Cluster(3)
+    cluster.set_latency(0.2)
+    cluster.add_peer("d")
+    assert [wire["latency"] for wire in cluster.view()["wires"].values()] == [(0.2, 0.2)] * 12

@@ -117,8 +117,11 @@ async def test_what_only_a_group_has_is_at_the_group() -> None:
 @virtual
 async def test_errors_name_what_the_clock_or_the_timeline_has_and_setting_a_pace_is_refused() -> None:
     cluster, _ = await led()
-    for name in ("pause", "advance", "now", "pace"):
+    for name in ("advance", "now", "pace"):
         with pytest.raises(AttributeError, match=rf"no attribute '{name}': it is cluster\.clock\.{name}$"):
+            getattr(cluster, name)
+    for name, verb in (("pause", "freeze"), ("resume", "thaw")):
+        with pytest.raises(AttributeError, match=rf"it is cluster\.{verb}\(peer\) .* or cluster\.clock\.{name}\(\)"):
             getattr(cluster, name)
     with pytest.raises(AttributeError, match=r"no attribute 'elections': it is cluster\.timeline\.elections$"):
         cluster.elections()
