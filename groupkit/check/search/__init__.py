@@ -29,5 +29,6 @@ These rules keep the search short. None of them may miss an order; `tests/check/
 
 Start reading at `backtracking.py`, the search itself. `subhistory.py` splits the history, `operation_table.py` numbers
 its operations, and `cached_model.py` asks the model. `lookahead.py` uses the hints, with `needed_states.py`.
-`budget.py` lets the searches of several parts take turns. `state_contents.py` shows whether a model changes a state.
+`budget.py` lets the searches of several parts take turns. `state_contents.py` shows whether a model changes a state,
+and `on_copies.py` whether such a change has decided the verdict.
 """

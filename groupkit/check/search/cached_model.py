@@ -46,6 +46,7 @@ class CachedModel:
         is_ready_made = self._hint is not None
         self._frozen = frozen if is_ready_made else exact
         self._may_inspect = INSPECTED_AT_FIRST
+        self.has_excused_a_change = False  # whether `step` has changed a state in a way that looked like a cache
         self._tokens: dict[int, Token | None] = {}
         self._is_read: Callable[[Any, Any], bool] | None = getattr(model, "is_read", None)
         self.start = self._number(start_of(model))
@@ -127,13 +128,11 @@ class CachedModel:
         state, frozen_state = self.states[number], self._frozen_states[number]
         value_differs = frozen_state is not None and self._frozen(state) != frozen_state
         if value_differs or (before is not None and before.has_changed() and not self._is_cache(before, operation)):
-            raise ValueError(
-                f"{self._name()}.step changed the state it was given, for {operation}; "
-                "let it copy the state, change the copy and return that"
-            )
+            raise changed_state_error(self.model, f", for {operation}")
 
     def _is_cache(self, before: StateBefore, operation: Operation) -> bool:
         """Whether `operation` has changed its state only by filling a cache."""
+        self.has_excused_a_change = True  # if it has not, the caller raises an error
         others = [partial(self._accepts, other) for other in self._examples if other.ret is not None]
         self._may_inspect -= len(others) * len(before.contents)
         return before.has_only_filled_a_cache(partial(self._accepts, operation), others)
@@ -159,6 +158,14 @@ class CachedModel:
 
     def _name(self) -> str:
         return type(self.model).__name__
+
+
+def changed_state_error(model: Model, where: str = "") -> ValueError:
+    """Returns the error for a model whose `step` changes its state in place."""
+    return ValueError(
+        f"{type(model).__name__}.step changed the state it was given{where}; "
+        "let it copy the state, change the copy and return that"
+    )
 
 
 def _looks_swapped(before: Any, ok: Any, after: Any) -> bool:
