@@ -571,6 +571,14 @@ class ReopensItsProposal(paxos.Quiet):
         self.phase = "prepare"
 
 
+@fails("paxos", "one value", "a proposer that is outbid must try again")
+class LeavesItToAHigherProposer(paxos.Paxos):
+    def on_prepare(self, sender, number):
+        if sender != self.id and number > self.promised:
+            self.cancel(self.propose)
+        super().on_prepare(sender, number)
+
+
 @fails("paxos", "one value", "Agreement")
 class IgnoresEarlierValues(paxos.Paxos):
     def on_promise(self, sender, number, accepted, value):
