@@ -160,7 +160,7 @@ class Requests:
             return True
         if operation.answered and operation.number < self._keys_begin.get((operation.outside, client), 0):
             return False
-        if _equal(operation.value, value):
+        if equal_values(operation.value, value):
             return True
         if operation.answered:
             self._keys_begin[operation.outside, client] = len(self.begun)
@@ -191,7 +191,9 @@ class Requests:
         if request.attempt:
             return self.operation_of_attempt.get(request.attempt)
         operation = self.operations.get((False, request.client, request.key))
-        while operation is not None and operation.earlier is not None and not _equal(operation.value, request.value):
+        while (
+            operation is not None and operation.earlier is not None and not equal_values(operation.value, request.value)
+        ):
             operation = operation.earlier
         return operation
 
@@ -234,10 +236,10 @@ class Requests:
 
 
 def _is_among(value: Any, values: tuple[Any, ...]) -> bool:
-    return any(_equal(value, other) for other in values)
+    return any(equal_values(value, other) for other in values)
 
 
-def _equal(value: Any, other: Any) -> bool:
+def equal_values(value: Any, other: Any) -> bool:
     """Whether two requests or results are equal. ``==`` alone fails for NaN, and gives no bool for an array."""
     with suppress(Exception):
         if value == other:

@@ -68,6 +68,7 @@ def notes(search: Search, verdict: str) -> Iterator[str]:
         for peer, state in search.waiting.items():
             shown = ", ".join(f"{name}={value}" for name, value in model.attributes(state).items())
             yield f"{peer} waits with {shown or 'no attributes'}"
+        yield from _broken_by_stop(search)
         yield from overtaken(model, search.way())
         return
     if search.earlier:
@@ -83,13 +84,27 @@ def notes(search: Search, verdict: str) -> Iterator[str]:
         yield from model.growing([*checks, *filter(None, [search.limits.settled])])
 
 
-def doubts(search: Search, used_random: bool) -> Iterator[str]:
-    """Yields the warnings of "holds": what was not tried and can hide a violation, unless the caller excluded it."""
+def _broken_by_stop(search: Search) -> Iterator[str]:
+    """Yields a note if an invariant has held until a peer stayed down, with no other step in between."""
+    way = search.way()
+    if way and way[-1].kind == "stop" and not search.waiting:
+        peer, count = way[-1].peer, len(search.model.peers) - len(search.model.down)
+        yield (
+            f"the invariant held until {peer} stayed down. From then on nodes lacks {peer}, so counts and places such "
+            f"as nodes[0] change. If the invariant needs all peers, begin it with: if len(nodes) < {count}: return "
+            f"True. Or ask for a peer by its name, nodes[{str(peer)!r}]: then it is skipped while that peer is down"
+        )
+
+
+def doubts(search: Search, used_modules: Sequence[str]) -> Iterator[str]:
+    """Yields the warnings of "holds": what was not tried and can hide a violation, unless the caller excluded it.
+
+    ``used_modules`` names the modules from which random numbers were drawn during the search."""
     limits = search.limits
     for text, way_out in search.model.warnings([*limits.invariants, *filter(None, [limits.settled])]).items():
         yield f"{text}. {way_out}"
-    if used_random:
-        yield "the module random was used, and only one result of each draw was tried. Use self.random"
+    for module in used_modules:
+        yield f"the module {module} was used, and only one result of each draw was tried. Use self.random"
     # ``chose_timers``: the caller has passed ``timers=``, if only as 0.
     if not search.chose_timers:
         yield from (f"{text}. Write timers=0 if you mean that" for text in _unused_timers(search))

@@ -8,8 +8,8 @@ one branch or run stores there leaks into the next. Callers raise an error or wa
     outside.changed()               # "votes"
 
 ``Outside`` follows the names in the bytecode of the user's functions. For each variable or attribute (``Place``) that
-it finds, it takes a snapshot with ``content(value, seen)``. That also adds each mutable object in the value to
-``seen``. The functions at the end of this file list the user's code, for callers that inspect its bytecode.
+it finds, it takes a ``Snapshot``, and ``changed`` compares that with a new one. The functions at the end of this file
+list the user's code, for callers that inspect its bytecode.
 """
 
 from __future__ import annotations
@@ -34,6 +34,13 @@ class Place(NamedTuple):
 
     name: str
     read: Callable[[], list[Any]]
+
+
+class Snapshot(NamedTuple):
+    """The values at some places, as they were at one moment."""
+
+    contents: list[Any]  # for each place: a key that is equal as long as nothing in its value changes
+    objects: dict[int, Any]  # by id: each object in the values that can change, at any depth
 
 
 class Outside:
@@ -61,16 +68,15 @@ class Outside:
             if id(value) not in self._visited:
                 self._add(name, name, value, partial(_item, common, name))
         self._places = [place for (name, _), place in self._found.items() if self._may_change(name, place)]
-        seen: dict[Any, Any] = {}
-        self._before = [_content(place, seen) for place in self._places]
-        self.shared.update(seen_objects(seen))
-        self.many = len(seen) > MAX_OBJECTS_PER_EVENT
+        before = _snapshot(self._places)
+        self._before = before.contents
+        self.shared.update(before.objects)
+        self.many = len(before.objects) > MAX_OBJECTS_PER_EVENT
 
     def _may_change(self, name: str, place: Place) -> bool:
         """Whether some function assigns to ``name``, or the value at ``place`` is an object that can change."""
-        seen: dict[Any, Any] = {}
-        _content(place, seen)
-        return name in self._set or len(seen) > 1  # ``seen`` always has the list that ``read`` returns
+        objects = _snapshot([place]).objects
+        return name in self._set or len(objects) > 1  # one of them is only the list that ``place.read`` returns
 
     @property
     def is_constant(self) -> bool:
@@ -79,9 +85,10 @@ class Outside:
 
     def changed(self) -> str:
         """Returns the name of a variable or an attribute that has changed, or ""."""
-        seen: dict[Any, Any] = {}
-        for place, before in zip(self._places, self._before):
-            if _content(place, seen) != before:
+        if not self._places:  # the usual case, after each event of a search
+            return ""
+        for place, before, now in zip(self._places, self._before, _snapshot(self._places).contents):
+            if now != before:
                 return place.name
         return ""
 
@@ -162,16 +169,22 @@ class Outside:
         """
         if not isinstance(value, type | FunctionType | BuiltinFunctionType | ModuleType | property):
             self._found[name, id(read.args[0])] = Place(shown, read)  # type: ignore[attr-defined]
-            if is_dataclass(value):  # ``content`` does not list a frozen one: in a copy, ``self.phase is IDLE`` fails
+            if is_dataclass(value):
+                # A frozen dataclass cannot change, so no snapshot lists it. But it must count as shared: a search
+                # copies all other objects with their node, and ``self.phase is IDLE`` would be false for a copy.
                 self.shared[id(value)] = value
         self._visit(value)
 
 
-def _content(place: Place, seen: dict[Any, Any]) -> Any:
-    try:
-        return content(place.read(), seen)
-    except Exception:  # what cannot be copied, such as a file
-        return repr(place.read())
+def _snapshot(places: Iterable[Place]) -> Snapshot:
+    contents = []
+    seen: dict[Any, Any] = {}  # ``content`` notes here what it has met, so it knows an object that two places hold
+    for place in places:
+        try:
+            contents.append(content(place.read(), seen))
+        except Exception:  # what cannot be copied, such as a file
+            contents.append(repr(place.read()))
+    return Snapshot(contents, seen_objects(seen))
 
 
 def _defaults(function: FunctionType) -> list[Any]:

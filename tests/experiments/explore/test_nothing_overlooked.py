@@ -1,0 +1,122 @@
+"""A search that has left something out says so."""
+
+from functools import partial
+
+import numpy as np
+import pytest
+
+from groupkit import ExploreWarning, Node, Stepping, explore
+
+search = partial(explore, progress=False)
+
+
+class Collects(Node):
+    """a gets the values of the others, in one message or in two, and chooses one as soon as it has both."""
+
+    def __init__(self, choose, together, clears):
+        self.choose, self.together, self.clears = choose, together, clears
+        self.votes, self.value = set(), None
+
+    def on_start(self):
+        if self.together and self.id == "b":
+            self.send("a", "vote", values=["b", "c"])
+        elif not self.together and self.id != "a":
+            self.send("a", "vote", values=[self.id])
+
+    def on_vote(self, sender, values):
+        self.votes.update(values)
+        if len(self.votes) == 2:
+            self.value = self.choose(self.votes)
+            if self.clears:
+                self.votes = set()
+
+
+def last_of(votes):
+    *_, last = votes
+    return last
+
+
+@pytest.mark.parametrize(("together", "clears"), [(False, False), (False, True), (True, False)])
+def test_a_choice_from_a_set_that_the_same_event_has_filled(together, clears):
+    for forbidden in "bc":
+        checks = [lambda nodes, forbidden=forbidden: nodes["a"].value != forbidden]
+        for choose in (last_of, partial(max, key=len)):
+            with pytest.raises(TypeError, match="Collects depends on the order of a set"):
+                search(partial(Collects, choose, together, clears), invariants=checks)
+        assert bool(search(partial(Collects, min, together, clears), invariants=checks)) == (forbidden == "c")
+
+
+def test_a_draw_of_numpy_gives_a_warning():
+    class Draws(Node):
+        def on_client_request(self, request, value):
+            np.random.random()
+
+    with pytest.warns(ExploreWarning, match=r"the module numpy\.random was used"):
+        assert search(Draws, requests={"a": "go"})
+
+
+def test_a_reused_key_gives_a_warning():
+    class Forgets(Node):
+        def on_start(self):
+            self.calls = [("read",), ("write", 1)] if self.id == "a" else []
+            self.on_answer(None, None, None)
+
+        def on_answer(self, sender, key, result):
+            if self.calls:
+                self.send_request("b", self.calls.pop(), key=1)
+
+        def on_client_request(self, request, call):
+            self.answer(request, None)
+
+    with pytest.warns(ExploreWarning, match="the key of an earlier one counts as its retry"):
+        assert search(Forgets, 2, invariants=[lambda nodes, history: len(history) < 2])
+
+
+class Greets(Node):
+    def on_start(self):
+        if self.id == "a":
+            self.send("b", "hello")
+
+    def on_hello(self, sender):
+        pass
+
+
+def test_an_invariant_sees_each_set_of_messages_while_a_peer_is_down():
+    def busy_without_c(nodes, messages):
+        return "c" in nodes or len(messages) > 0
+
+    result = search(Greets, invariants=[busy_without_c], down=1, settled=lambda nodes: True)
+    assert (result.verdict, len(result.steps)) == ("broken", 2)
+
+
+def test_an_invariant_that_a_stop_alone_breaks_gets_advice_that_works():
+    def all_there(nodes):
+        return [node.id for node in nodes] == ["a", "b", "c"]
+
+    result = search(Greets, invariants=[all_there], down=1, settled=lambda nodes: True)
+    assert "nodes lacks a" in str(result) and "if len(nodes) < 3: return True" in str(result)
+    assert search(
+        Greets, invariants=[lambda nodes: len(nodes) < 3 or all_there(nodes)], down=1, settled=lambda nodes: True
+    )
+    assert "nodes lacks" not in str(search(Greets, down=1, settled=all_there))
+
+
+def test_a_step_that_an_invariant_has_failed_with_an_exception_leaves_no_memory():
+    class Setter(Node):
+        value = 0
+
+        def on_client_request(self, request, value):
+            self.value = value
+
+    class Rising:
+        last = 0
+
+        def __call__(self, nodes):
+            before, self.last = self.last, nodes["a"].value
+            return self.last >= before
+
+    play = Stepping(Setter, 1, requests=[("a", None), ("a", 1)], invariants=[Rising()])
+    with pytest.raises(TypeError):
+        play.take("a client asks a for None")
+    play.take("a client asks a for 1")
+    assert (len(play.steps), play.violation) == (1, "")
