@@ -111,6 +111,26 @@ def test_marks_that_would_not_do_what_they_say_are_refused(tmp_path: Path) -> No
     assert "1 passed, 1 error" in printed
 
 
+SAME_SEED = """
+import pytest
+from groupkit import Cluster
+
+@pytest.mark.seeds(3)
+@pytest.mark.parametrize("kind", ["fixed", "default", "given", "workload"])
+async def test_it(seed, kind):
+    cluster = Cluster(1, seed={"default": None, "given": seed}.get(kind, 1))
+    await cluster.clock.advance(1 + seed if kind == "workload" else 1)
+"""
+
+
+@pytest.mark.slow
+def test_the_summary_names_a_test_whose_seeds_make_no_difference(tmp_path: Path) -> None:
+    (tmp_path / "test_own.py").write_text(SAME_SEED, encoding="utf-8")
+    printed = pytest_in(tmp_path, "-W", "error")
+    assert re.findall(r"\[(\w+)\]: all 3 seeds had the same simulation: leave out seed=", printed) == ["fixed"]
+    assert "4 passed" in printed
+
+
 UNNOTICED = """
 import asyncio, pytest
 from groupkit import Cluster, run

@@ -10,6 +10,7 @@ from groupkit.cluster.waits.between_cells import LeaderWait
 from groupkit.cluster.waits.missed_changes import LEADER_OF_CLUSTER, LEADER_OF_PEER, ChangeWait, MissedChangeSearch
 from groupkit.internal.arguments import seconds
 from groupkit.runtime.apps.context import current_app
+from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
 from groupkit.runtime.futures import RevealingWait, Wait, set_timeout
 from groupkit.runtime.reactions import CONDITION
 
@@ -33,7 +34,7 @@ def future(
     that advice, since no person delays their calls.
     """
     after = None if timeout is None else seconds(timeout, "timeout")
-    wait: Wait[Any]
+    wait: RevealingWait[Any]
     if search is None or current_app.get() is not None:
         wait = RevealingWait(run.pump, what, CONDITION)
     else:
@@ -44,4 +45,6 @@ def future(
     if after is not None:
         text = f"{what}: nothing within {after:g} virtual seconds"
         set_timeout(run.pump, wait, after, lambda: TimeoutError(f"{text}; {describe()}"))
+        if current_app.get() is None:  # a fault may end an app before its ``await``
+            oversights.must_look(wait)
     return wait

@@ -1,4 +1,4 @@
-"""What a test has not looked at: failed storms, failed tasks, violations, and an ``advance`` that was not awaited.
+"""What a test has not looked at: failed storms, failed tasks, violations, and waits that were not awaited.
 
 Such a test passes although something went wrong. For example, it has ``storm(...)`` in place of ``assert storm(...)``.
 A *storm* is a run with random faults, and a *violation* is a broken safety property or invariant.
@@ -12,9 +12,12 @@ from __future__ import annotations
 import asyncio
 import gc
 from collections.abc import Callable, Iterator
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.runtime import asyncio_internals
+
+if TYPE_CHECKING:
+    from groupkit.runtime.futures import RevealingWait
 
 MOST_WAITS: Final = 10  # earlier calls that ``must_end`` keeps
 
@@ -74,6 +77,7 @@ class Oversights:
         self._results: dict[int, tuple[object, str]] = {}  # by id: the unused results of ``failed``, with their texts
         self._unread = UnreadErrors()
         self._waits: list[tuple[asyncio.Future[None], str]] = []  # of ``must_end``, with their calls
+        self._conditions: list[RevealingWait[Any]] = []  # of ``must_look``
         self._last_checks: dict[Callable[[], Iterator[str]], None] = {}  # an ordered set
 
     def failed(self, result: object, text: str) -> None:
@@ -104,6 +108,13 @@ class Oversights:
             dropped = [(earlier, its_call) for earlier, its_call in self._waits if _is_dropped(earlier)]
             self._waits = [*dropped[:MOST_WAITS], (wait, call)]
 
+    def must_look(self, wait: RevealingWait[Any]) -> None:
+        """Notes the future of a condition with a timeout. ``report`` warns unless it has held, or the test has looked.
+
+        This keeps the future alive. Otherwise its condition would no longer be checked once the test has dropped it."""
+        if self._marked:
+            self._conditions = [*[earlier for earlier in self._conditions if earlier.is_overlooked()], wait]
+
     def watch_tasks(self, loop: asyncio.AbstractEventLoop) -> None:
         """Collects the unread exceptions of the tasks on this new loop."""
         if self._marked:
@@ -123,6 +134,9 @@ class Oversights:
         for wait, call in self._waits:
             if _is_dropped(wait):
                 yield f"{call} had not ended when the test did: await it, or use run_sync(...) in a test without async"
+        for condition in self._conditions:
+            if condition.is_overlooked():
+                yield f"{condition.what} has not happened, and its timeout did not fail the test: await it"
 
 
 def _is_dropped(wait: asyncio.Future[None]) -> bool:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, TextIO
 
 if TYPE_CHECKING:
     from groupkit.runtime.diagnostics.pending_errors import PendingError
+    from groupkit.runtime.diagnostics.seed_use import SeedUse
 
 
 @dataclass
@@ -21,6 +22,7 @@ class SeedRun:
     warned: set[str]  # the subjects of the test's ``OversightWarning``s, with this seed or an earlier one
     raised: bool = False  # whether the test or a fixture has raised an error, also an expected one (xfail)
     errors: list[PendingError] = field(default_factory=list)  # the first that is still pending fails the test
+    use: SeedUse | None = None  # how its clusters use the seed; None once two runs of the test have differed
 
 
 in_storm = ContextVar("groupkit_in_storm", default=False)  # the plugin leaves its logs to the storm's report

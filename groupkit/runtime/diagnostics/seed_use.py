@@ -3,7 +3,7 @@
 A *sweep* runs a user's scenario with many seeds. Two mistakes defeat that: ``Cluster(seed=7)`` in the scenario, and
 ``random_faults()`` without a seed. ``experiments/sweep/runs.py`` puts a new ``SeedUse`` into ``seed_use`` for each run,
 and each new network (or cluster) calls ``add``. The sweep warns if all seeds give the same ``fingerprint``, or if
-several have ``default_faults``.
+several have ``default_faults``. The pytest plugin has one in its ``SeedRun``, for a line in the summary.
 """
 
 from __future__ import annotations

@@ -1,0 +1,42 @@
+"""A marked test is told of a wait with a timeout that has not happened, unless it has looked at that wait."""
+
+from contextlib import suppress
+from itertools import product
+
+import pytest
+
+import groupkit
+from groupkit import Cluster
+from groupkit.runtime.diagnostics.overlooked_by_tests import oversights
+
+WAITS = {  # with whether each happens
+    "holds": (lambda cluster: cluster.when().holds(lambda nodes: False, timeout=2), False),
+    "leader_changed": (lambda cluster: cluster.when().leader_changed(timeout=2), False),
+    "changed": (lambda cluster: cluster.when().changed(timeout=0.001), False),
+    "reaches": (lambda cluster: cluster["a"].group.when().committed().reaches(9, timeout=2), False),
+    "converged": (lambda cluster: cluster.when().converged(timeout=2), True),
+}
+
+
+@pytest.mark.parametrize("name", WAITS)
+def test_only_a_wait_that_nobody_has_looked_at_is_reported(name):
+    make, happens = WAITS[name]
+
+    async def test(look, seconds):
+        async with Cluster(3, seed=1) as cluster:
+            await cluster.when().converged()
+            wait = make(cluster)
+            cluster.set_loss(0.01)  # a call from outside checks all waits again
+            if look == "await":
+                with suppress(TimeoutError):
+                    await wait
+            elif look:
+                getattr(wait, look)()
+            del wait
+            await cluster.clock.advance(seconds)
+
+    for look, seconds in product(["", "await", "done", "cancel"], [0, 3]):
+        oversights.reset(in_test=True, marked=True)
+        groupkit.run(test, look, seconds)
+        texts = list(oversights.report())
+        assert [name in text and "await it" in text for text in texts] == [True] * (not look and not happens), look
