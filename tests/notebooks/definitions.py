@@ -42,4 +42,4 @@ def is_data(statement):
     if isinstance(statement.value, ast.IfExp) and "verdict" in ast.unparse(statement.value.test):
         return True  # the choice between the student's class and the solution
     used = {node.id for node in ast.walk(statement.value) if isinstance(node, ast.Name)}
-    return used <= {"Op", "READ", "write", "range", "number"}
+    return used <= {"Op", "READ", "write", "range", "number", "ConsensusConfig"}

@@ -23,7 +23,9 @@ from tests.notebooks.test_notebooks import PASSED, is_a, solution_of
 
 # Each task that asks for code, as (lesson, number of the task). Its mutants that pass, and why they are right.
 SURVIVORS = {
-    (3, 0): {},
+    (3, 0): {"await group.feed(order) -> group.feed(order)": "the order is submitted at the call"},
+    (3, 1): {},
+    (3, 2): {},
     (6, 0): {},
     (7, 0): {},
     (9, 0): {},
@@ -60,10 +62,24 @@ ONLY_IF_NEEDED = f"""if len(set(self.got.values())) == 1:
             return self.answer(self.request, self.result)
         {PUT}"""
 BOTH_AT_ONCE = "await group.change_voters(add=[spare], remove=[dead])"
+FAILED = '(reads["outcome"] != "answered").mean()'
+LOST_IS_CLOSED = """except CommandError as error:
+        if not isinstance(error, TimeoutError):
+            return 'closed'"""
 STYLES = [
-    (3, 0, READ_AFTER, "while group.status().committed < index:\n        await group.when().committed().advanced()"),
-    (3, 0, READ_AFTER, "while group.status().committed < index:\n        await group.when().changed()"),
-    (3, 0, READ_AFTER, 'await group.query(Counter.Value(), "strong")'),
+    (3, 0, "group.is_online()", "group.status().online"),
+    (3, 0, "await group.feed(order)", "group.execute(order)"),
+    (3, 1, "timeout=2", "timeout=3"),
+    (3, 1, "timeout=2", "timeout=0.5"),
+    (3, 1, "except CommandError:", LOST_IS_CLOSED),
+    (3, 1, "except CommandError:", "except Exception:"),
+    (3, 2, READ_AFTER, "while group.status().committed < index:\n        await group.when().committed().advanced()"),
+    (3, 2, READ_AFTER, "while group.status().committed < index:\n        await group.when().changed()"),
+    (3, 2, READ_AFTER, 'await group.query(KeyValue.Items(), "strong")'),
+    (4, 3, FAILED, '1 - (reads.outcome == "answered").mean()'),
+    (4, 3, FAILED, """len(reads.query("outcome != 'answered'")) / len(reads)"""),
+    (4, 3, FAILED, 'round(reads["outcome"].isin(["offline", "timed out"]).mean(), 2)'),
+    (4, 3, FAILED, 'reads["latency"].isna().sum() / len(reads)'),
     (6, 0, REMEMBER, LAST_OF_EACH_CLIENT),
     (6, 0, "(request.client, request.key)", 'f"{request.client}-{request.key}"'),
     (7, 0, CONFIRMED, ALL_UP_TO_IT),

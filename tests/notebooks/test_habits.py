@@ -16,7 +16,7 @@ from tests.notebooks.test_notebooks import LESSONS
 HANGS = 180  # seconds; the slowest cell needs a few
 # Words of a lesson, and what the reader does then in the dashboard of `cluster`. Nothing of it is undone.
 CLICKS = {
-    r"press \*(write|add 1)\*": "click('write', peer=None)",
+    r"press \*(write|order rice)\*": "click('write', peer=None)",
     r"choose the pace": "click('pace', pace=0.1)",
     r"click on (the leader|a peer)\W[^.]*to (stop|kill)": "cause('kill', leader())",
     r"click on (`b`|a peer)": "cause('kill', 'b')",

@@ -13,6 +13,7 @@ from groupkit import Counter
 from groupkit.timeline.pictures.health import HURT
 from groupkit.timeline.pictures.still import health_of
 from tests.helpers import virtual
+from tests.notebooks.definitions import definitions
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
 
 pytestmark = pytest.mark.slow
@@ -241,14 +242,20 @@ async def test_02_a_split_vote(pause):
 @virtual
 async def test_02_faults_cost_only_liveness(pause):
     reader, cluster = await begin(2, pause)
-    reader.reads("**Look for** a red band", "The write fails, but there is no violation")
+    reader.reads("**Look for** a red band", "The write times out, but there is no violation")
     for _ in TWICE:
         start = cluster.clock.now
         await reader.run("random_faults(")
         assert cluster.timeline.outages()["start"].max() > start
+    reader.reads("Two logs still have the entry, and the next leader commits it")
     for _ in TWICE:
         await reader.run("cluster.violations")
-        assert re.fullmatch(r"The write fails: \w+\nviolations: 0\n", reader.printed)
+        before = max(counters(cluster))
+        assert reader.printed == f"counter: {before}\nThe client gives up: OutcomeUnknownTimeout\nviolations: 0\n"
+        assert cluster.timeline.entries()["copies"].iloc[-1] == 2
+        for _ in TWICE:
+            await reader.run("restart(stopped")
+            assert reader.printed == f"counter: {before + 1000}\n"
 
 
 async def commits_with(cluster, kept):
@@ -292,37 +299,33 @@ async def test_02_the_question_needs_eight_cuts_or_seven_with_an_old_log(stride)
 
 @each_pause
 @virtual
-async def test_03_each_wait_shows_what_was_predicted(pause):
+async def test_03_the_quick_shop_confirms_an_order_that_is_lost(pause):
     reader, cluster = await begin(3, pause)
-    reader.reads("so it is not `online`", "It ends at once")
     for _ in TWICE:
         await reader.run("when().online()")
-        assert re.match(r"online: False, waited (?!0\.00).*\nonline: True, waited 0\.00 s", reader.printed)
+        assert reader.printed == "online: False\nonline: True\n"
 
-    reader.reads("At that moment `b` knows no leader", "A healthy group keeps its leader")
-    await reader.run("def prepare")
+    reader.reads('"confirmed", but only the bread stays', "The tea is only in the log of `c`")
+    for fragment in ("def my_shop", "def check_shop", "def quick_shop"):
+        await reader.run(fragment)
     for _ in TWICE:
-        await reader.run("when().changed()")
-        assert reader.printed == f"first: term {cluster['c'].group.term()} leader None\nthen: c leads\n"
-        await reader.run("timeout=1")
-        assert "nothing within 1 virtual seconds" in reader.printed
+        await reader.run("cluster.isolate(")
+        assert reader.printed == "tea: confirmed\norders: bread\n"
+    tea = cluster.timeline.entries().query("command.str.contains('tea')")
+    assert tea["outcome"].tolist() == ["discarded"] * 2 and tea["discarded_by"].tolist() == ["c"] * 2
 
-    reader.reads("Not yet. `b` learns of the commit only from a later message")
-    for value in TWICE:
+    reader.names.update(my_shop=definitions(3)["safe_shop"], verdict="Right")
+    await reader.run("cluster.isolate(")
+    assert reader.printed == "tea: unknown\norders: bread\n"
+
+    reader.reads("Not yet. It applies an entry only when a later message")
+    for before, after in [(None, 1), (1, 2)]:
         await reader.run("async for status")
         index = int(reader["index"])
         assert reader.printed.splitlines()[-2:] == [
-            f"log: {index}, committed: {index - 1}, counter: {value}",
-            f"log: {index}, committed: {index}, counter: {value + 1}",
+            f"log: {index}, committed: {index - 1}, milk: {before}",
+            f"log: {index}, committed: {index}, milk: {after}",
         ]
-
-    reader.reads("It stays online for more than a second", "The 1000 is not in the counter")
-    for value in (3, 4):
-        await reader.run("cluster.isolate(")
-        assert re.fullmatch(r"online after the cut: True\noffline after [1-9]\.\d s\n", reader.printed)
-        await reader.run("cluster.heal()")
-        assert reader.printed == f"the counter of c is {value}\n"
-    assert cluster.timeline.entries().query("command.str.contains('1000')")["outcome"].tolist() == ["discarded"] * 2
 
 
 @each_pause

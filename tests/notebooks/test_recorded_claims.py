@@ -45,11 +45,11 @@ async def test_04_an_outage_costs_an_election_timeout():
 @virtual
 async def test_04_who_falls_behind_and_who_can_win():
     reader, run = await bad_day()
-    reader.reads("`a` and `e` during the partition", "They catch up as soon as it ends", "more than 50 writes")
+    reader.reads("`a` and `e` during the partition", "They catch up as soon as it ends", "about 50 writes")
     start, end = run.faults().query("verb == 'partition'").iloc[0][["time", "end"]]
     lag = run.status().lag
     most = lag.loc[start:end].max()
-    assert most[["a", "e"]].min() > 50 and most[["b", "c", "d"]].max() <= 5
+    assert 45 < lag.loc[25, "a"] < 55 and most[["a", "e"]].min() > 45 and most[["b", "c", "d"]].max() <= 5
     assert lag.loc[end + 0.5 :].max().max() <= 5
 
     reader.reads("At its restart, the index of `d` falls to 0", "it is a follower since its restart")
@@ -67,6 +67,18 @@ async def test_04_who_falls_behind_and_who_can_win():
             winners.add(other.leader())
             assert not other.violations
     assert winners <= {"c", "d"}
+
+
+@virtual
+async def test_04_a_customer_who_waits_sends_fewer_reads():
+    reader, _ = await bad_day()
+    reader.reads("`a` was cut off twice as long as `d` was down, but has fewer failures")
+    run = await reader["bad_day"](reads=1)
+    reads, faults = run.queries(), run.faults().set_index("verb")
+    assert (faults["end"] - faults["time"])[["kill", "partition"]].round().tolist() == [5, 10]
+    failed = (reads["outcome"] != "answered").groupby(reads["origin"], observed=True)
+    assert 0 < failed.sum()["a"] < failed.sum()["d"] and failed.mean()["a"] < failed.mean()["d"]
+    assert "pending" not in set(reads["outcome"]) and failed.size()["a"] < failed.size()["d"]
 
 
 @virtual
