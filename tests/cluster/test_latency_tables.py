@@ -135,3 +135,16 @@ async def test_links_are_called_too_slow_only_if_no_leader_comes(cases):
             await cluster.clock.advance(60)
         verdicts.add((too_slow, cluster.timeline.leadership().empty))
     assert {(True, True), (False, False)} <= verdicts and (True, False) not in verdicts
+
+
+@pytest.mark.parametrize("fault", ["kill", "freeze", "isolate"])
+@virtual
+async def test_quick_links_are_not_blamed_for_a_lost_majority(fault):
+    async with Cluster(5, seed=1) as cluster:
+        write = cluster["a"].group.execute("x")
+        for peer in "bc":
+            getattr(cluster, fault)(peer)
+        cluster.kill("a")
+        with pytest.raises(CommandError) as failure:
+            await write
+        assert "latenc" not in str(failure.value) + why_no_progress(cluster)

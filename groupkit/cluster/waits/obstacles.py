@@ -140,6 +140,8 @@ def slow_links(hosts: Sequence[RaftHost], outcome: str) -> str:
         near = [other for other in running if other is host or _least_round_trip(host, other) <= longest]
         if host.process.write_time or can_lead(host, near):  # a slow disk delays the timer, too
             return ""
+    if no_majority(hosts, outcome):  # then quicker links would not help
+        return ""
     timeout = running[0].spec.config.election_timeout
     return (
         f"votes take longer than the election timeout of {timeout:g} s, so {outcome}: "
