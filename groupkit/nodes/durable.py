@@ -12,17 +12,19 @@ To copy a long log deeply after every handler would be slow. So ``_copy`` tries 
 
 1. A *flat* container, whose items are immutable, needs only a shallow copy.
 2. Of a list of mutable entries that has only grown, only the new entries are copied. ``_Log`` checks that quickly.
-3. Otherwise the value is compared with the disk's, and copied whole if it differs.
+3. A long dict is cut into pieces, and only the pieces that have changed are copied (``_LongDict``).
+4. Otherwise the value is compared with the disk's, and copied whole if it differs.
 """
 
 from __future__ import annotations
 
 import gc
+from collections import defaultdict
 from collections.abc import Callable
 from contextlib import suppress
 from copy import deepcopy
-from itertools import chain
-from operator import is_
+from itertools import chain, compress
+from operator import is_, is_not
 from typing import Any, Final
 
 from groupkit.nodes.node import Node
@@ -32,6 +34,7 @@ from groupkit.plain.sameness import certainly_same, same_value
 from groupkit.plain.states import States
 
 PICKLE: Final = "(pickle)"
+PIECE: Final = 16  # items of a dict that are copied again if one of them changes
 
 
 class Durable:
@@ -43,6 +46,7 @@ class Durable:
         self._names = names
         self._flat: dict[str, Any] = {}  # by name: the last copy for which ``_is_flat`` holds
         self._logs: dict[str, _Log] = {}  # by name: the last copy of a list that has only grown
+        self._dicts: dict[str, _LongDict] = defaultdict(_LongDict)  # by name
         self._states = States(node, [getattr(node, name) for name in names])
         self.save(node, {})  # a trial write, so that an attribute that cannot be stored raises now
 
@@ -72,7 +76,12 @@ class Durable:
         if log is not None and log.copy is old and log.has_only_grown(value):  # case 2
             log.extend(old + plain_copy(value[len(old) :]), value)
             return log.copy
-        # Case 3. A list that begins with the disk's entries keeps their copies.
+        if type(value) is dict and len(value) > PIECE:  # case 3
+            copy: Any = self._dicts[name].copy_of(value)
+            if self._dicts[name].is_flat:
+                self._flat[name] = copy
+            return copy
+        # Case 4. A list that begins with the disk's entries keeps their copies.
         if type(old) is list and type(value) is list and certainly_same(old, value[: len(old)]):
             copy = old + plain_copy(value[len(old) :])
             if log is None or log.complete:  # prepare case 2, unless ``_Log`` could not track this list before
@@ -143,6 +152,11 @@ class _Log:
         self._repeating: list[dict[Any, Any]] = []  # the dicts with a repeated value
         self._keys: list[Any] = []  # the keys of ``_repeating`` when they were saved, in order
 
+    @property
+    def is_flat(self) -> bool:
+        """Whether all entries are immutable."""
+        return self.complete and not self._containers
+
     def has_only_grown(self, value: Any) -> bool:
         """Whether the list ``value`` certainly begins with the entries of ``copy``."""
         if not (self.complete and type(value) is list and all(map(is_, value, self._entries))):
@@ -157,9 +171,10 @@ class _Log:
 
     def extend(self, copy: list[Any], value: list[Any]) -> None:
         """Begins to track the new entries of the node's list ``value``. ``copy`` is its new copy on the disk."""
-        found = value[len(self.copy) :]
+        added = value[len(self.copy) :]
+        found = list(compress(added, map(is_not, added, copy[len(self.copy) :])))  # an immutable one is its own copy
         self.copy = copy
-        self._entries += found
+        self._entries += added
         for part in found:  # grows while it is read
             if type(part) in (dict, list, set):
                 self._containers.append(part)
@@ -172,6 +187,33 @@ class _Log:
                 found += part
             elif type(part) not in PLAIN and not is_immutable(part):
                 self.complete = False
+
+
+class _LongDict:
+    """Copies a dict that mostly stays the same, such as the slots of Multi-Paxos. Each piece of it is a ``_Log``."""
+
+    def __init__(self) -> None:
+        self._pieces: list[_Log] = []  # their entries are keys and values in turn
+
+    @property
+    def is_flat(self) -> bool:
+        """Whether all values of the last copy are immutable."""
+        return all(piece.is_flat for piece in self._pieces)
+
+    def copy_of(self, value: dict[Any, Any]) -> dict[Any, Any]:
+        """Returns a copy of ``value``. It shares the pieces that have not changed with the last copy."""
+        parts = list(chain.from_iterable(value.items()))
+        former, self._pieces = iter(self._pieces), []
+        copies: list[Any] = []
+        for start in range(0, len(parts), 2 * PIECE):
+            entries, piece = parts[start : start + 2 * PIECE], next(former, None)
+            if piece is None or not (piece.has_only_grown(entries) or certainly_same(piece.copy, entries)):
+                piece = _Log()
+            if len(entries) > len(piece.copy):
+                piece.extend(piece.copy + plain_copy(entries[len(piece.copy) :]), entries)
+            self._pieces.append(piece)
+            copies += piece.copy
+        return dict(zip(copies[::2], copies[1::2]))
 
 
 def _has_shared_object(values: list[Any]) -> bool:

@@ -115,6 +115,39 @@ def test_a_disk_has_each_change_of_a_long_log(seed):
         assert described(disk["log"]) == described(node.log) and described(before) == expected
 
 
+@pytest.mark.parametrize("seed", range(8))
+def test_a_disk_has_each_change_of_a_long_dict(seed):
+    random, node, disk = Random(seed), types.SimpleNamespace(slots=dict.fromkeys(map(str, range(30)), (1, "a"))), {}
+    durable = Durable(node, ("slots",))
+    leaves = [1, True, 0.0, (1, "a"), (True, "a")]
+    leaves += [{}, [1, 1], {"x": 1, "y": 1}, ([1], 1), {1}] if seed % 2 else []
+    leaves += [bytearray(b"x"), collections.OrderedDict(x=1)] if seed % 4 == 1 else []
+    for _ in range(40):
+        before, expected = dict(disk), described(disk)
+        key, way = str(random.randrange(50)), random.random()
+        if way < 0.5:
+            node.slots[key] = copy.deepcopy(random.choice(leaves))
+        elif way < 0.6 and key in node.slots:
+            del node.slots[key]
+        else:
+            changed(random, node.slots)
+        assert described(disk) == expected
+        durable.save(node, disk)
+        assert described(disk["slots"]) == described(node.slots) and described(before) == expected
+
+
+def test_one_change_of_a_long_dict_copies_few_values():
+    node, disk = types.SimpleNamespace(slots={slot: [slot] for slot in range(1000)}), {}
+    durable = Durable(node, ("slots",))
+    durable.save(node, disk)
+    before = disk["slots"]
+    node.slots[500].append(1)
+    node.slots[1000] = []
+    durable.save(node, disk)
+    assert disk["slots"] == node.slots
+    assert sum(disk["slots"][slot] is not value for slot, value in before.items()) < 50
+
+
 @pytest.mark.parametrize("seed", range(5))
 def test_values_are_the_same_exactly_if_all_their_parts_are(seed):
     random = Random(seed)
