@@ -6,15 +6,32 @@ A *storm* is a run with random faults from a seed. Its *plan* lists the actions 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from groupkit.cluster.actions import EVERYBODY, LEADER
+from groupkit.cluster.actions import EVERYBODY, LEADER, do
+from groupkit.cluster.as_python import as_python
+from groupkit.cluster.network import run_of
+from groupkit.sim.links import newest_in_flight
 from groupkit.timeline.verbs import DESCRIPTIONS, undo
+
+if TYPE_CHECKING:
+    from groupkit.cluster.cluster import Cluster
 
 CLIENT_VERBS: Final = ("submit", "query", "request")
 
 Call = tuple[Any, ...]  # (verb, *arguments); ``cluster/actions.py`` lists the verbs
 RawAction = tuple[Any, ...]  # (time, verb, *arguments) as a plain tuple; ``as_actions`` makes it a ``StormAction``
+
+
+class NewestMessage(NamedTuple):
+    """In an action such as "delay_message": the newest message of this ``kind`` on its way from ``src`` to ``dst``.
+
+    The number of a message would not do, since it changes when shrinking leaves out an earlier action.
+    """
+
+    src: str
+    dst: str
+    kind: str
 
 
 class StormAction(tuple[Any, ...]):
@@ -66,6 +83,22 @@ class StormAction(tuple[Any, ...]):
             case ("query" | "request", _, value):
                 return (value,)
         return ()
+
+    def do(self, cluster: Cluster) -> Any:
+        """Does the action now, and returns the result of its call."""
+        match self.call:
+            case (verb, NewestMessage() as message, *more):
+                number = newest_in_flight(run_of(cluster).world, *message)
+                return do(cluster, verb, number, *more) if number else None
+        return do(cluster, *self.call)
+
+    def as_python(self) -> str:
+        """Returns the line of Python that does the action with the cluster ``c``."""
+        match self.call:
+            case (verb, NewestMessage() as message, *more):
+                numbers = f"[m.number for m in c.in_flight() if (m.src, m.dst, m.kind) == {tuple(message)!r}]"
+                return f"if sent := {numbers}: c.{verb}({', '.join(['max(sent)', *map(repr, more)])})"
+        return as_python(*self.call, cluster="c")
 
     def __reduce__(self) -> tuple[Any, ...]:
         return tuple, (tuple(self),)

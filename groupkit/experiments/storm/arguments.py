@@ -20,7 +20,7 @@ def check_arguments(given: Mapping[str, Any], with_nodes: bool) -> None:
         misplaced = ["machine", "commands", "queries", "quorum", "rules"]
         advice = "groupkit's own Raft: leave it out with node="
     else:
-        misplaced = ["requests", "settled"]
+        misplaced = ["requests", "settled", "deep"]
         advice = "protocols of your own: give node="
     for name in misplaced:
         if (value := given[name]) is not None:

@@ -29,7 +29,7 @@ from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm import storm
 from groupkit.experiments.storm.apps import NO_APP
 from groupkit.experiments.storm.hash_seeds import own_hash_seed
-from groupkit.experiments.storm.recovery import answer_counts, checked_text
+from groupkit.experiments.storm.reached import Reached, checked_text, reached_by, total
 from groupkit.experiments.storm.report import report, with_variable
 from groupkit.experiments.storm.unchecked import ONLY_WRITES, cannot_fail, needs_history
 from groupkit.experiments.storm.user_files import load_file
@@ -55,17 +55,16 @@ class StormTask(NamedTuple):
     path: str  # of the user's file
     subject: str  # the name of the class to run
     names: dict[str, str]  # what the user named for each of ``FUNCTIONS``; without a name, the file may define it
-    options: dict[str, Any]  # peers, seconds and faults
+    options: dict[str, Any]  # peers, seconds, faults, and deep if it is set
 
 
 class SeedResult(NamedTuple):
-    """The part of a ``Storm`` that a worker process sends back, with its time and its counts of requests."""
+    """The part of a ``Storm`` that a worker process sends back, with its time and its counts."""
 
     seed: int
     harm: str  # what went wrong; "" if the storm held
     seconds: float  # of wall time
-    answered: int  # requests
-    asked: int
+    reached: Reached
     note: str  # what the storm has left out, or ""
     doubt: str  # why a pass proves little, with one reason in each line; or ""
     invariants: tuple[str, ...]  # their names, also those of the default ones
@@ -103,6 +102,8 @@ def main(arguments: Sequence[str]) -> int:
             parser.error(f"there is no folder for {file!r}")
     names = {name: getattr(given, name) for name in FUNCTIONS if getattr(given, name)}
     options = {"peers": given.peers, "seconds": given.seconds, "faults": given.faults and given.faults.split(",")}
+    if given.deep:
+        options["deep"] = True
     task = StormTask(os.path.abspath(path), subject if path != given.file else "", names, options)
     begun = time.monotonic()
     try:
@@ -147,6 +148,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--peers", type=int, help="how many")
     parser.add_argument("--seconds", type=float, help="how long the faults last, in virtual time")
     parser.add_argument("--faults", metavar="A,B", help="the kinds of faults, such as crash,partition")
+    parser.add_argument("--deep", action="store_true", help="aim the faults: finds more in replicated protocols")
     parser.add_argument("--json", metavar="FILE", help="write the results to this file, too")
     parser.add_argument("--junit", metavar="FILE", help="the same as JUnit's XML")
     return parser
@@ -173,9 +175,9 @@ def _run_one(task: StormTask, seed: int) -> SeedResult:
     begun = time.monotonic()
     result = _storm(task, seed, shrink=False)
     seconds = time.monotonic() - begun
-    answered, asked = answer_counts(result.cluster)
+    reached = reached_by(result.cluster, result.plan.latency)
     harm, invariants = result.harm, tuple(map(name_of, result.plan.invariants))
-    return SeedResult(seed, harm, seconds, answered, asked, result.note, result.doubt, invariants, result.check)
+    return SeedResult(seed, harm, seconds, reached, result.note, result.doubt, invariants, result.check)
 
 
 def _shrink_in_worker(task: StormTask, seed: int) -> Failure:
@@ -198,7 +200,9 @@ def _command(task: StormTask, seed: int) -> str:
     """Returns the command that runs the storm of this one seed."""
     words = ["groupkit", "storm", f"{short_path(task.path)}:{task.subject}", "--seeds", f"{seed}-{seed}"]
     for name, value in {**task.names, **task.options}.items():
-        if value is not None:
+        if value is True:
+            words.append(f"--{name}")
+        elif value is not None:
             words += [f"--{name}", ",".join(value) if isinstance(value, list) else str(value)]
     return subprocess.list2cmdline(words) if os.name == "nt" else shlex.join(words)
 
@@ -285,7 +289,7 @@ def _summary(task: StormTask, results: Sequence[SeedResult]) -> CheckSummary:
     given, defined = _arguments(task), _names_in(load_file(task.path))
     checks, with_nodes, with_apps = given.get("invariants", []), "node" in given, "setup" in given
     invariants = results[0].invariants
-    answered, asked = sum(result.answered for result in results), sum(result.asked for result in results)
+    answered, asked, *_ = total([result.reached for result in results])
     errors = list(_misnamed({"invariants": checks, **given}, defined))
     warnings = sorted({result.note for result in results if result.note})
     warnings += cannot_fail(checks, _class_to_run(task))  # a guess, so no error
@@ -325,10 +329,12 @@ def _table(
     """Returns what the command prints: the seeds that failed, and the report of the first one."""
     subject = f"{task.subject} ({os.path.basename(task.path)})"
     failed = [result for result in results if result.harm]
-    counts = checked_text(checked.invariants, checked.answered, checked.asked)
+    counts = checked_text(checked.invariants, total([result.reached for result in results]))
     if not failed and checked.errors:
         return f"{len(results)} storms over {subject} ran, but checked too little to pass.\n{counts}"
     if not failed:
+        if issubclass(_class_to_run(task), Node) and "deep" not in task.options:
+            counts += "\nFor a replicated protocol, --deep finds more mistakes."
         return f"All {len(results)} storms over {subject} held, in {seconds:.1f} s.\n{counts}"
     # The shrunk run may fail at another time or peer. Show its text, so that the first row agrees with the report.
     failed[0] = failed[0]._replace(harm=failure.harm or failed[0].harm)

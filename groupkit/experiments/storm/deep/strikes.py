@@ -1,0 +1,160 @@
+"""The faults with which a round of a deep storm begins. They use only the kinds of faults that the storm allows."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from random import Random
+from typing import TYPE_CHECKING, Final
+
+from groupkit.experiments.storm.actions import Call, NewestMessage, RawAction
+from groupkit.experiments.storm.faults import FEWEST_PEERS, FEWEST_PEERS_TO_CUT, NODE_FAULTS, ON_REQUEST, Span
+
+if TYPE_CHECKING:
+    from groupkit.experiments.storm.deep.rounds import Round
+    from groupkit.experiments.storm.deep.steps import Step
+    from groupkit.nodes.host import NodeHost
+
+# The kinds of faults that each way to cut off a victim needs. Links that lose everything are a partition, too.
+NEEDED_KINDS: Final = {
+    "partition": {"partition"},
+    "silence": {"partition", "loss"},
+    "crash": {"crash"},
+    "freeze": {"freeze"},
+}
+ORDINARY_FAULTS: Final = {**NODE_FAULTS, **ON_REQUEST}
+ON_REQUEST_SHARE: Final = 0.25  # of the rounds, for kinds such as "slow disk", which a storm has only if they are named
+LOST_SHARE: Final = 0.7  # of the last messages of a silenced victim
+
+
+class Strikes:
+    """Chooses the faults of the rounds of one run.
+
+    ``side`` has the peers that are cut off, the victim first. ``used`` has the kinds of faults so far.
+    """
+
+    def __init__(self, hosts: dict[str, NodeHost], kinds: Sequence[str], latency: tuple[float, float]) -> None:
+        self._hosts, self._latency = hosts, latency
+        fewest = {**FEWEST_PEERS, **FEWEST_PEERS_TO_CUT, **dict.fromkeys(ON_REQUEST, 1)}
+        self.kinds = [kind for kind in kinds if len(hosts) >= fewest.get(kind, 2)]
+        self.used: set[str] = set()
+        self.side: list[str] = []
+        self._repairs: list[Call] = []  # they end the faults of the present round
+
+    def repair(self) -> list[Call]:
+        """Returns the calls that end the faults of the last round."""
+        repairs, self._repairs, self.side = self._repairs, [], []
+        return repairs
+
+    def begin(self, tactics: Round, last: Step, random: Random, now: float, scale: float) -> list[RawAction]:
+        """Returns the actions that end the last round's faults, and begin those of a round with these ``tactics``.
+
+        ``last`` is the step that has ended the last round, and ``scale`` the protocol's time scale in seconds.
+        """
+        former = self.side
+        calls = self.repair()
+        fault = self._allowed_fault(tactics.fault, random)
+        if fault not in NEEDED_KINDS:
+            return [*[(now, *call) for call in calls], *self._ordinary(fault, random, now, scale)]
+        self.used |= NEEDED_KINDS[fault]
+        victim = former[0] if tactics.same_victim and former else last.peer
+        self.side = [victim]
+        if tactics.company and fault in ("partition", "silence"):
+            self.side += self._company(victim, former, random)
+        if fault == "partition" and ("heal",) in calls:  # a partition takes the place of the last one
+            calls.remove(("heal",))
+        calls += self._cut_off(fault)
+        if fault == "silence" and victim == last.peer:
+            calls += self._last_messages(last, tactics, random, scale)
+        calls += self._restarts(tactics.restart, former, fault)
+        calls += self._drifts(tactics.drift)
+        return [(now, *call) for call in calls]
+
+    def _allowed_fault(self, wanted: str, random: Random) -> str:
+        """Returns a key of ``NEEDED_KINDS``: ``wanted``, if the kinds allow it. Or "ordinary", or "on request"."""
+        if set(self.kinds) & set(ON_REQUEST) and random.random() < ON_REQUEST_SHARE:
+            return "on request"
+        possible = [fault for fault, needed in NEEDED_KINDS.items() if needed <= set(self.kinds)]
+        if wanted in possible or wanted == "ordinary":
+            return wanted
+        return "partition" if "partition" in possible else random.choice([*possible, "ordinary"])
+
+    def _ordinary(self, fault: str, random: Random, now: float, scale: float) -> list[RawAction]:
+        """Returns a fault of an ordinary storm with its repairs. It lasts for up to three failovers."""
+        kinds = [kind for kind in self.kinds if fault == "ordinary" or kind in ON_REQUEST]
+        if not kinds:
+            return []
+        kind = random.choice(kinds)
+        self.used.add(kind)
+        span = Span(now, round(now + scale * random.uniform(0.2, 3), 3), self._latency, 0.0)
+        return ORDINARY_FAULTS[kind](random, list(self._hosts), span)
+
+    def _company(self, victim: str, former: list[str], random: Random) -> list[str]:
+        """Returns the peers that are cut off together with the victim.
+
+        Majorities are counted among peers with the same job: those of one group that take requests, or that take none.
+        """
+        jobs: dict[object, list[str]] = {}
+        for name, host in self._hosts.items():
+            jobs.setdefault((tuple(host.peers), hasattr(host.node, "on_client_request")), []).append(name)
+        company = []
+        for names in jobs.values():
+            count = (len(names) - 1) // 2 - 1 if victim in names else random.randint(0, (len(names) + 1) // 2)
+            # The last round's minority has missed the latest writes, so it is wanted in the new majority.
+            candidates = [name for name in names if name != victim and name not in former]
+            company += random.sample(candidates, max(0, min(count, len(candidates))))
+        return company[: len(self._hosts) - 2]  # somebody stays on the other side
+
+    def _rest(self) -> list[str]:
+        return [name for name in self._hosts if name not in self.side]
+
+    def _cut_off(self, fault: str) -> list[Call]:
+        victim, *company = self.side
+        if fault == "crash":
+            self._repairs.append(("restart", victim))
+            return [("kill", victim)]
+        if fault == "freeze":
+            self._repairs.append(("thaw", victim))
+            return [("freeze", victim)]
+        if fault == "partition":
+            self._repairs.append(("heal",))
+            return [("partition", tuple(sorted(self.side)))]
+        self._repairs.append(("set_loss", 0.0))
+        calls: list[Call] = [("set_loss", 1.0, name) for name in self.side]
+        for name in self.side if company else ():
+            calls += [("link", name, other, "loss", 0.0) for other in self.side if other != name]
+        return calls
+
+    def _last_messages(self, last: Step, tactics: Round, random: Random, scale: float) -> list[Call]:
+        """Returns calls that lose some of the messages which the victim has just sent, or delay them by failovers."""
+        calls: list[Call] = []
+        for receiver, kind in dict.fromkeys(last.sent):
+            if receiver in self.side or random.random() >= LOST_SHARE:
+                continue
+            message = NewestMessage(last.peer, receiver, kind)
+            if tactics.late_messages and "reorder" in self.kinds and random.random() < 0.6:
+                self.used.add("reorder")
+                calls.append(("delay_message", message, round(scale * random.uniform(0.5, 5), 3)))
+            else:
+                calls.append(("drop_message", message))
+        return calls
+
+    def _restarts(self, who: str, former: list[str], fault: str) -> list[Call]:
+        kind = "restarts" if "restarts" in self.kinds else "crash"
+        if not who or kind not in self.kinds:
+            return []
+        witnesses = [name for name in self._rest() if name not in former]
+        names = {"side": self.side, "rest": self._rest(), "all": list(self._hosts), "witnesses": witnesses}[who]
+        calls: list[Call] = []
+        for name in names:
+            if name not in self.side or fault in ("partition", "silence"):  # a restart would end a crash or a freeze
+                self.used.add(kind)
+                calls += [("kill", name), ("restart", name)]
+        return calls
+
+    def _drifts(self, rate: float) -> list[Call]:
+        kind = "drift" if "drift" in self.kinds else "all drift"
+        if rate == 1.0 or kind not in self.kinds:
+            return []
+        self.used.add(kind)
+        self._repairs += [("drift", name, 1.0) for name in self._hosts]
+        return [("drift", name, rate if name in self.side else 1 / rate) for name in self._hosts]

@@ -1,0 +1,69 @@
+"""What a storm has reached: answered requests, faults that hit, and changes of the leader.
+
+A storm that held proves little if these counts are low. So ``print(result)`` and ``groupkit storm`` show them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import pairwise
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from groupkit.experiments.storm.recovery import answer_counts
+from groupkit.experiments.storm.report import changing_rows
+from groupkit.timeline.analysis.periods import periods_of
+
+if TYPE_CHECKING:
+    from groupkit.cluster.cluster import Cluster
+
+# Rows of the kind "fault" that record none.
+NO_FAULTS: Final = frozenset(
+    {"restart", "thaw", "heal", "mend_disk", "undrop", "end_cut", "end_random_faults", "add_peer", "lose_writes"}
+)
+
+
+class Reached(NamedTuple):
+    """The counts of one storm, or of several. ``leader_changes`` is None if no peer was seen to lead."""
+
+    answered: int
+    asked: int
+    faults: int
+    leader_changes: int | None
+
+    def __str__(self) -> str:
+        text = f"Requests answered: {self.answered:,} of {self.asked:,}. Faults that hit: {self.faults:,}."
+        return text if self.leader_changes is None else f"{text} Changes of the leader: {self.leader_changes:,}."
+
+
+def reached_by(cluster: Cluster, latency: tuple[float, float]) -> Reached:
+    """Returns the counts of a run. ``latency`` is that of its links without faults."""
+    # A fault that changes nothing has no row. One that sets several links or clocks at once counts once.
+    faults = set()
+    for row in changing_rows(cluster.recorder.rows, latency):
+        match row:
+            case (time, "fault", peer, verb, arguments) if not _is_repair(verb, arguments, latency):
+                faults.add((time, verb, None if verb in ("link", "cut", "drift") else peer))
+    leaders = [leader for leader, *_ in periods_of(cluster.recorder).leaderships(cluster.clock.now)]
+    changes = sum(before != after for before, after in pairwise(leaders))
+    return Reached(*answer_counts(cluster), len(faults), changes if leaders else None)
+
+
+def total(counts: Sequence[Reached]) -> Reached:
+    """Returns the sums of the counts of several storms."""
+    answered, asked, faults, changes = zip(*counts)
+    known = [count for count in changes if count is not None]
+    return Reached(sum(answered), sum(asked), sum(faults), sum(known) if known else None)
+
+
+def checked_text(invariants: Sequence[str], reached: Reached) -> str:
+    """Returns a line that says which invariants storms have checked, and what they have reached."""
+    return f"Invariants checked: {', '.join(invariants) or 'none'}. {reached}"
+
+
+def _is_repair(verb: str, arguments: tuple[Any, ...], latency: tuple[float, float]) -> bool:
+    match verb, arguments:
+        case "link", (_, _, value):
+            return value in (0.0, latency)
+        case ("drift", (1.0,)) | ("set_latency", ()):
+            return True
+    return verb in NO_FAULTS

@@ -1,0 +1,229 @@
+"""Deep storms choose their actions during the run. Afterwards they are storms like any other."""
+
+import pickle
+import re
+import time
+from itertools import count
+from random import Random
+
+import pytest
+
+from groupkit import Node, check, replay, run, storm, textbook
+from groupkit.__main__ import main
+from groupkit.experiments.storm.play import play
+from groupkit.experiments.storm.script import node_code
+from tests.experiments.explore import raft_mistakes
+from tests.repository.cells import run_cell
+
+LINEARIZABLE = [check.Linearizable(check.KeyValueModel)]
+
+
+class Store(textbook.Raft):
+    """A key-value store whose reads go through the log."""
+
+    heartbeat = 0.1
+
+    def on_start(self):
+        self.data = {}
+        super().on_start()
+
+    def election_timeout(self):
+        return 0.3, 0.6
+
+    def apply(self, index, command):
+        if command[0] == "put":
+            self.data[command[1]] = command[2]
+        return self.data.get(command[1])
+
+
+class AnyLogStore(Store):
+    grants_vote = raft_mistakes.AnyLog.grants_vote
+
+    def commit(self, index):
+        super().commit(min(index, len(self.log)))  # so that no IndexError shows the mistake
+
+
+class Server(Node):
+    """Counts on its own."""
+
+    durable = ("total",)
+
+    def __init__(self):
+        self.total = 0
+
+    def on_client_request(self, request, value):
+        self.total += 1
+        self.answer(request, self.total)
+
+
+class Caller(Node):
+    def on_start(self):
+        self.send_request(self.random.choice(self.groups["servers"]), "count")
+        self.after(0.2, self.on_start)
+
+
+def requests(random):
+    key = random.choice("xy")
+    return random.choice([("put", key, random.randrange(10**6)), ("get", key)])
+
+
+def with_a_client(cluster):
+    cluster.client(command=("put", "z", 1))
+
+
+def deep(seed, **arguments):
+    given = {"node": Store, "requests": requests, "invariants": LINEARIZABLE, "shrink": False, **arguments}
+    return storm(seed, deep=True, **given)
+
+
+def first_failure(**arguments):
+    return next(result for seed in range(30) if not (result := deep(seed, **arguments)))
+
+
+def violation_of(cell):
+    names = {}
+    run(run_cell, cell.replace("advance(60)", "advance(1)"), "cell", names)
+    return str(names["c"].violations[0])
+
+
+def course(cluster):
+    """The faults, changes and calls of a run, and its messages."""
+    recorder = cluster.recorder
+    rows = [re.sub(r"\d\.\d{8,}", lambda digits: str(round(float(digits[0]), 7)), str(row)) for row in recorder.rows]
+    return rows, [(number, round(sent, 7), src, dst) for number, sent, _, src, dst, _ in recorder.sent]
+
+
+GROUPS = {"servers": dict.fromkeys("abc", Server), "callers": dict.fromkeys("xy", Caller)}
+SUBJECTS = {
+    "store": {},
+    "five peers": {"peers": 5},
+    "one peer": {"peers": 1},
+    "two peers": {"peers": 2},
+    "no model": {"invariants": ()},
+    "no requests": {"requests": None, "invariants": ()},
+    "settled": {"settled": lambda nodes: all(node.leader for node in nodes)},
+    "setup": {"setup": with_a_client},
+    "slow disks": {"faults": ["slow disk", "partition", "frozen leader"]},
+    "client nodes": {"node": None, "peers": GROUPS, "requests": None, "invariants": []},
+}
+
+
+@pytest.mark.sampled(3)
+@pytest.mark.parametrize("subject", SUBJECTS)
+@pytest.mark.parametrize("seed", range(3))
+def test_a_right_protocol_holds_and_the_plan_repeats_the_run(subject, seed):
+    result = deep(seed, seconds=8, **SUBJECTS[subject])
+    assert result, result.harm
+    assert 7 < result.plan.length < 12 and result.plan.actions
+    assert course(play(result.plan).cluster) == course(result.cluster)
+
+
+VERBS_OF_KINDS = {
+    "crash": {"kill", "restart"},
+    "restarts": {"kill", "restart"},
+    "freeze": {"freeze", "thaw"},
+    "partition": {"partition", "heal"},
+    "drift": {"drift"},
+    "one way": {"cut", "heal"},
+    "loss": {"link", "set_loss", "drop_message"},
+    "reorder": {"link", "delay_message"},
+    "duplicate": {"link", "duplicate_message"},
+    "slow disk": {"slow_disk", "mend_disk"},
+}
+
+
+@pytest.mark.sampled(3)
+@pytest.mark.parametrize("seed", range(30))
+def test_it_has_only_the_faults_that_are_named(seed):
+    kinds = Random(seed).sample(sorted(VERBS_OF_KINDS), seed % 4)
+    plan = deep(seed, faults=kinds, seconds=10).plan
+    verbs = {action.verb for action in plan.actions} - {"request"}
+    assert verbs <= {verb for kind in kinds for verb in VERBS_OF_KINDS[kind]}
+    assert set(plan.kinds) <= set(kinds) and bool(verbs) == bool(kinds)
+    assert all(action.arguments[2] in kinds for action in plan.actions if action.verb == "link")
+
+
+def test_the_cell_the_call_a_replay_and_a_pickle_repeat_a_failure():
+    result = first_failure(node=AnyLogStore)
+    assert violation_of(result.cell) == result.harm
+    assert result.replay_line.endswith(", deep=True)") and "seconds" not in result.replay_line
+    assert str(replay(result.cluster.timeline).violations[0]) == result.harm
+    assert pickle.loads(pickle.dumps(result)).shrunk().harm == result.harm
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(8))
+def test_the_cell_of_any_deep_storm_repeats_its_run(seed):
+    result, names = deep(seed, seconds=15), {}
+    run(run_cell, node_code(result.plan).cell.replace("advance(60)", "advance(5)"), "cell", names)
+    assert course(names["c"]) == course(result.cluster)
+
+
+@pytest.mark.slow
+def test_a_failure_shrinks_to_few_actions():
+    seed = first_failure(node=AnyLogStore).plan.seed
+    result = deep(seed, node=AnyLogStore, shrink=True)
+    assert len(result.smallest.actions) <= 15 < len(result.plan.actions)
+    assert violation_of(result.cell) == result.shrunk().harm and "Linearizable" in result.shrunk().harm
+
+
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize("factor", [4, 0.5, 12])
+def test_it_learns_the_time_scale(factor):
+    class Scaled(Store):
+        heartbeat = 0.1 * factor
+
+        def election_timeout(self):
+            return 0.3 * factor, 0.6 * factor
+
+    result = deep(1, node=Scaled, faults=["partition"])
+    assert int(re.search(r"Changes of the leader: (\d+)", str(result))[1]) >= 6
+
+
+def test_without_a_model_the_requests_are_sent_as_they_come():
+    numbers = count()
+    plan = deep(0, node=Server, requests=lambda random: next(numbers), invariants=[], seconds=1).plan
+    sent = [value for action in plan.requests for value in action.sent_values]
+    assert len(sent) > 10 and sent == list(range(sent[0], sent[0] + len(sent)))
+
+
+def test_a_request_holds_the_time_at_which_it_is_sent():
+    plan = deep(
+        0, requests=lambda random: random.choice([("put", "x", time.monotonic()), ("get", "x")]), seconds=4
+    ).plan
+    offsets = [value[2] - action.time for action in plan.requests for value in action.sent_values if value[0] == "put"]
+    assert len(offsets) > 3 and max(offsets) - min(offsets) < 0.01
+
+
+def test_it_needs_nodes():
+    with pytest.raises(TypeError, match="deep=True belongs to protocols of your own: give node="):
+        storm(0, deep=True)
+    with pytest.raises(TypeError, match="deep"):
+        storm(0, node=Store, deep="yes")
+
+
+def test_a_pass_says_what_it_has_reached():
+    result = deep(2, faults=["crash"], seconds=8)
+    timeline = result.cluster.timeline
+    answered = sum(operation.ret is not None for operation in result.cluster.history())
+    kills = sum(row[1] == "fault" and row[3] == "kill" for row in result.cluster.recorder.rows)
+    leaders = list(timeline.leadership()["leader"])
+    changes = sum(leaders[place] != leaders[place - 1] for place in range(1, len(leaders)))
+    counts = f"{answered} of {len(result.plan.requests)}. Faults that hit: {kills}. Changes of the leader: {changes}."
+    assert str(result).endswith(counts) and min(answered, kills, changes) > 0
+    ordinary = str(storm(2, node=Server, invariants=[], seconds=1))
+    assert "deep=True" in ordinary and "leader:" not in ordinary
+
+
+@pytest.mark.slow
+def test_the_command_has_deep_storms(tmp_path, capsys):
+    path = tmp_path / "deep_store.py"
+    path.write_text(
+        f"from {__name__} import AnyLogStore, Store, requests, LINEARIZABLE as invariants\n", encoding="utf-8"
+    )
+    assert main(["storm", f"{path}:Store", "--seeds", "2"]) == 0
+    assert "--deep finds more" in capsys.readouterr().out
+    assert main(["storm", f"{path}:AnyLogStore", "--seeds", "3", "--deep"]) == 1
+    assert re.search(
+        r"Changes of the leader: \d+.*again: .*groupkit storm [^\n]* --deep\n", capsys.readouterr().out, re.S
+    )
