@@ -348,7 +348,7 @@ META: Final[dict[str, Check]] = {
     "peers": names,
     "config": _check_config,
     "rules": _check_rules,
-    "rules_of": fields(whole, whole),  # a release, see ``sim/releases.py``
+    "rules_of": several(whole, least=2),  # a release, see ``sim/releases.py``
     "quorum": one_of("members", "bonded"),
     "voters": several(text),
     "machine": text,

@@ -237,6 +237,19 @@ async def busy_lone_leader():
     return cluster
 
 
+async def late_refusal():
+    cluster = await led_by_a(1, quorum="bonded")
+    await cluster["a"].group.execute(ADD)
+    cluster.add_peer("b")
+    await cluster.clock.sleep(0.17)
+    (refusal,) = [message for message in cluster.in_flight() if message.kind == "append_reply"]
+    cluster.duplicate_message(refusal)
+    cluster.delay_message(refusal, 0.15)
+    await cluster.clock.sleep(0.185)
+    cluster["a"].group.execute(ADD)
+    return cluster
+
+
 async def reads_on_a_slow_disk():
     cluster = await led_by_a()
     cluster.slow_disk("b", 0.04)
@@ -302,7 +315,7 @@ async def pipelined_fork():
     return cluster
 
 
-SHARED = [busy_lone_leader, reads_on_a_slow_disk, thaw_during_a_write, failed_transfer]
+SHARED = [busy_lone_leader, late_refusal, reads_on_a_slow_disk, thaw_during_a_write, failed_transfer]
 SCRIPTS = {
     "0.10.0": [
         unanswered_forward, ended_read, entry_of_a_dead_leader, read_index_of_a_former_leader, overtaken, second_voter,

@@ -24,14 +24,21 @@ def install(node: Raft) -> None:
     node.commit = kept.index
 
 
+def send_snapshot_to_c(nodes: Nodes) -> None:
+    nodes["a"].send_heartbeats()
+    if nodes.pipelining:  # the entries might still be on their way, so the heartbeat only asks
+        nodes.deliver("append", dst="c")
+        nodes.deliver("append_reply", src="c")
+    nodes.deliver("snapshot", dst="c")
+
+
 def test_7_who_needs_pruned_entries_gets_the_snapshot() -> None:
     nodes = Nodes("abc")
     nodes.elect("a")
     nodes.propose("a", *range(10))
     nodes.settle("ab")
     pruned(nodes["a"], 8)
-    nodes["a"].send_heartbeats()
-    nodes.deliver("snapshot", dst="c")
+    send_snapshot_to_c(nodes)
     assert nodes["c"].install is not None and nodes["c"].install.index == 8
     install(nodes["c"])
     nodes.settle()
@@ -137,8 +144,7 @@ def test_6_3_a_snapshot_brings_the_identities_of_the_commands_in_it() -> None:
     nodes["a"].place([(0, "x", ("client", 1))])
     nodes.settle("ab")
     pruned(nodes["a"], 1)
-    nodes["a"].send_heartbeats()
-    nodes.deliver("snapshot", dst="c")
+    send_snapshot_to_c(nodes)
     install(nodes["c"])
     assert nodes["c"].log.find(("client", 1)) == (1, 1)
 

@@ -7,6 +7,7 @@ import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Timeline, replay
 from groupkit.codegen.source_writer import written
+from groupkit.raft import log, protocol
 from tests.cluster.groups.test_ledger import Items, disturb
 from tests.helpers import INC, others, virtual
 
@@ -48,6 +49,52 @@ async def test_diss_10_2_a_long_batch_needs_no_more_round_trips(peer, seconds):
     cluster = await led_by_a()
     await cluster[peer].group.execute_many([INC(1)] * 3000)
     assert cluster.clock.now == pytest.approx(1 + seconds)
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("seed", range(20))
+@virtual
+async def test_diss_10_2_catching_up_in_an_idle_group_takes_as_long_for_many_entries_as_for_few(seed, monkeypatch):
+    for module in (log, protocol):
+        monkeypatch.setattr(module, "MOST_ENTRIES", 8)
+    random = Random(seed)
+    latency, missed = random.choice([0.01, 0.05, 0.3]), random.randint(50, 300)
+    quorum = random.choice(["members", "bonded"])
+    cluster = await led_by_a(latency=latency, quorum=quorum, seed=seed)
+    await cluster["a"].group.execute_many([INC(1)] * random.randint(1, 20))
+    await cluster.clock.sleep(1)
+    cluster.kill("c")
+    await cluster["a"].group.execute_many([INC(1)] * missed)
+    cluster.restart("c", wipe=random.random() < 0.5)
+    await cluster["c"].group.when().leader_is("a")
+    begun, last = cluster.clock.now, cluster["a"].group.committed()
+    await cluster["c"].group.when().committed().reaches(last)
+    assert cluster.clock.now - begun <= 4 * latency + 1e-6  # a refusal, a first append, its answer, and all others
+    messages = cluster.timeline.messages().query("dst == 'c' and kind == 'append' and sent >= @begun")
+    # Under bonded quorum, the refusal of a heartbeat from before can look like a gap, once.
+    assert len(messages) <= (2 if quorum == "bonded" else 1) * last / 8 + 5
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("seed", range(30))
+@virtual
+async def test_diss_10_2_a_slow_follower_gets_a_snapshot_only_after_a_loss(seed):
+    random = Random(seed)
+    config = ConsensusConfig(pipelining=True, snapshot_every=random.choice([1, 5, 20]))
+    cluster = await led_by_a(latency=0.02, config=config, quorum=random.choice(["members", "bonded"]), seed=seed)
+    cluster.set_latency(random.uniform(0.1, 0.4), peer="c")
+    if random.random() < 0.5:
+        cluster.slow_disk("c", 0.05)
+    count = len(await write_for(cluster, 1.5, peer=random.choice("ab"), rate=random.choice([20, 60])))
+    assert "snapshot" not in set(cluster.timeline.messages().kind)
+    assert cluster["c"].node.machine.value == count
+
+    rule = cluster.drop(lambda message: message.dst == "c" and message.kind == "append")
+    await cluster["a"].group.execute_many([INC(1)] * 20)  # the last append is lost, and then pruned
+    rule.remove()
+    await cluster.clock.sleep(3)
+    assert (cluster.timeline.messages().kind == "snapshot").sum() == 1
+    assert cluster["c"].node.machine.value == count + 20
 
 
 @pytest.mark.parametrize("src, dst, kind", [("a", "c", "append"), ("c", "a", "forward")])

@@ -290,7 +290,7 @@ def test_what_was_handed_in_while_frozen_is_sent_afterwards() -> None:
     desks.desks["a"].read(asked, hold=True)
     desks.settle()
     assert (client.given, asked.fate, desks["a"].role) == ([], [], LEADER)
-    desks.desks["a"].resume()
+    desks.desks["a"].send_again()
     desks.settle()
     assert (client.fate, asked.fate) == (["committed"], ["ready"])
 

@@ -33,6 +33,13 @@ MET_IN = {
     "up_to_0_10.OldHost.read": "old-rules-0.10.0/frozen_query",
     "up_to_0_10.OldHost.withdraw": "old-rules-0.10.0/read_behind_a_timeout",
     "up_to_0_10.OldHost.vote_beside_snapshot": "old-rules-0.10.0/vote_in_a_snapshot",
+    "up_to_0_11.OldRaft._send_next_entries": "old-rules-0.11.0/far_behind",
+    "up_to_0_11.OldRaft._repeat_append": "old-rules-0.11.0/slow_follower",
+    "up_to_0_11.OldBondedRaft._has_caught_up": "old-rules-0.11.0/busy_lone_leader",
+    "up_to_0_11.OldBondedRaft._is_out_of_date": "old-rules-0.11.0/late_refusal",
+    "up_to_0_11.OldHost._send_held": "old-rules-0.11.0/reads_on_a_slow_disk",
+    "up_to_0_11.OldHost._send_again": "old-rules-0.11.0/thaw_during_a_write",
+    "up_to_0_11.OldHost._end_transfer": "old-rules-0.11.0/failed_transfer",
 }
 LARGE = ("node_is_flooded", "far_behind", "bonded_far_behind")
 

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from groupkit.raft.bonded import BondedRaft
-from groupkit.raft.host import RaftHost
+from groupkit.cluster.old_rules import up_to_0_11
 from groupkit.raft.protocol import Raft
 from groupkit.raft.requests import ClientRequests, ClientSubmission, ReadRequest
 
@@ -50,7 +49,7 @@ class OldRequests(ClientRequests):
         return list(self.pending)
 
 
-class OldRaft(Raft):
+class OldRaft(up_to_0_11.OldRaft):
     """A peer with named voters as it was."""
 
     __slots__ = ()
@@ -60,7 +59,7 @@ class OldRaft(Raft):
         self.others_needed = count
 
 
-class OldBondedRaft(BondedRaft):
+class OldBondedRaft(up_to_0_11.OldBondedRaft):
     """A peer under bonded quorum as it was."""
 
     __slots__ = ()
@@ -70,11 +69,13 @@ class OldBondedRaft(BondedRaft):
         self.others_needed = count
 
 
-class OldHost(RaftHost):
+class OldHost(up_to_0_11.OldHost):
     """A host as it was."""
 
     __slots__ = ()
-    raft_class, bonded_class, requests_class = OldRaft, OldBondedRaft, OldRequests
+    raft_class = OldRaft
+    bonded_class = OldBondedRaft
+    requests_class = OldRequests
 
     def _report_lost_voters(self, former: Raft) -> None:
         """No row follows when a disk loses a change of the voters."""

@@ -1,4 +1,4 @@
-"""Bursts of distinct commands and queries under forced elections and bad links, against the test's own ledger.
+"""Distinct commands and queries, in bursts or steadily, under forced elections and bad links, against a ledger.
 
 A storm hardly has several open commands of one peer through two changes of leader, and it checks linearizability,
 which allows any order among open commands. It neither replaces disks nor counts messages.
@@ -23,6 +23,7 @@ from groupkit import (
     StateMachine,
     replay,
 )
+from groupkit.cluster.network import raft_of
 from tests.helpers import led, others, virtual
 
 
@@ -57,6 +58,16 @@ def disturb(cluster, random):
             cluster.slow_disk(a, 0.02)
 
 
+def check_forwards(requests):
+    """Checks what the top of raft/requests.py promises."""
+    serials, node = [submission.serial for submission in requests.pending], requests.node
+    assert serials == sorted(serials)
+    assert requests.forwarded_together <= requests.forwarded <= requests.serial
+    if requests.busy and requests.pending and not node.news:
+        sent = [one.last_sent == node.term for one in requests.pending if one.serial <= requests.forwarded]
+        assert any(sent) and (all(sent) or not node.config.pipelining)
+
+
 async def check_ledger(seed, **settings):
     random = Random(seed)
     config = ConsensusConfig(snapshot_every=random.choice([None, None, 10]), **settings)
@@ -75,6 +86,8 @@ async def check_ledger(seed, **settings):
                 future.cancel()
         await cluster.clock.sleep(random.choice([0.005, 0.02, 0.05, 0.3, 1]))
         assert len(cluster.in_flight()) < 200
+        for name in others(cluster):
+            check_forwards(raft_of(cluster).host(name).requests)
     cluster.recover()
     await cluster.clock.sleep(20)
 
@@ -117,6 +130,50 @@ async def test_diss_6_3_each_acknowledged_command_is_applied_once_and_in_its_pee
 async def test_diss_6_3_the_ledger_holds_for_many_seeds(pipelining):
     for seed in range(40, 340):
         await (await check_ledger(seed, pipelining=pipelining)).close()
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("seed", range(60))
+@virtual
+async def test_bonded_peers_that_join_or_return_under_steady_load_keep_each_acknowledged_write(seed):
+    random = Random(seed)
+    config = ConsensusConfig(pipelining=seed % 4 > 1, snapshot_every=random.choice([None, None, 5, 50]))
+    latency = random.choice([(0.01, 0.03), 0.05, (0.02, 0.1)])
+    cluster = Cluster(1, machine=Items, quorum="bonded", config=config, latency=latency, seed=seed)
+    await cluster.when().leader_elected()
+    leader, writes = cluster["a"].group, []
+
+    async def write_for(seconds):
+        for _ in range(round(seconds / 0.02)):
+            writes.append(leader.execute(len(writes)))
+            await cluster.clock.sleep(0.02)
+
+    for turn in range(3):
+        away = random.sample(others(cluster, "a"), random.randint(0, len(cluster) - 1))
+        for name in away:
+            random.choice([cluster.kill, cluster.isolate])(name)
+        if away:
+            await cluster["a"].group.execute(f"alone {turn}")
+        await write_for(0.3)
+        cluster.heal()
+        for name in away:
+            cluster.kill(name)  # so that it stands for no election with its old timer
+            cluster.restart(name, wipe=random.random() < 0.3)
+        if len(cluster) < 3 or not away:
+            cluster.slow_disk(cluster.add_peer(), random.choice([0.001, 0.02]))
+        await write_for(1.6)
+        for _ in range(5):
+            await write_for(0.02)
+            holders = [peer for peer in cluster if peer.group.log_position().index >= leader.committed()]
+            assert leader.is_leader() and 2 * len(holders) > len(cluster)
+
+    acknowledged = [value for value, write in enumerate(writes) if write.done() and not write.exception()]
+    assert len(acknowledged) > len(writes) - 30
+    cluster.kill("a")
+    await cluster.clock.sleep(10)
+    for name in others(cluster, "a"):
+        applied = [item for item in cluster[name].node.machine.items if isinstance(item, int)]
+        assert applied[: len(acknowledged)] == acknowledged
 
 
 @pytest.mark.parametrize("pipelining", [False, True])
