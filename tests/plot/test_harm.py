@@ -167,7 +167,7 @@ async def test_one_event_has_one_duration_and_a_harmless_follower_is_not_red():
     (outage,), (_, texts) = cluster.timeline.outages().itertuples(), laid_out(cluster.timeline, 1000)
     long = [text for text in texts if re.search(r"\b2\d\.\d s", text)]
     assert len(long) == 2 and long[0].startswith(f"outage {outage.duration:.1f} s")
-    assert re.fullmatch(r"split (.+ \| ){2}.+ for 25.0 s", long[1])
+    assert re.fullmatch(r"(network )?split (.+ \| ){2}.+ for 25.0 s", long[1])
     assert [bar.stops for bar in bars_of(cluster.timeline, "down", "fault")] == [
         (),
         ((outage.start, outage.start + 25),),
@@ -245,7 +245,9 @@ def test_peers_that_go_down_together_and_restart_apart_have_a_bar_each():
     ]
 
 
-@pytest.mark.parametrize(("silent", "red"), [("a", ["links of a"]), ("c", ["links of c", "b down 1.0 s"])])
+@pytest.mark.parametrize(
+    ("silent", "red"), [("a", ["100 % packet loss at a"]), ("c", ["100 % packet loss at c", "b down"])]
+)
 def test_only_a_total_loss_is_red_like_a_cut(silent, red):
     async def main():
         cluster = Cluster(3)
@@ -258,4 +260,4 @@ def test_only_a_total_loss_is_red_like_a_cut(silent, red):
         await cluster.clock.advance(1)
         return content_of(cluster.timeline, 0, cluster.clock.now).faults
 
-    assert [bar.texts()[0].split(":")[0] for bar in run(main, seed=7) if bar.stops] == red
+    assert [bar.name for bar in run(main, seed=7) if bar.stops] == red

@@ -27,6 +27,6 @@ async def test_the_bar_of_a_fault_of_links_names_exactly_their_directions(fault)
             await cluster.clock.advance(0.01)
             label = " ".join(bar.labels[0] for bar in content_of(cluster.timeline, 0, 0.02).faults)
         for peer in "abc":
-            label = label.replace(f"links of {peer}", " ".join(f"{peer}–{other}" for other in "abc" if other != peer))
+            label = label.replace(f"loss at {peer}", " ".join(f"{peer}–{other}" for other in "abc" if other != peer))
         named = {a + b for a, b in re.findall(r"(\w)[–→](\w)", label)}
         assert named | {b + a for a, b in re.findall(r"(\w)–(\w)", label)} == expected, label

@@ -241,7 +241,9 @@ def test_a_restart_is_shown_and_is_no_step_down(story: Make) -> None:
 def test_who_was_down_who_led_and_what_was_cut_is_written(story: Make) -> None:
     s = story("abc").at(1.0).everybody(1, "b").at(2.0).fault("partition", None, ("a", "b"), ("c",))
     s.at(5.0).fault("heal").fault("kill", "c").state("c", "down", 1)
-    assert {"c down 3.0 s", "b leads term 1", "split a b | c for 3.0 s"} <= set(texts(s.at(8.0).timeline.plot()))
+    assert {"c down 3.0 s", "b leads term 1", "network split a b | c for 3.0 s"} <= set(
+        texts(s.at(8.0).timeline.plot())
+    )
 
 
 def test_faults_of_one_kind_and_time_share_a_bar(story: Make) -> None:

@@ -191,7 +191,7 @@ class Periods:
         self._bar_kinds = {"state", "fault", "voters", "changed", "leave", *(["bond"] if self._bonded else [])}
         self._leader_signs = {LEADERLESS: bars.NO_LEADER}
         self._judged: tuple[bool, set[str]] | None = None  # (is_served, absent) at the last search for a majority
-        self._fault_bars = FaultBars(start, self)
+        self._fault_bars = FaultBars(start, self, meta.get("places", {}))
         self._discards = DiscardMarks(self, election_time(meta))
         self._voters: Sign | None = None  # the mark of the last change of the voters
         self._begin(NO_LEADER, None, start)

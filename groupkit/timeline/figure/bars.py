@@ -70,6 +70,11 @@ class Bar(NamedTuple):
         """Whether its duration is more than "0 ms"."""
         return self.end - self.start > 0.0005
 
+    @property
+    def name(self) -> str:
+        """The longest label without a duration, such as "a, b down" or "40 % packet loss"."""
+        return next(label for label in self.labels if DURATION not in label)
+
     def texts(self) -> list[str]:
         """Returns the labels with the duration of the bar in them. One without a length has only the others."""
         labels = self.labels if self.has_length else [label for label in self.labels if DURATION not in label]

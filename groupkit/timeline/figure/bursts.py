@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 
-from groupkit.timeline.figure.bars import DISCARD, DURATION, FAULT, MARK, Bar
+from groupkit.timeline.figure.bars import DISCARD, FAULT, MARK, Bar
 from groupkit.timeline.figure.measures import BURST_PAUSE, FEWEST_IN_BURST, MOST_LISTED, SHORT_FAULT
 from groupkit.timeline.sentences import counted
 
@@ -61,7 +61,7 @@ def as_one(faults: Sequence[Bar], noun: str) -> Bar:
 
 def shared_labels(faults: Sequence[Bar], noun: str) -> list[str]:
     """Returns the labels for faults that share one, the best first: what they are, their kinds, or only their count."""
-    phrases = Counter(next(label for label in bar.labels if DURATION not in label) for bar in faults)
+    phrases = Counter(bar.name for bar in faults)
     kinds = sorted({bar.labels[-1] for bar in faults})
     count = sum(len(bar.members) or 1 for bar in faults)
     labels = []

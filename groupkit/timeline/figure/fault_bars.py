@@ -6,7 +6,7 @@ bars that still last. It ends, splits or begins bars on a ``Board``, which store
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
@@ -34,7 +34,7 @@ OF_LINKS: Final = frozenset(map(word_of, CUTTING - DISABLING))  # the subjects o
 class Trouble(NamedTuple):
     """What is wrong with a peer, a link or the network. ``subject`` is its kind, and ``text`` has its value, too.
 
-    Examples: ``("loss", "loss 20 %")``, ``("down", "down")``, ``("isolated", "partly isolated")``.
+    Examples: ``("loss", "20 % packet loss")``, ``("down", "down")``, ``("isolated", "partly isolated")``.
     """
 
     subject: str
@@ -54,13 +54,13 @@ class _Shared:
 
 
 class FaultBars:
-    """Puts the bars of faults on a ``board``. The run is known from ``start`` on.
+    """Puts the bars of faults on a ``board``. The run is known from ``start`` on. ``places``: the peers of each.
 
     Faults that begin together get one bar. Those of them that end first move to a bar of their own.
     """
 
-    def __init__(self, start: float, board: Board) -> None:
-        self._start, self._board = start, board
+    def __init__(self, start: float, board: Board, places: Mapping[str, Sequence[str]]) -> None:
+        self._start, self._board, self._places = start, board, places
         self._recorded: Troubles = {}  # all troubles but "down", as of the last ``change`` with ``by_fault``
         self._lasting: dict[tuple[Trouble, float], _Shared] = {}  # by trouble and start
         self._ended: dict[tuple[Trouble, float], _Shared] = {}  # the same, of the bars that ended at ``_time``
@@ -113,7 +113,8 @@ class FaultBars:
 
     def _show(self, bar: _Shared, trouble: Trouble, start: float, end: float | None, peers: int) -> None:
         members = [""] if _is_everywhere(trouble, bar.members, peers) else sorted(bar.members)
-        labels = _labels(trouble, members, peers)
+        place = next((name for name, own in self._places.items() if set(own) == bar.members), "")
+        labels = _labels(trouble, members, peers, place)
         # If the recording lacks the beginning of the run, a fault of its first moment may be older. Its duration is
         # unknown then. Its bar begins just before the picture, which draws such a bar with a pointed end.
         if self._start != 0 and start == self._start:
@@ -175,8 +176,8 @@ def _of_links(state: RunState) -> Iterator[tuple[Trouble, str]]:
 
 def _setting_text(setting: str, value: Any) -> str:
     if setting == "latency":
-        return f"latency {'–'.join(dict.fromkeys(f'{1000 * seconds:g}' for seconds in value))} ms"
-    return f"{setting} {100 * value:.3g} %"
+        return f"{'–'.join(dict.fromkeys(f'{1000 * seconds:g}' for seconds in value))} ms latency"
+    return f"{100 * value:.3g} % {'packet loss' if setting == 'loss' else setting}"
 
 
 # Labels
@@ -189,12 +190,16 @@ def _is_everywhere(trouble: Trouble, members: set[str], peers: int) -> bool:
     return all_links and trouble.subject in LINK_SETTINGS
 
 
-def _labels(trouble: Trouble, members: Sequence[str], peers: int = 0) -> list[str]:
-    """Returns the labels of a bar: first such as ``a, b down 200 s``, last its kind."""
+def _labels(trouble: Trouble, members: Sequence[str], peers: int, place: str) -> list[str]:
+    """Returns the labels of a bar: first such as ``a, b down 200 s``, last its kind.
+
+    ``peers`` is the number of all peers. ``place`` names the datacentre that consists of the ``members``, if one does.
+    """
     subject, text = trouble
     if subject == "split":  # its sides say more than its duration
-        return [f"{text} for {DURATION}", text, text.removeprefix("split "), subject]
-    has_value = text.removeprefix("partly ") != subject  # as in "a–b: loss 20 % for 3 s", unlike "a down 3 s"
+        whole = [f"network {text} for {DURATION}"] * text.startswith(subject)
+        return [*whole, f"{text} for {DURATION}", text, text.removeprefix("split "), subject]
+    has_value = text.removeprefix("partly ") != subject  # as in "a–b: 20 % packet loss for 3 s", unlike "a down 3 s"
     if members == [""]:  # the whole network
         phrases = [text, subject] if subject != "drops" else [text, "drops messages"]
     else:
@@ -202,10 +207,12 @@ def _labels(trouble: Trouble, members: Sequence[str], peers: int = 0) -> list[st
         names = [", ".join(members)] if len(members) <= MAX_NAMES_IN_LABEL else []
         names += [] if of_links else [short_names([short_name(name) for name in members])]
         names += [counted(len(members), "link" if of_links else "peer")] if len(members) > 1 else []
+        if place and not of_links:
+            names.insert(0, f"{place} ({names[0]})")
+        phrases = [f"{name}: {text}" if has_value else f"{name} {text}" for name in names]
         if subject in LINK_SETTINGS and len(members) == peers - 1 > 1:  # perhaps all links of one peer
             shared = set.intersection(*[set(link.split("–")) for link in members])
-            names = [f"links of {peer}" for peer in sorted(shared)] + names
-        phrases = [f"{name}: {text}" if has_value else f"{name} {text}" for name in names]
+            phrases = [f"{text} at {peer}" for peer in shared] or phrases
         if has_value and not of_links:
             phrases.append(f"{names[-1]}: {subject}")
     timed = [f"{phrase}{' for ' if has_value else ' '}{DURATION}" for phrase in phrases]

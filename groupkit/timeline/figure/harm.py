@@ -185,7 +185,9 @@ def with_stops(run: Recording, faults: Sequence[Bar], leaders: Sequence[Bar]) ->
 
 def _can_cause(fault: Bar) -> bool:
     """Whether a fault can be red: it takes peers away, cuts links, or loses all their messages."""
-    return fault.subject in (*OF_PEERS, *OF_LINKS) or (fault.subject == "loss" and "loss 100 %" in fault.labels[0])
+    return fault.subject in (*OF_PEERS, *OF_LINKS) or (
+        fault.subject == "loss" and "100 % packet loss" in fault.labels[0]
+    )
 
 
 def _losses_during(outage: Outage, majority_losses: Sequence[Finding]) -> list[StartAndEnd]:

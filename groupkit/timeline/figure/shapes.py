@@ -189,3 +189,8 @@ def duration_text(seconds: float) -> str:
     if seconds < 0.9995:
         return f"{1000 * seconds:.0f} ms"
     return f"{seconds:.1f} s" if seconds < 99.95 else f"{seconds:.0f} s"
+
+
+def length_text(seconds: float) -> str:
+    """Returns a duration as ``duration_text`` does, but a whole number of seconds as ``15 s``."""
+    return duration_text(seconds).replace(".0 s", " s")
