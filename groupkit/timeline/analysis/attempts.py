@@ -10,14 +10,19 @@ requests to a user's node, and strong reads; a weak read succeeds without the gr
 2. A success also closes the client's calls that began before it. If later calls wait, the next period begins.
 3. If all calls have failed and no new call comes for an election timeout, the period ends at the last failure.
 4. A period is an outage if a call failed in it, or if it lasts longer than eight messages take on the slowest link.
+
+Rule 4 takes the latency at the period's start. So when links become slow, the call that is on its way is an outage, and
+the later, slower ones are none. Pictures must mark all of them or none, and ask ``Attempts.is_usual``.
 """
 
 from __future__ import annotations
 
 import math
+from bisect import bisect_left, bisect_right
 from collections import OrderedDict
 from collections.abc import Mapping
 from dataclasses import dataclass
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.timeline.analysis.faults import FaultHistory, FaultMark
@@ -51,6 +56,8 @@ class StuckPeriod:
     counts_from: float = math.inf  # the time at which it has become an outage
     waits: bool = True  # true if its calls hang, false while they fail faster than the limit of rule 4
     is_idle: bool = False  # all of its calls have failed, and rule 3 has not ended it yet
+    allowed: float = 0.0  # seconds: the highest limit of rule 4 during it
+    has_failed: bool = False
 
     @property
     def open(self) -> bool:
@@ -86,6 +93,10 @@ class Attempts:
         self._owners: dict[Call, _Client] = {}  # the client of each waiting call
         self._open_periods: dict[_Client, StuckPeriod] = {}  # at most one for each client
         self.outages: list[StuckPeriod] = []  # a period is added at the moment at which it becomes an outage
+        self.successes: list[float] = []  # the time of each
+        self._waited = [0.0]  # seconds: the sum of the periods that the first so many ``successes`` have ended
+        self._longest_usual = 0.0  # seconds: the longest period that was no outage
+        self._closed: list[tuple[float, StuckPeriod]] = []  # each outage that is over, with the time when that was seen
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -116,18 +127,40 @@ class Attempts:
             if not period.counts and time > period.deadline:
                 self._mark_as_outage(period, period.deadline)
             period.is_idle = not client.calls
+            period.allowed = max(period.allowed, self._limit())
             # The last failure came quickly. The client hangs again once a call is older than the limit of rule 4.
             if not period.waits and client.calls:
                 oldest_call_start = next(iter(client.calls.values()))
                 period.waits = time - oldest_call_start > period.deadline - period.start
             if not client.calls and time > period.end + self._pause:
                 self._open_periods.pop(client).closed_at = period.end + self._pause
+                self._closed.append((time, period))
 
     def newest(self, most: int | None) -> list[StuckPeriod]:
         """Returns the newest ``most`` outages and the open ones; for None all."""
         newest = self.outages[-most:] if most else self.outages
         still_open = [period for period in self._open_periods.values() if period.counts]
         return list(dict.fromkeys([*newest, *still_open]))
+
+    def since(self, start: float) -> list[StuckPeriod]:
+        """Returns the outages that are open, and at least those that have ended since ``start``."""
+        closed = self._closed[bisect_left(self._closed, start, key=itemgetter(0)) :]
+        return [period for _, period in closed] + [period for period in self._open_periods.values() if period.counts]
+
+    def is_usual(self, period: StuckPeriod, now: float) -> bool:
+        """Whether an outage is only a slow call, as slow as others may be that are no outage."""
+        if period.has_failed:
+            return False
+        if period.open:
+            return now - period.start <= period.allowed
+        return period.end - period.start <= max(period.allowed, min(self._longest_usual, self._pause))
+
+    def seconds_waited(self, start: float, end: float) -> float:
+        """Returns how long clients have waited in all for their successes after ``start`` and up to ``end``."""
+        return self._waited[bisect_right(self.successes, end)] - self._waited[bisect_right(self.successes, start)]
+
+    def _limit(self) -> float:
+        return max(self._shortest_wait, MAX_WAIT_IN_LATENCIES * self._faults.longest_latency)
 
     def _begin(self, time: float, call: Call) -> None:
         self.reach(time)
@@ -143,8 +176,7 @@ class Attempts:
             self._begin_period(time, client, peer)
 
     def _begin_period(self, time: float, client: _Client, peer: str) -> None:
-        wait = max(self._shortest_wait, MAX_WAIT_IN_LATENCIES * self._faults.longest_latency)
-        self._open_periods[client] = StuckPeriod(client.name, peer, time, time + wait, self._faults.mark())
+        self._open_periods[client] = StuckPeriod(client.name, peer, time, time + self._limit(), self._faults.mark())
 
     def _succeed(self, time: float, call: Call) -> None:
         client = self._owners.get(call)
@@ -156,6 +188,12 @@ class Attempts:
             del self._owners[oldest]
         period = self._open_periods.pop(client)
         period.end, period.last_faults, period.closed_at = time, self._faults.mark(), time
+        self.successes.append(time)
+        self._waited.append(self._waited[-1] + time - period.start)
+        if period.counts:
+            self._closed.append((time, period))
+        else:
+            self._longest_usual = max(self._longest_usual, time - period.start)
         if client.calls:
             peer, _ = next(iter(client.calls))
             self._begin_period(time, client, peer)
@@ -168,7 +206,7 @@ class Attempts:
         period = self._open_periods[client]
         call_duration = time - client.calls.pop(call)
         period.waits = call_duration > period.deadline - period.start
-        period.end, period.last_faults = time, self._faults.mark()
+        period.end, period.last_faults, period.has_failed = time, self._faults.mark(), True
         if not period.counts:
             period.failure = "timed out" if reason == "no_answer" else outcome
             self._mark_as_outage(period, time)

@@ -26,7 +26,7 @@ from weakref import WeakKeyDictionary
 
 from groupkit.internal.garbage import collector_paused
 from groupkit.timeline.analysis.entries import Discard, Entry
-from groupkit.timeline.analysis.incremental import ReaderCache
+from groupkit.timeline.analysis.incremental import ReaderCache, seen_in
 from groupkit.timeline.analysis.losses import Loss, Losses
 from groupkit.timeline.schema import CALL_KINDS, KIND, PEER, TIME, is_builtin_raft
 
@@ -122,6 +122,20 @@ def losses_of(recorder: Recorder) -> Sequence[tuple[Row | None, Loss]]:
     if recorder in _INHERITED:
         return _INHERITED[recorder].losses
     return () if _GROWTH.of(recorder).holds else _losses_reader(recorder).losses
+
+
+def would_show_losses(recorder: Recorder) -> bool:
+    """Whether writes were acknowledged, and ``losses_of`` would have each of them that is lost."""
+    if recorder.dropped_rows:
+        return False
+    if is_builtin_raft(recorder.meta):
+        return seen_in(recorder).first_write is not None
+    reader = _losses_reader(recorder)
+    newest = reader.writes.last_acknowledged
+    if newest is None or not (reader.entries.shows_losses and reader.writes.is_traced):
+        return False
+    # What a user's node keeps in a crash shows only when it restarts.
+    return any(peer.holds(newest) and not peer.is_down for peer in reader.entries.peers.values())
 
 
 def has_diverged(recorder: Recorder) -> bool:

@@ -15,7 +15,7 @@ import math
 from bisect import bisect_right
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
-from operator import attrgetter
+from operator import attrgetter, itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
@@ -143,6 +143,7 @@ class FaultHistory:
         self._count = 0  # of the rows so far
         self._begun: list[Fault] = []
         self._marks = [FaultMark(-math.inf, (), 0)]  # one after each fault or repair
+        self._calm: list[tuple[float, float]] = []  # (start, end) of each time without a fault that is over
         self.longest_latency = max(faults.links.built.extremes())  # of any link, now
 
     @property
@@ -162,6 +163,8 @@ class FaultHistory:
             lasting.append(new)
         if self._lasts(new) or new.verb in MOMENTARY:
             self._begun.append(new)
+        if lasting and not self.lasting and self.mark().time < new.start:
+            self._calm.append((self.mark().time, new.start))
         self._marks.append(FaultMark(new.start, tuple(lasting), len(self._begun)))
         if new.verb in ("link", "set_latency"):
             tuned = [max(settings["latency"]) for settings in links.tuned.values()]
@@ -191,6 +194,11 @@ class FaultHistory:
     def between(self, first: FaultMark, last: FaultMark | None) -> list[Fault]:
         """Returns the faults that lasted at any time between two marks. None is now."""
         return [*first.lasting, *self._begun[first.begun : (last or self.mark()).begun]]
+
+    def calm_before(self, time: float) -> tuple[float, float] | None:
+        """Returns start and end of the last period without a fault that had ended by ``time``, if there is one."""
+        count = bisect_right(self._calm, time, key=itemgetter(1))
+        return self._calm[count - 1] if count else None
 
     def begun_between(self, start: float, end: float) -> list[Fault]:
         """Returns the faults that began after ``start``, and not after ``end``."""

@@ -55,12 +55,16 @@ class ReaderCache(Generic[ReaderT]):
 
 
 class Seen:
-    """A reader for the ``peers`` (and None) and ``roles`` in the rows, and for the highest ``committed`` index."""
+    """A reader for the ``peers`` (and None) and ``roles`` in the rows, and for the highest ``committed`` index.
+
+    ``first_write`` is when groupkit's Raft first acknowledged a write.
+    """
 
     def __init__(self) -> None:
         self.peers: set[str | None] = set()
         self.roles: set[str] = set()
         self.committed = 0
+        self.first_write: float | None = None
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -73,6 +77,10 @@ class Seen:
         elif kind == "state":
             _, _, _, role, _, _ = row
             self.roles.add(role)
+        elif kind == "command" and self.first_write is None:
+            time, _, _, _, event, _ = row
+            if event == "committed":
+                self.first_write = time
 
 
 seen_in = ReaderCache(lambda _: Seen()).of

@@ -17,16 +17,18 @@ is to find the cause of each client's outage, in three steps:
 from __future__ import annotations
 
 import math
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from groupkit.timeline.analysis import outage_causes as causes
 from groupkit.timeline.analysis.attempts import ATTEMPT_KINDS, Attempts, StuckPeriod
-from groupkit.timeline.analysis.faults import FaultMark
+from groupkit.timeline.analysis.faults import FaultHistory, FaultMark
 from groupkit.timeline.analysis.incremental import ReaderCache, seen_in
+from groupkit.timeline.analysis.majority import quorum
 from groupkit.timeline.analysis.outage_causes import Cause
+from groupkit.timeline.analysis.state import shown_role
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.analysis.unavailability import Unavailability, UnavailablePeriod
 from groupkit.timeline.protocols import attributes_of
@@ -35,6 +37,14 @@ from groupkit.timeline.schema import KIND, TIME, is_builtin_raft
 
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
+
+
+class Trigger(NamedTuple):
+    """The faults of one ``verb`` that have begun an outage of the group for certain, and the ``peers`` that they hit."""
+
+    verb: str
+    peers: frozenset[str] = frozenset()
+    is_leader: bool = False  # they hit the leader, and no other peer
 
 
 class Outage(NamedTuple):
@@ -47,7 +57,8 @@ class Outage(NamedTuple):
     For pictures, ``brief`` is the beginning of ``why`` without the faults that only lasted or came later. ``waits`` is
     false if the calls of the client fail at once. ``idle_since`` is the time of its last failure, while it is open and
     no call waits. ``is_harmless``: it is a short transfer of the leadership during which no write has failed.
-    ``splits`` has the sides of each partition that ``why`` may name.
+    ``splits`` has the sides of each partition that ``why`` may name. ``is_usual`` is as in ``Attempts``.
+    ``trigger`` is None if other faults share the blame. ``has_served``: calls have succeeded in the group's outage.
     """
 
     start: float
@@ -63,15 +74,24 @@ class Outage(NamedTuple):
     idle_since: float | None = None
     is_harmless: bool = False
     splits: tuple[Sequence[Sequence[str]], ...] = ()
+    is_usual: bool = False
+    trigger: Trigger | None = None
+    has_served: bool = False
 
 
 class Totals(NamedTuple):
-    """The outages of the group that have ended: their ``number`` and ``seconds``, without the ``harmless`` ones."""
+    """The outages of the group that have ended: their ``number`` and ``seconds``, without the ``harmless`` ones.
+
+    ``has_served`` is true if it is for any of them. ``is_partial``: the first began before the rows that are left.
+    """
 
     number: int = 0
     seconds: float = 0.0
     longest: Outage | None = None
     harmless: int = 0
+    triggers: frozenset[Trigger | None] = frozenset()
+    has_served: bool = False
+    is_partial: bool = False
 
     def with_one(self, outage: Outage) -> Totals:
         """Returns the totals with one more outage."""
@@ -80,7 +100,14 @@ class Totals(NamedTuple):
         duration, longest = outage.end - outage.start, self.longest
         if longest is None or duration > longest.end - longest.start:
             longest = outage
-        return self._replace(number=self.number + 1, seconds=self.seconds + duration, longest=longest)
+        return self._replace(
+            number=self.number + 1,
+            seconds=self.seconds + duration,
+            longest=longest,
+            triggers=self.triggers | {outage.trigger},
+            has_served=self.has_served or outage.has_served,
+            is_partial=self.is_partial or outage.reason == "earlier",
+        )
 
 
 def outages_of(run: Recording, most: int | None = None, *, clients: bool = False) -> list[Outage]:
@@ -91,6 +118,21 @@ def outages_of(run: Recording, most: int | None = None, *, clients: bool = False
     if clients:
         return _OUTAGES.of(run.recorder).of_clients(run.end, most)
     return _OUTAGES.of(run.recorder).of_group(run.end, most) if needs_leader(run) else []
+
+
+def client_outages_since(run: Recording, start: float) -> list[Outage]:
+    """Returns the outages of clients that had not ended before ``start``. Older ones cost no time."""
+    return [one for one in _OUTAGES.of(run.recorder).of_clients(run.end, None, start) if one.end >= start]
+
+
+def attempts_of(run: Recording) -> Attempts:
+    """Returns the reader that has taken the calls of a run."""
+    return _OUTAGES.of(run.recorder).attempts
+
+
+def fault_history_of(run: Recording) -> FaultHistory:
+    """Returns the reader that has taken the faults of a run."""
+    return _OUTAGES.of(run.recorder).faults
 
 
 def totals_of(run: Recording) -> Totals:
@@ -120,13 +162,15 @@ class Outages:
         # Whether the protocol has leaders: groupkit's Raft (only it has a "quorum"), or a user's node with ``leader``.
         self._names_leaders = is_builtin_raft(run.meta) or "leader" in run.meta.get("attributes", ())
         self._election_time = election_time(run.meta)
-        self._group = Unavailability(run)
-        self._attempts = Attempts(run.meta, self._group.faults)
+        self._meta, self._group = run.meta, Unavailability(run)
+        self.faults = self._group.faults
+        self.attempts = Attempts(run.meta, self._group.faults)
         self._transfer: _Transfer | None = None  # the newest
-        # The causes found so far, in the order of ``_attempts.outages``. For an outage of the group the period itself
+        # The causes found so far, in the order of ``attempts.outages``. For an outage of the group the period itself
         # is kept, because later faults can still extend its cause.
         self._causes: dict[StuckPeriod, Cause | UnavailablePeriod] = {}
         self._waiting_for_group: list[StuckPeriod] = []  # the clients' outages that await step 2
+        self._led_until: dict[str, float] = {}  # by peer that has led; inf while it leads
         self._failures: list[float] = []  # the times at which writes have failed
         self._totals, self._totalled = Totals(), 0  # a cache: the totals of the group's first ``_totalled`` periods
 
@@ -134,7 +178,7 @@ class Outages:
         """Applies the next row."""
         kind = row[KIND]
         if kind in ATTEMPT_KINDS:
-            self._attempts.take(row)
+            self.attempts.take(row)
             match row:
                 case (time, "command", _, _, "lost" | "unknown" | "offline", _):
                     self._failures.append(time)
@@ -145,6 +189,12 @@ class Outages:
         self._group.take(row)
         if is_change:
             self._note_transfer(row)
+        if kind == "state":
+            time, _, peer, role, _, leader = row
+            if shown_role(peer, role, leader) == "leader":
+                self._led_until[peer] = math.inf
+            elif peer in self._led_until:
+                self._led_until[peer] = min(time, self._led_until[peer])
 
     def _note_transfer(self, row: Row) -> None:
         transfer = self._transfer
@@ -158,8 +208,8 @@ class Outages:
 
     def _explain_clients(self, time: float) -> None:
         """Finds the causes that belong to moments before ``time``. Call it before the state of the run changes."""
-        self._attempts.reach(time)
-        for stuck in self._attempts.outages[len(self._causes) :]:
+        self.attempts.reach(time)
+        for stuck in self.attempts.outages[len(self._causes) :]:
             if stuck.counts_from >= time:  # it has become an outage only at ``time``; more rows of that time may follow
                 break
             cause = self._causes[stuck] = self._cause_now(stuck)
@@ -191,7 +241,18 @@ class Outages:
         """Returns a cause if the peer that the client called is down, frozen or cut off from the leader."""
         group = self._group
         fatal_faults = [fault for fault in group.fatal_faults if fault.start == stuck.counts_from]
-        return causes.of_own_peer(group.state, stuck.peer, group.serving, group.faults.lasting, fatal_faults)
+        lasting, led_minority = group.faults.lasting, self._led_minority(stuck)
+        return causes.of_own_peer(group.state, stuck.peer, group.serving, lasting, fatal_faults, led_minority)
+
+    def _led_minority(self, stuck: StuckPeriod) -> bool:
+        """Whether the peer that the client called has led during its wait, and has no majority now."""
+        state, name = self._group.state, stuck.peer
+        if name not in state.peers or name in self._group.serving:
+            return False
+        led_until = self._led_until.get(name, -math.inf)
+        if led_until == math.inf:
+            return True
+        return led_until > stuck.start and not quorum(state, name, self._meta, as_leader=False).is_majority
 
     def _revise_cause(self, stuck: StuckPeriod, time: float) -> bool:
         """Checks a client's cause after the group has recovered. Returns whether the cause is final at ``time``.
@@ -239,15 +300,17 @@ class Outages:
         periods = self._group.periods[-most:] if most else self._group.periods
         return [self._as_outage(period, now) for period in periods if self._group.is_outage(period, now)]
 
-    def of_clients(self, now: float, most: int | None) -> list[Outage]:
-        """Returns the outages of all clients until ``now``, or the newest ``most`` and the open ones."""
+    def of_clients(self, now: float, most: int | None, since: float | None = None) -> list[Outage]:
+        """Returns the outages of all clients until ``now``. ``most`` or ``since`` limits those that are over."""
         self._explain_clients(now)
         outages = []
-        for stuck in self._attempts.newest(most):
+        for stuck in self.attempts.newest(most) if since is None else self.attempts.since(since):
             end, last_faults = (now, None) if stuck.open else (stuck.end, stuck.last_faults)
             outage = Outage(stuck.start, end, stuck.open, client=stuck.client, peer=stuck.peer)
             idle_since = stuck.end if stuck.open and stuck.is_idle else None
-            outage = outage._replace(waits=stuck.waits, idle_since=idle_since)
+            outage = outage._replace(
+                waits=stuck.waits, idle_since=idle_since, is_usual=self.attempts.is_usual(stuck, now)
+            )
             outages.append(self._with_cause(outage, self._cause_of(stuck), stuck.first_faults, last_faults))
         return sorted(outages, key=lambda outage: (outage.start, outage.client, outage.peer))
 
@@ -258,7 +321,23 @@ class Outages:
             hit = bisect_left(self._failures, outage.start)
             has_failed = hit < len(self._failures) and self._failures[hit] <= outage.end + self._election_time
             outage = outage._replace(is_harmless=not has_failed)
+        # Answers that were on their way when it began do not count.
+        successes, settled = self.attempts.successes, outage.start + self._election_time / 2
+        has_served = bisect_right(successes, settled) < bisect_left(successes, outage.end + outage.open)
+        outage = outage._replace(trigger=self._trigger(period), has_served=has_served)
         return self._with_cause(outage, period.cause, period.first_faults, period.last_faults)
+
+    def _trigger(self, period: UnavailablePeriod) -> Trigger | None:
+        cause = period.cause
+        if period.leader is None or cause.lasted or cause.later or not cause.fatal_faults:
+            return None
+        during = self.faults.between(period.first_faults, period.last_faults)
+        faults = [*cause.fatal_faults, *(fault for fault in during if fault.start >= period.start)]
+        verb = faults[0].verb
+        if any((fault.verb, fault.start) != (verb, period.start) for fault in faults):
+            return None
+        peers = frozenset(fault.peer for fault in faults if fault.peer)
+        return Trigger(verb, peers, peers == {period.leader.name})
 
     def _with_cause(self, outage: Outage, cause: Cause, first: FaultMark, last: FaultMark | None) -> Outage:
         numbers = {fault.number for fault in (*self._group.faults.between(first, last), *cause.faults)}

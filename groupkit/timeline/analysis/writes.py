@@ -78,6 +78,8 @@ class Writes:
     def __init__(self, entries: Entries, meta: Mapping[str, Any], is_whole: bool, inputs: Sequence[Input] = ()) -> None:
         self.by_number: dict[int, Write] = {}
         self.commands_of: dict[Entry, list[Command]] = {}
+        self.is_traced = True  # false once a user's node has answered a write for which no entry is known
+        self.last_acknowledged: Entry | None = None  # of a user's node
         self._entries, self._is_raft = entries, is_builtin_raft(meta)
         self._read = 0  # how many items of ``entries.entries`` are processed
         self._all_found = is_whole  # false once an entry of a client may lack the link to its write
@@ -270,6 +272,8 @@ class Writes:
             committed = [entry for entry in kept if entry.committed is not None]
             for entry in (committed or kept)[-1:]:
                 self._entries.acknowledge(entry, time)
+                self.last_acknowledged = entry
+            self.is_traced = self.is_traced and bool(kept or write.is_read)
 
     def _shared_entry(self, write: Write, text: str, time: float) -> Entry | None:
         """Returns the committed entry of a request that was answered without an entry of its own, or None.

@@ -4,8 +4,9 @@ Red stops the service. Amber is broken, but the group survives it.
 
 - Lost writes and the first violation are red.
 - An outage of the group is red, unless it is a harmless transfer. Its bar is the only one that has its duration.
-- A client is amber while it is stuck or its calls fail, and the group works. After an outage a client needs a moment to
-  find the new leader, so a rest of less than an election timeout is left out.
+- A client is marked if it is stuck or its calls fail while the group works. Its bar has its whole *wait*, also the part
+  in an outage. After an outage a client needs a moment to find the new leader, so a wait with a rest of less than an
+  election timeout gets no bar. Nor does a call that is as slow as the links explain.
 - A fault is red where it stops the service: during the outage that it began by taking the leader or its majority away,
   and while it is one of the faults that leave no majority at all. The rest of its bar is amber.
 """
@@ -18,7 +19,7 @@ from operator import attrgetter
 from typing import Final
 
 from groupkit.sim.world import SAME
-from groupkit.timeline.analysis.outages import Outage, outages_of
+from groupkit.timeline.analysis.outages import Outage, client_outages_since, outages_of
 from groupkit.timeline.analysis.periods import Finding, periods_of
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.figure.bars import (
@@ -61,40 +62,57 @@ def client_word(outage: Outage) -> str:
 
 def outage_bars(run: Recording, start: float, end: float) -> list[Bar]:
     """Returns a bar for each outage of the group that reaches into this time."""
-    outages = _outages_since(run, start)
+    outages = outages_since(run, start)
     return [_bar(OUTAGE, outage) for outage in outages if outage.start <= end and not outage.is_harmless]
 
 
+def wait_bars(run: Recording, start: float, end: float) -> list[Bar]:
+    """Returns a bar for each of the ``waits`` that reaches into this time."""
+    found = waits(run, client_outages_since(run, start))
+    return [_bar(STUCK, wait, run.start) for wait in found if start <= wait.end and wait.start <= end]
+
+
+def waits(run: Recording, outages: Sequence[Outage]) -> list[Outage]:
+    """Returns those of these outages of clients that pictures mark, each with its whole length."""
+    return [outage for outage, parts in _with_parts(run, outages) if parts and not outage.is_usual]
+
+
 def stuck_bars(run: Recording, start: float, end: float) -> list[Bar]:
-    """Returns a bar for each of the ``stuck_outages`` that reaches into this time."""
-    return [_bar(STUCK, outage) for outage in stuck_outages(run) if outage.start <= end and outage.end >= start]
+    """Returns a bar for each part of a client's outage in which the group works. Close-ups are chosen by them."""
+    bars = []
+    for outage, parts in _with_parts(run, outages_of(run, clients=True)):
+        for first, last in parts:
+            if first <= end and last >= start:
+                bars.append(
+                    _bar(STUCK, outage._replace(start=first, end=last, open=outage.open and last == outage.end))
+                )
+    return bars
 
 
-def stuck_outages(run: Recording, most: int | None = None) -> list[Outage]:
-    """Returns the parts of the clients' outages in which the group works. ``most`` is as for ``outages_of``."""
-    outages = outages_of(run, most, clients=True)
+def _with_parts(run: Recording, outages: Sequence[Outage]) -> Iterator[tuple[Outage, list[StartAndEnd]]]:
+    """Yields each of these outages of clients, which are in order, with its parts in which the group works."""
     if not outages:
-        return []
+        return
     # The periods in which the group does not work: its outages, and the first election, which usually is no outage.
-    unserved = [(outage.start, outage.end) for outage in _outages_since(run, outages[0].start)]
+    unserved = [(outage.start, outage.end) for outage in outages_since(run, outages[0].start)]
     first_served = periods_of(run.recorder).first_served
     if "leader" in attributes_of(run.recorder) and first_served != run.start:
         unserved.insert(0, (run.start, run.end if first_served is None else first_served))
     ends, shortest = [end for _, end in unserved], election_time(run.meta)
-    parts = []
     for outage in outages:
         # Calls without a ``client`` come from the user's own code, which may never call again. If none of them waits,
         # their outage ends at the last failure (``idle_since``). Otherwise it could stay open for the rest of the run.
         if outage.idle_since is not None and not outage.client:
             outage = outage._replace(end=outage.idle_since, open=False)
+        parts = []
         for start, end in _outside(outage, unserved, bisect_left(ends, outage.start)):
             is_whole = (start, end) == (outage.start, outage.end)
             if is_whole or end - start >= shortest:  # a short rest is the client's search for the new leader
-                parts.append(outage._replace(start=start, end=end, open=outage.open and end == outage.end))
-    return parts
+                parts.append((start, end))
+        yield outage, parts
 
 
-def _outages_since(run: Recording, start: float) -> list[Outage]:
+def outages_since(run: Recording, start: float) -> list[Outage]:
     """Returns the outages of the group that had not ended before ``start``. Older ones cost little time."""
     most = 16
     while len(outages := outages_of(run, most)) == most and outages[0].start > start:
@@ -117,7 +135,7 @@ def _outside(outage: Outage, others: Sequence[StartAndEnd], first: int) -> Itera
     yield start, outage.end
 
 
-def _bar(style: str, outage: Outage) -> Bar:
+def _bar(style: str, outage: Outage, known_from: float = 0.0) -> Bar:
     """Returns the bar of an outage of the group (style ``OUTAGE``) or of a client (``STUCK``).
 
     Its labels are alternatives, of which the first that fits is drawn. ``DURATION`` stands for the bar's length.
@@ -130,17 +148,19 @@ def _bar(style: str, outage: Outage) -> Bar:
 
     Two codes in ``outage.reason`` matter here. "earlier": the group's outage began before the first row that is left
     of the run, so its duration is a lower bound. "start": no leader had been elected yet.
+    A client's outage has only a lower bound if it begins at ``known_from``, the time of the first row that is left.
     """
-    noun = "outage" if style == OUTAGE else f"client {client_word(outage)}"
+    noun = "outage" if style == OUTAGE else client_word(outage)
     start, duration, short = outage.start, DURATION, DURATION
-    if outage.reason == "earlier" and style == OUTAGE:
+    if (outage.reason == "earlier" and style == OUTAGE) or 0 < known_from == start:
         # A bar that begins before the picture is drawn with a pointed end.
         start, duration, short = start - POINTED_END_MARGIN, f"at least {DURATION}", f"≥ {DURATION}"
     elif outage.open:
         duration = f"{DURATION} so far"
-    bar = Bar(style, start, outage.end, style, None, ())
+    bar = Bar(style, start, outage.end, style, None, (), (outage.peer,) if outage.peer else (), lasts=outage.open)
     plain = [f"{noun} {duration}", f"{noun} {short}", short] if bar.has_length else [noun]
-    explained = [f"{plain[0]}: {outage.why}", f"{plain[0]}: {outage.brief}"]
+    whose = "its peer " if outage.reason.startswith("peer_") else ""  # these causes begin with the peer's name
+    explained = [f"{plain[0]}: {whose}{outage.why}", f"{plain[0]}: {whose}{outage.brief}"]
     if style == OUTAGE:
         explained.append(f"{plain[-1]}: {outage.brief}")
     elif outage.reason in ("start", "earlier"):  # a time without a leader is not why a client stays stuck after it
@@ -160,7 +180,7 @@ def with_stops(run: Recording, faults: Sequence[Bar], leaders: Sequence[Bar]) ->
     the outage is from 20 to 31 s. By rule 1, the bar of a is red from 20 to 31 s. By rule 2, that of b is red from 20
     to 30 s. With five peers, a majority would be left, and the bar of b would stay amber.
     """
-    outages = _outages_since(run, min((bar.start for bar in faults), default=run.end))
+    outages = outages_since(run, min((bar.start for bar in faults), default=run.end))
     majority_losses = periods_of(run.recorder).no_majority
     last_led = {bar.end: leader_of(bar) for bar in leaders if bar.style == LEADS}  # time -> who led until then
     # The times at which a leader itself was killed, frozen or isolated. ``members`` are the peers that a fault hits.
