@@ -1,5 +1,5 @@
-// Writes the palette, the measures and the bundles; with --check it only compares them. Run it by `python3 dev.py bundle`, which gives it
-// the values of colours.py and measures.py on standard input.
+// Writes the palette and the bundles; with --check it only compares them. Run it by `python3 dev.py bundle`, which gives it
+// the values of colours.py on standard input.
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, relative } from "node:path";
@@ -38,7 +38,6 @@ const constants = themes.map(([name, theme]) => `export const ${name} = ${JSON.s
 const variables = themes.flatMap(([name, theme]) => ["red", "amber", "amber_text", "green", "accent"].map((key) => `  --gk-${name.toLowerCase()}-${key.replace("_", "-")}: ${theme[key]};\n`));
 write(`${PICTURES}/palette.js`, constants.join(""));
 write(`${PICTURES}/palette.css`, `.gk, .gk-side, .gk-page {\n${variables.join("")}}\n`);
-write(`${PICTURES}/measures.js`, Object.entries(given.measures).map(([name, value]) => `export const ${name} = ${value};\n`).join(""));
 
 for (const { from, to, format, files } of BUNDLES) {
   const { outputFiles } = buildSync({

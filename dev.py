@@ -317,14 +317,12 @@ def node(*arguments: str, given: str = "") -> int:
 
 
 def bundle(arguments: "list[str]") -> int:
-    """Write the bundles, with the values of colours.py and measures.py. `--check` only compares them."""
+    """Write the bundles, with the values of colours.py. `--check` only compares them."""
     if set(arguments) - {"--check"}:
         sys.exit(f"dev.py: bundle takes --check and nothing else, not {' '.join(arguments)}")
     colours = runpy.run_path(str(ROOT / "groupkit" / "timeline" / "pictures" / "colours.py"))
     themes = {name: colours[name]._asdict() for name in ("LIGHT", "DARK")}
-    constants = runpy.run_path(str(ROOT / "groupkit" / "timeline" / "figure" / "measures.py"))
-    measures = {name: value for name, value in constants.items() if name.isupper()}
-    return node("bundle.js", *arguments, given=json.dumps({"themes": themes, "measures": measures}))
+    return node("bundle.js", *arguments, given=json.dumps({"themes": themes}))
 
 
 def check(arguments: "list[str]") -> int:

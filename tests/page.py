@@ -14,8 +14,8 @@ READ = """
 import { createInterface } from "node:readline";
 import { bandUntil, contentOf } from "$JS/chart.js";
 import { Chart, indexAt } from "$JS/chart_layout.js";
+import { Plot } from "$JS/chart_plot.js";
 import { signsOf } from "$JS/clients.js";
-import { commitDetails } from "$JS/commit_details.js";
 import { pairsOf } from "$JS/drawing.js";
 import { faultItems } from "$JS/faults.js";
 import { mergeRepeated } from "$JS/feed.js";
@@ -39,11 +39,12 @@ const menuOf = ({ meta }, peer) =>
   Object.fromEntries(faultItems({ meta, call: (...call) => call }, peer).map(([text, choose]) => [text, choose()]));
 const periods = (found) => found.map(({ peer, start, end }) => [peer ?? "", start, end === Infinity ? null : end]);
 const measure = (text, size) => 0.6 * size * text.length;
-const shapesOf = (store, [start, end, width, height, detailed]) => {
+const chartOf = (store, [start, end, width, height, detailed]) => {
   const content = contentOf(store, store.time);
   const bands = store.history.bands.map((band) => bandUntil(band, store.time));
-  const chart = new Chart(content, bands, new Scale(start, end, 0, width), height, measure);
-  return [...chart.shapes(), ...(detailed ? commitDetails(chart, content.commits) : chart.commitLine(content.commits))];
+  const chart = new Chart(content, bands, new Scale(start, end, 0, width), height, measure, Boolean(detailed));
+  const plot = content.commits ? new Plot(chart, content.commits).shapes(store.history.headline.rates, true) : [];
+  return { shapes: [...chart.shapes(), ...plot], plot, lanes: chart.lanes };
 };
 const logsOf = ({ peers }, [struck, widths, focus]) => {
   const logs = [...peers.values()];
@@ -86,7 +87,7 @@ createInterface({ input: process.stdin }).on("line", (line) => {
     indexes: frame?.indexes?.map((moment) => indexAt(history.group, moment)),
     original: frame?.original?.map((moment) => indexAt(contentOf(store, time).commits.original, moment)),
     logs: frame?.logs?.map((question) => logsOf(latest, question)),
-    shapes: frame?.chart && shapesOf(store, frame.chart),
+    ...(frame?.chart && chartOf(store, frame.chart)),
   }));
 });
 """
@@ -130,7 +131,8 @@ class Page:
     ``failed``, the last three as (peer, start, end); ``menus``: peer -> text -> the call of that fault;
     ``feed``: its lines, with the writes merged; ``health``; ``words``: beside each peer, and ``shared``; ``bands``
     and ``sentence``; ``first``: where its chart begins. Keys of a frame ask for more: ``chart``, (start, end, width,
-    height, with details), for ``shapes``; ``logs``, a list of (struck ranges, widths, focus), for their columns;
+    height, with details), for ``shapes``, those of its ``plot``, and ``lanes``;
+    ``logs``, a list of (struck ranges, widths, focus), for their columns;
     ``changing``, for the words while the voters change; ``pasts``, a list of (time, *answers of the kernel), for what
     the ring has then. ``counted`` is the feed with its repetitions merged. ``odd`` has the dashed links.
     ``reset``, two peers, gives the request of the last item in the menu of their link.

@@ -1,9 +1,8 @@
-// The worst thing in the run, with its cause: the first line of the chart's sentence, for a pane without the chart.
+// The worst thing in the run, with its cause, for a pane without the chart.
 // groupkit/timeline/pictures/bands.py words it.
 
-import { bandUntil } from "../../groupkit/timeline/js/chart.js";
+import { clauseText } from "../../groupkit/timeline/js/chart.js";
 import { h, setAttribute, setText } from "../../groupkit/timeline/js/drawing.js";
-import { durationText } from "../../groupkit/timeline/js/shapes.js";
 
 export class CauseLine {
   /** @param {any} store */
@@ -18,8 +17,7 @@ export class CauseLine {
     const [lead, band] = store.history.sentence[0] ?? []; // without a band, nothing has gone wrong
     element.hidden = !isWanted || !band;
     if (!element.hidden) {
-      const { start, end } = bandUntil(band, store.now());
-      setText(element, `${lead.replace("{duration}", durationText(end - start))}: ${band.why}`);
+      setText(element, clauseText([lead, band], store.now()));
       setAttribute(element, "title", element.textContent);
     }
     // The logs above it get lower by as much, see panels.css.

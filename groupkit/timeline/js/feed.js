@@ -1,7 +1,7 @@
 // @ts-nocheck
 // The events as sentences, the newest on top. A click on a sentence shows the cluster as it was at that time.
 
-import { formatTime, h, setAttribute, setText, termColour } from "./drawing.js";
+import { formatTime, h, setAttribute, setText, deepColour } from "./drawing.js";
 import { VOTING, headline, mergeWrites, newestLines } from "./feed_lines.js";
 
 const SENTENCES = 120;
@@ -93,7 +93,7 @@ export class FeedPanel {
       const key = `${words} ${seen.get(words)}`;
       const item = old.get(key) ?? makeSentence(event, key);
       const harm = { fault: theme.amber, violation: theme.red }[event.kind];
-      const colour = harm ?? (event.term ? termColour(theme, event.term) : theme.faint);
+      const colour = harm ?? (event.term ? deepColour(theme, event.term) : theme.faint);
       setAttribute(item.querySelector(".gk-dot"), "style", `background:${colour}`);
       const until = event.until > event.time ? ` until ${formatTime(event.until)}` : "";
       setText(item.querySelector("b"), event.count > 1 ? `×${event.count}${until}` : until);

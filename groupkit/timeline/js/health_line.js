@@ -1,31 +1,34 @@
 // The health line: who leads, what is broken, and whether one more failure would stop the group.
 // groupkit/timeline/pictures/health.py decides it. Here the verdict of the shown time is picked.
-// A band is a period in the chart: red for an outage of the group, amber for a stuck client.
-// A verdict has a `head` in bold, and `rests`: wordings of what follows it, of which the first that fits is shown.
+// A band is a period in the chart: an outage of the group, or a stuck client.
+// The first line has the verdict's `present` in bold, and as many of its `phrases` as fit. The second one has the others,
+// the warnings, and how the group differs from plain Raft. `head` and `rests` are the same as one line of text.
 //
 // The `level` of a verdict is "starting" (the first election), "well", "hurt" (the group works despite a fault) or
 // "stopped" (an outage, a split brain, lost writes or a violation). Its `leaders` are names of peers.
 
-import { h, setAttribute, setData, setText } from "./drawing.js";
+import { deepColour, h, setAttribute, setData, setText } from "./drawing.js";
 
 /** @import {Band} from "./chart_layout.js" */
+/** @typedef {[text: string, kind: "damage" | "fault" | "fine" | "warning"]} Phrase */
 
 /**
  * The bands of the chart at the time that is shown.
  * @type {(store: any) => Band[]}
  */
-export const lastingBands = (store) => store.history.bands.filter((/** @type {Band} */ { start, end, open }) => start <= store.clock() && (open || store.clock() < end));
+const lastingBands = (store) => store.history.bands.filter((/** @type {Band} */ { start, end, open }) => start <= store.clock() && (open || store.clock() < end));
 
 /**
  * No row says that a client is stuck, or that the first election is overdue. That comes with the bands of the chart.
- * @type {(store: any) => {level: string, head: string, rests: string[]}}
+ * @type {(store: any) => {level: string, head: string, rests: string[], present: string, phrases: Phrase[]}}
  */
 export function healthOf(store) {
   const [{ health }, lasting] = [store.cluster(), lastingBands(store)];
   if (health.level === "stopped" || !lasting.length) return health;
   if (lasting.some(({ look }) => look === "outage")) return { ...health, level: "stopped" };
   const { note } = lasting[lasting.length - 1];
-  return { ...health, level: "hurt", rests: [...health.rests.map((/** @type {string} */ rest) => `${rest}, ${note}`), note] };
+  const rests = [...health.rests.map((/** @type {string} */ rest) => `${rest}, ${note}`), note];
+  return { ...health, level: "hurt", rests, phrases: [...health.phrases, [note, "warning"]] };
 }
 
 /** @param {any} store */
@@ -41,26 +44,48 @@ export class HealthLine {
     this.head = h("strong", { class: "gk-leader" });
     this.rest = h("span", { class: "gk-trouble" });
     this.text = h("p", { role: "status" }, this.head, " ", this.rest);
-    this.element = h("div", { class: "gk-health" }, this.text);
-    this.fitted = ""; // the words and the width for which `rest` was chosen
+    this.second = h("div", { class: "gk-warning", role: "status" });
+    this.element = h("div", { class: "gk-health" }, this.text, this.second);
+    this.fitted = ""; // the words and the width for which the lines were filled
   }
 
-  draw() {
+  /** @param {any} theme */
+  draw(theme) {
     const { store } = this;
-    const { level, head, rests } = healthOf(store);
+    const { level, present, phrases } = healthOf(store);
+    const { health: { leaders }, peers } = store.cluster();
     setData(this.element, { level });
-    setText(this.head, head);
-    const wanted = [head, rests, this.text.clientWidth].join();
-    // The first "" clears the text if there are no rests. If none fits, the last stays; for a stopped group that is "".
-    for (const rest of wanted === this.fitted ? [] : ["", ...rests, ...(level === "stopped" ? [""] : [])]) {
-      setText(this.rest, rest);
-      if (rest && this.text.scrollWidth <= this.text.clientWidth) break; // the first wording that fits
-    }
+    setText(this.head, present);
+    setData(this.head, { leader: leaders[0] });
+    // A single leader is good news also while something else is broken, unless the chart has an outage.
+    const serves = leaders.length === 1 && !lastingBands(store).some(({ look }) => look === "outage");
+    setAttribute(this.head, "style", serves ? `color:${deepColour(theme, peers.get(leaders[0])?.term)}` : "");
+    const wanted = [present, phrases, store.meta.settings, this.text.clientWidth].join();
+    if (wanted !== this.fitted) this.fill(phrases);
     this.fitted = wanted;
-    const { leaders } = store.cluster().health;
-    setData(this.head, { leader: leaders[0], calm: leaders.length === 1 });
     // `obstacle` says why no election or commit is possible now, or is "". It applies only while the present is shown,
     // which is when `viewTime` is null.
     setAttribute(this.text, "title", (store.viewTime === null && store.obstacle) || healthText(store));
+  }
+
+  /** @param {Phrase[]} phrases */
+  fill(phrases) {
+    const first = fillWith(this.rest, this.text, phrases.filter(([, kind]) => kind !== "warning"), 0);
+    const { settings } = this.store.meta;
+    const others = phrases.slice(first).filter(([, kind]) => kind !== "fine");
+    fillWith(this.second, this.second, others, 1);
+    if (settings) this.second.append(h("span", { class: "gk-off" }, settings));
+    setAttribute(this.second, "title", [...others.map(([text]) => text), settings].filter(Boolean).join(", "));
+  }
+}
+
+/**
+ * Writes as many phrases into `element` as fit into its `line`, but at least `fewest`. Returns how many.
+ * @type {(element: HTMLElement, line: HTMLElement, phrases: Phrase[], fewest: number) => number}
+ */
+function fillWith(element, line, phrases, fewest) {
+  for (let count = phrases.length; ; count--) {
+    element.replaceChildren(...phrases.slice(0, count).map(([text, kind], place) => h("span", { "data-kind": kind }, place < count - 1 ? `${text}, ` : text)));
+    if (count <= fewest || (line.scrollWidth <= line.clientWidth && line.scrollHeight <= line.clientHeight + 2)) return count;
   }
 }

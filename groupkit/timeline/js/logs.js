@@ -2,7 +2,7 @@
 // The logs of all peers, in the rows of log_rows.js, with equal indexes below each other. log_columns.js folds those that are too long.
 // The entries that a peer has discarded last stand struck through in a row below its own.
 
-import { CanvasPanel, clamp, drawArrow, formatTime, h, hasValue, label, setAttribute, setText, shorten, strokeLines, termColour } from "./drawing.js";
+import { CanvasPanel, clamp, deepColour, drawArrow, formatTime, h, hasValue, label, setAttribute, setText, shorten, strokeLines, termColour } from "./drawing.js";
 import { columnsOf, firstDifference, piecesOf } from "./log_columns.js";
 import { MOST_SINGLE_ROWS, rowsOf } from "./log_rows.js";
 import { SLOW_MOTION, recentIndex } from "./ring_labels.js";
@@ -233,7 +233,7 @@ function writeInto(context, theme, text, { first, last, left, width }, y, tall, 
 }
 
 // With the signs of the ring: a crown, a hollow one for a former leader, a cross for a peer that is down.
-function drawName(context, theme, { name, role, isCounted }, leads, y, { left, row, tall }) {
+function drawName(context, theme, { name, role, term, isCounted }, leads, y, { left, row, tall }) {
   if (row < 8) return;
   const sign = leads ? "♛ " : ({ leader: "♕ ", down: isCounted ? "" : "× " }[role] ?? "");
   const font = (context.font = `600 ${Math.min(13, row - 2)}px ${theme.font}`);
@@ -241,7 +241,7 @@ function drawName(context, theme, { name, role, isCounted }, leads, y, { left, r
   const before = left - 6 - context.measureText(shown).width;
   const colour = role === "down" ? theme.faint : theme.ink;
   label(context, shown, left - 6, y + tall / 2 + 0.5, font, colour, "right");
-  label(context, sign, before, y + tall / 2 + 0.5, font, leads ? theme.gold : colour, "right");
+  label(context, sign, before, y + tall / 2 + 0.5, font, leads ? deepColour(theme, term) : colour, "right");
 }
 
 // What the leader knows of a follower that is behind: a square at the last matching index, an arrow at the next one it will send.

@@ -180,14 +180,17 @@ export function cutItem(store, a, b, named = true) {
 
 export function linkItems(store, a, b) {
   const { latest, meta } = store;
-  const call = (text, ...args) => [text, () => store.call(...args)];
+  const cutOnly = (src, dst) => [`Cut only from ${src} to ${dst}`, () => {
+    if (store.latest.cut(dst, src)) store.call("heal", src, dst); // or the way back would stay cut
+    store.call("cut", src, dst, true);
+  }];
   const usual = usualLatency(latest, meta, a, b);
   const [, loss, duplicate, reorder] = usualSettings(latest, meta);
   const tune = (name, value) => () => store.sendAction({ do: "tune", a, b, name, value, latency: usual });
   return [
     cutItem(store, a, b, false),
-    call(`Cut only from ${a} to ${b}`, "cut", a, b, true),
-    call(`Cut only from ${b} to ${a}`, "cut", b, a, true),
+    cutOnly(a, b),
+    cutOnly(b, a),
     null,
     ["Slow it down: 10 times the latency", tune("latency", usual.map((one) => one * 10))],
     ["Lose half of its messages", tune("loss", 0.5)],

@@ -139,7 +139,7 @@ export class Picture {
     this.legend.draw(this.theme, this.explained());
     const leader = cluster.leader();
     setData(this.root, { theme: this.theme.dark ? "dark" : "light", now: this.store.clock().toFixed(6), leader: leader?.name, term: leader?.term });
-    this.health.draw();
+    this.health.draw(this.theme);
   }
 
   close() {

@@ -34,10 +34,8 @@ export class Replay extends Picture {
       player: new PlayerPanel(store),
     };
     const box = (name, panel) => h("div", { class: name }, panel.element);
-    const { settings } = data.meta;
     this.root.append(
       h("div", { class: "gk-facts" },
-        settings ? h("span", { class: "gk-off" }, settings) : null,
         h("span", {}, data.line.split(/, (?:bonded quorum|rules off: )/)[0]),
         legend.button, fullScreenButton(),
         data.origin ? h("em", {}, data.origin) : null,
@@ -72,7 +70,8 @@ export class Replay extends Picture {
     if (event.key === " " && inside("button")) return;
     if (event.key.startsWith("Page") && inside(".gk-sentences, .gk-logs")) return;
     const jump = (store.time - store.history.start) / 20;
-    const wins = store.history.leaderships.map(({ start }) => start);
+    const { leaderships, titled } = store.history; // `titled`: of a protocol whose leader has a role such as "primary"
+    const wins = [...leaderships.map(({ start }) => start), ...titled.map(([, start]) => start)].sort((a, b) => a - b);
     const actions = {
       " ": () => store.setPlaying(!store.playing),
       ArrowRight: () => (event.shiftKey ? store.lookAt(store.playhead + jump) : store.step(1)),

@@ -3,7 +3,7 @@
 
 import {
   CanvasPanel, clamp, drawArrow, drawCircle, drawCross, firstAfter, formatTime, h, label, plural, pointIn, setAttribute, setText, shorten,
-  strokeLines, termColour,
+  strokeLines, deepColour,
 } from "./drawing.js";
 import { progressOf } from "./messages.js";
 import { Scale, timeText } from "./shapes.js";
@@ -159,10 +159,10 @@ export class SpaceTimePanel extends CanvasPanel {
         from = end;
       }
       context.setLineDash([2, 4]);
-      for (const { start, end } of downtimes) line(y, start, end, theme.red, 1);
+      for (const { start, end } of downtimes) line(y, start, end, theme.idle, 1);
       context.setLineDash([]);
       for (const { start, end } of downtimes) {
-        if (start >= axis.start) drawCross(context, axis.x(start), y, 5, theme.red);
+        if (start >= axis.start) drawCross(context, axis.x(start), y, 5, theme.faint);
         const hasLeft = store.history.absences.some((absence) => absence.peer === name && absence.start === end);
         if (!hasLeft && end >= axis.start && end <= axis.now) drawCircle(context, axis.x(end), y, 4, theme.paper, theme.ink, 1.5);
       }
@@ -182,12 +182,12 @@ export class SpaceTimePanel extends CanvasPanel {
 
   drawArrow(context, theme, message, count) {
     const [x, y, endX, endY, lost] = this.wayOf(message);
-    const colour = lost ? theme.red : termColour(theme, message.term);
+    const colour = lost ? theme.amber : deepColour(theme, message.term);
     context.globalAlpha = count > MOST_ARROWS ? clamp(40 / count, 0.03, 0.35) : 0.9;
     strokeLines(context, colour, count > MOST_ARROWS ? 0.8 : 1.4, [[x, y], [endX, endY]]);
     const angle = Math.atan2(endY - y, endX - x);
     const tip = [endX - 5 * Math.cos(angle), endY - 5 * Math.sin(angle)];
-    if (lost) drawCross(context, endX, endY, 3, theme.red);
+    if (lost) drawCross(context, endX, endY, 3, theme.amber);
     else if (count <= MOST_ARROWS) drawArrow(context, tip, angle, 5, colour);
     context.globalAlpha = 1;
   }
@@ -196,7 +196,7 @@ export class SpaceTimePanel extends CanvasPanel {
   drawKind(context, theme, message) {
     const [x, y, endX, endY, lost] = this.wayOf(message);
     if (endX - x < 8) return;
-    this.write(context, theme, message.kind, x + (endX - x) * 0.55 + 5, y + (endY - y) * 0.55, lost ? theme.red : theme.faint);
+    this.write(context, theme, message.kind, x + (endX - x) * 0.55 + 5, y + (endY - y) * 0.55, lost ? theme.harmInk : theme.faint);
   }
 
   // New values of attributes, above the line of their peer.

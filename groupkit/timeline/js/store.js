@@ -164,7 +164,6 @@ export class Store {
     for (const finding of message.found ?? []) this.history.addFinding(finding);
     if (message.outline) this.history.addOutline(message.outline);
     Object.assign(this.history, message.outages);
-    this.history.red = message.red ?? this.history.red;
     this.urgent ||= message.rows.some(([, kind]) => !ROUTINE.has(kind));
     this.addMessages(message, this.messages);
     this.older.messagesSince = message.mail ?? this.older.messagesSince;

@@ -24,7 +24,7 @@ class ClientState:
         self.peer = peer  # of its newest call
         self.calls: dict[str, dict[int, float]] = {}  # peer -> number -> beginning, of its open calls, oldest first
         self.succeeded = -1.0  # when the newest of its successful calls began
-        self.fails = False  # a call has failed, and no later one has succeeded
+        self.fails_since: float | None = None  # when the first failed call began, if no later one has succeeded
 
     @property
     def open(self) -> dict[str, float]:
@@ -36,13 +36,13 @@ class ClientState:
         data: dict[str, Any] = {"peer": self.peer}
         if waits := self.open:
             data["open"] = {peer: round(since, 6) for peer, since in waits.items()}
-        if self.fails:
-            data["fails"] = True
+        if self.fails_since is not None:
+            data["fails"] = round(self.fails_since, 6)
         return data
 
 
 class ClientSign(NamedTuple):
-    """The sign of the clients at one peer. ``waited``: for how many virtual seconds the oldest call there has."""
+    """The sign of the clients at one peer. ``waited``: the longest wait there, with the calls that have failed."""
 
     peer: str
     name: str
@@ -103,9 +103,9 @@ class Clients:
             return None
         began = state.calls[peer].pop(number)
         if succeeded:
-            state.fails, state.succeeded = False, max(state.succeeded, began)
-        elif began >= state.succeeded:
-            state.fails = True
+            state.fails_since, state.succeeded = None, max(state.succeeded, began)
+        elif began >= state.succeeded and state.fails_since is None:
+            state.fails_since = began
         return client
 
     def signs(self, time: float, stopped: Container[int]) -> list[ClientSign]:
@@ -118,8 +118,10 @@ class Clients:
         signs = []
         for peer, clients in sorted(at_peers.items()):
             name = f"{len(clients)} clients" if len(clients) > 1 else "call" if 0 in clients else "client"
-            fails = any(number and self.states[number].fails for number in clients)
-            signs.append(ClientSign(peer, name, time - min(clients.values()), fails))
+            failures = [
+                since for number in clients if number and (since := self.states[number].fails_since) is not None
+            ]
+            signs.append(ClientSign(peer, name, time - min([*clients.values(), *failures]), bool(failures)))
         return signs
 
 

@@ -12,7 +12,6 @@ get frames with what is new. A frame is a dict, and not a pandas frame. Times ar
 | ``rows`` | ``[time, kind, peer, …]``, see ``row_as_json`` and ``RowWriter`` |
 | ``found`` | who led, who was down, and more: see ``Finding`` in ``analysis/periods.py`` |
 | ``outages`` | the ``bands`` of the chart and the ``sentence`` below it, see ``bands.py`` |
-| ``red`` | the parts of faults that stop the group, see ``stops_as_json`` |
 | ``msgs`` | messages, see ``message_as_json`` |
 | ``late`` | ``[number, when, arrival before, arrival now]``: messages that were delayed on their way |
 | ``fates`` | ``[number, fate, when]``: messages that were not delivered as planned |
@@ -44,7 +43,7 @@ from groupkit.timeline.analysis.state import INDEX_KINDS, GroupIndex, PeerLog, P
 from groupkit.timeline.analysis.timers import election_time, election_timeouts, newest_timers_from, with_timers
 from groupkit.timeline.figure.content import fork_facts
 from groupkit.timeline.pictures import still
-from groupkit.timeline.pictures.bands import outages_as_json, stops_as_json
+from groupkit.timeline.pictures.bands import outages_as_json
 from groupkit.timeline.pictures.clients import Clients, client_stops
 from groupkit.timeline.pictures.feed import whole_feed
 from groupkit.timeline.pictures.health import Health, HealthReader
@@ -108,7 +107,6 @@ def whole_run(timeline: Recording) -> Frame:
         **beginning(state, recorder, start),
         "since": round(start, 6),
         "outages": outages_as_json(timeline),
-        "red": stops_as_json(timeline, start),
         "rows": [*writer.first_rows(start), *writer.as_json(shown)],
         "stops": client_stops(recorder.inputs),
         **messages_as_json(sent, recorder, brief=True),

@@ -10,9 +10,9 @@ from tests.timeline.conftest import Story
 
 
 def words_of(frame):
-    """The lines of each peer that has any, and those in the corner. Bold ones are in capitals."""
+    """The lines of each peer that has any, and those below the ring. Bold ones are in capitals."""
     page = Page(frame)
-    found = {"corner": page.shared}
+    found = {"below": page.shared}
     for name, lines in page.words.items():
         found[name] = [one["text"].upper() if one["look"] == "bold" else one["text"] for one in lines]
     return {name: lines for name, lines in found.items() if lines}
@@ -25,10 +25,10 @@ def words(cluster):
 @pytest.mark.parametrize(
     "since, pace, expected",
     [
-        (None, 0.01, {"corner": ["all 3 peers:", "value 2"]}),
-        (9.9, 1, {"corner": ["all 3 peers:", "value 2"]}),
-        (9.9, 0.01, {"a": ["value 2"], "c": ["value 1"]}),
-        (5, 1, {"a": ["value 2"], "c": ["VALUE 1", "behind"]}),
+        (None, 0.01, {"below": ["State: value = 2"]}),
+        (9.9, 1, {"below": ["State: value = 2"]}),
+        (9.9, 0.01, {"below": ["State: value = 2, on its way to c"]}),
+        (5, 1, {"below": ["State of a, b: value = 2"], "c": ["VALUE = 1", "behind"]}),
     ],
 )
 def test_a_shared_value_stands_once_and_only_a_peer_that_stays_behind_is_bold(since, pace, expected):
@@ -38,15 +38,15 @@ def test_a_shared_value_stands_once_and_only_a_peer_that_stays_behind_is_bold(si
     assert words_of({**frame, "pace": pace}) == expected
 
 
-@pytest.mark.parametrize("size, dead, who", [(2, "", "both peers:"), (5, "ad", "b, c, e:"), (9, "a", "8 of 9 peers:")])
-def test_a_shared_value_is_not_said_of_peers_that_are_down(size, dead, who):
+@pytest.mark.parametrize("size, dead", [(2, ""), (5, "ad"), (9, "a")])
+def test_peers_that_are_down_have_no_value_and_no_word(size, dead):
     async def main():
         cluster = Cluster(size, machine=Counter)
         for name in dead:
             cluster.kill(name)
         await cluster["b"].group.execute(Counter.Increment(3))
         await cluster.clock.advance(1)
-        assert words(cluster) == {"corner": [who, "value 3"], **{name: ["down"] for name in dead}}
+        assert words(cluster) == {"below": ["State: value = 3"]}
 
     run(main, seed=1)
 
@@ -58,21 +58,18 @@ def test_a_vote_is_no_pre_vote_and_voters_are_no_votes():
 
 
 @pytest.mark.parametrize(
-    "size, sides, corner",
+    "size, sides, tallies",
     [
-        (6, ["abc", "def"], ["all 6 peers:", "value 0", "3 pre-votes, needs 4"]),
-        (5, ["ab", "cd", "e"], ["a, b, c, d:", "2 pre-votes, needs 3"]),
+        (6, ["abc", "def"], dict.fromkeys("cf", "3 pre-votes, needs 4")),
+        (5, ["ab", "cd", "e"], {**dict.fromkeys("bd", "2 pre-votes, needs 3"), "e": "1 pre-vote, needs 3"}),
     ],
 )
-def test_a_candidate_has_the_votes_of_its_side_and_needs_a_majority_of_all(size, sides, corner):
+def test_a_candidate_has_the_votes_of_its_side_and_needs_a_majority_of_all(size, sides, tallies):
     async def main():
         cluster = Cluster(size, machine=Counter)
         cluster.partition(*map(set, sides))
         await cluster.clock.advance(8)
-        found = words(cluster)
-        assert found["corner"][-len(corner) :] == corner
-        assert found.get("e") == (["1 pre-vote, needs 3"] if size == 5 else None)
-        assert sum("value" in line for lines in found.values() for line in lines) == 1
+        assert words(cluster) == {"below": ["State: value = 0"], **{name: [text] for name, text in tallies.items()}}
 
     run(main, seed=1)
 
@@ -81,7 +78,7 @@ def test_a_vote_is_shown_only_during_an_election():
     async def main():
         cluster = Cluster(3, node=textbook.Raft)
         leader = await cluster.when().leader_elected()
-        assert sum(f"vote {leader}" in lines for lines in words(cluster).values()), "no follower knows the result yet"
+        assert sum(f"vote = {leader}" in lines for lines in words(cluster).values()), "no follower knows the result yet"
         await cluster.clock.advance(0.2)
         assert words(cluster) == {}
 

@@ -40,7 +40,11 @@ def test_a_sign_has_the_peer_and_the_wait_of_the_open_calls(seed, options):
             begun = calls[calls.submitted <= time]
             waiting = begun[(begun.submitted + begun.waited > time) | (begun.outcome == "pending")]
             waits = (time - waiting.groupby("origin", observed=True).submitted.min()).to_dict()
-            expected.append(waits or {begun.origin.iloc[-1]: 0})
+            ended = begun.drop(waiting.index)
+            works = ended.outcome.isin(["committed", "answered", "reverted"])
+            failed = ended[~works & (ended.submitted >= max(ended.submitted[works], default=0))]
+            failing = time - min(failed.submitted, default=time)  # the whole wait has the calls that failed, too
+            expected.append({peer: max(wait, failing) for peer, wait in (waits or {begun.origin.iloc[-1]: 0}).items()})
         assert any(max(waits.values()) > 0 for waits in expected)
         await cluster.clock.advance(0.001)
         live.take({**writer.delta(cluster), "signs": times})

@@ -81,11 +81,11 @@ async def test_the_ring_calls_a_value_shared_only_if_it_is(first, second):
     for value in (first, second):
         await cluster[leader].group.execute(Register.Write(value))
         await cluster.clock.advance(2)
-        assert bool(Page(frame_of(cluster)).shared) == (value is first)
+        assert Page(frame_of(cluster)).shared[0].startswith("State:" if value is first else "State of ")
         times.append(cluster.clock.now - 0.1)
         cluster.isolate(next(peer for peer in cluster if peer.id != leader))
     page = Page({**frame_of(cluster), "pasts": [[time, machines_around(cluster.recorder, time)] for time in times]})
-    assert [bool(past["shared"]) for past in page.pasts] == [True, False]
+    assert [past["shared"][0].startswith("State:") for past in page.pasts] == [True, False]
 
 
 @pytest.mark.sampled(1)
@@ -122,7 +122,7 @@ async def test_the_past_has_the_peers_and_the_messages_of_its_time(seed):
 
 
 @virtual
-async def test_lines_that_three_of_nine_peers_repeat_stand_once():
+async def test_three_of_nine_peers_that_are_cut_off_do_not_repeat_their_lines():
     cluster = Cluster(9, machine=KeyValue, seed=1)
     leader = await cluster.when().leader_elected()
     side = [str(peer.id) for peer in cluster if peer.id != leader][:3]
@@ -130,8 +130,8 @@ async def test_lines_that_three_of_nine_peers_repeat_stand_once():
         await cluster[leader].group.execute_many([KeyValue.Put(key, value) for key in "xy"])
         await cluster.clock.advance(5)
         cluster.partition(set(side))
-    corner = [f"{', '.join(side)}:", "3 pre-votes, needs 5", "x 1", "y 1"]
-    assert words(cluster) == {"corner": corner, leader: ["x 2", "y 2"]}
+    others = ", ".join(str(peer.id) for peer in cluster if peer.id not in side)
+    assert words(cluster) == {"below": [f"State of {others}: x = 2, y = 2"], side[-1]: ["3 pre-votes, needs 5"]}
 
 
 @virtual

@@ -9,7 +9,6 @@ rows and messages, and a page asks ``past.py`` for older ones.
 
 ``groupkit/timeline/pictures/json_data.py`` describes the keys of a frame. The less obvious ones are:
 
-- ``red``: the periods in which a fault has stopped the group. The chart draws them in red.
 - ``stops``: the clients that were stopped, and when.
 - ``found``: the *findings*, periods such as a leadership or the downtime of a peer.
 - ``says``: the sentences of the *feed*, the list of events in words.
@@ -24,7 +23,7 @@ A live frame also has these:
 - ``caption``: why the clock stands still or when it will, or "". ``clients``: how many run; None for a ``Network``.
 - ``mail``: the time from which the messages are complete. ``oldest``: the earliest time that the recorder has.
 - ``outline``: what the chart needs of the time before the rows, see ``pictures/outline.py``. A full frame has it, and
-  now and then another one, since a page drops old rows. ``outages`` and ``red`` are only in a frame after a change.
+  now and then another one, since a page drops old rows. ``outages`` is only in a frame after a change.
 - ``meta["everyone"]``: the peers, with those that have left. ``meta["places"]`` is in this order.
 - ``news``: false if only time has passed.
 """
@@ -51,7 +50,7 @@ from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.periods import Periods, periods_of
 from groupkit.timeline.analysis.state import RunState
 from groupkit.timeline.analysis.timers import election_time, newest_timers_from, with_timers
-from groupkit.timeline.pictures.bands import outages_as_json, stops_as_json
+from groupkit.timeline.pictures.bands import outages_as_json
 from groupkit.timeline.pictures.clients import client_stops
 from groupkit.timeline.pictures.feed import FeedWriter
 from groupkit.timeline.pictures.json_data import (
@@ -64,7 +63,7 @@ from groupkit.timeline.pictures.json_data import (
     message_as_json,
     run_facts,
 )
-from groupkit.timeline.pictures.outline import MAX_OUTAGES, outline, start_of_newest
+from groupkit.timeline.pictures.outline import MAX_OUTAGES, outline
 from groupkit.timeline.recording import Recording
 from groupkit_widgets.dashboard.actions import machines_of
 from groupkit_widgets.dashboard.past_machines import note_machines
@@ -165,7 +164,6 @@ class FrameWriter:
             **beginning(base, recorder, start),
             "since": round(start, 6),  # as the time of the first rows
             "outages": self._outages,
-            "red": _red_faults(recorder),
             "outline": outline(Recording(recorder)) if first else None,
             "oldest": network.timeline.start,
             "mail": round(_sent_time(newest[0]), 6) if newest and self._message_mark > len(newest) else 0.0,
@@ -193,8 +191,6 @@ class FrameWriter:
         if passed_a_multiple:
             self._advance_caches(recorder)
             frame["outline"] = outline(Recording(recorder))
-        if frame["found"] or "outages" in frame:
-            frame["red"] = _red_faults(recorder)
         if len(sent) > MESSAGES_AT_ONCE:
             frame["mail"] = round(_sent_time(sent[-MESSAGES_AT_ONCE]), 6)
         has_content = any(frame[key] for key in ("rows", "found", "msgs", "fates", "says", "stops"))
@@ -350,12 +346,6 @@ def _are_equal(value: Any, other: Any) -> bool:
 
 def _flags_of(frame: Frame) -> tuple[Any, ...]:
     return tuple(frame[name] for name in FLAGS)
-
-
-def _red_faults(recorder: Recorder) -> list[list[Any]]:
-    """Returns the value of the key "red": the faults in the chart that have stopped the group, and when they did."""
-    run = Recording(recorder)
-    return stops_as_json(run, start_of_newest(run))
 
 
 def _explain_elections(says: list[list[Any]], network: Network, obstacle: str) -> None:

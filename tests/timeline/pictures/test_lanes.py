@@ -1,0 +1,174 @@
+"""The chart in a browser: its lanes and its plot, compared with the frames of the run."""
+
+from itertools import combinations
+
+import pytest
+
+from groupkit import Cluster, Counter, Rules, fork, run
+from groupkit.timeline.figure.shapes import duration_text
+from groupkit.timeline.pictures.json_data import whole_run
+from tests.page import Page
+from tests.timeline.conftest import Story
+from tests.timeline.test_outages import story
+
+
+def chart_of(timeline, width=330, height=180, window=None, detailed=False):
+    return Page({**whole_run(timeline), "chart": [*(window or (0, timeline.end)), width, height, detailed]})
+
+
+def lanes_of(page):
+    return {lane["name"]: lane["pieces"] for lane in page.lanes}
+
+
+def texts_of(shapes):
+    return [shape["text"] for shape in shapes if "text" in shape]
+
+
+def stormy(seed):
+    async def main():
+        async with Cluster(3 + seed % 3, machine=Counter, quorum="bonded" if seed % 4 == 3 else "members") as cluster:
+            cluster.client(every=1)
+            await cluster.clock.advance(10.1)
+            cluster.random_faults(seed)
+            await cluster.clock.advance(20 + 10 * seed)
+            return cluster.timeline.until(cluster.clock.now)
+
+    return run(main, seed=seed)
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("seed", range(8))
+def test_the_lanes_have_each_outage_and_each_peer_that_is_down_and_no_labels_touch(seed):
+    timeline = stormy(seed)
+    outages, faults = timeline.outages(), timeline.faults()
+    kills = faults[faults.verb == "kill"]
+    lanes = lanes_of(chart_of(timeline, width=100_000, height=600))  # so wide that no pieces are joined
+    pieces = lanes.get("Outage", [])
+    assert [piece["start"] for piece in pieces] == pytest.approx(list(outages.start), abs=1e-5)
+    assert [piece["texts"] for piece in pieces] == [[duration_text(length)] for length in outages.duration]
+    assert [piece["lasts"] for piece in pieces] == list(outages.open)
+    for time in (step + 0.123 for step in range(int(timeline.end))):
+        down = sorted(kills[(kills.start <= time) & (time < kills.end)].peer)
+        shown = [piece["texts"][0] for piece in lanes.get("Down", []) if piece["start"] <= time < piece["end"]]
+        assert shown == ([", ".join(down) if len(down) <= 3 else f"{len(down)} peers"] if down else [])
+    for view in {}, {"width": 800, "height": 260}, {"window": (11.3, 27.1), "height": 150, "detailed": True}:
+        page = chart_of(timeline, **view)
+        assert all(lane["pieces"] for lane in page.lanes)
+        boxes = []
+        for shape in page.shapes:
+            if "text" in shape and (shape["x"], shape["align"]) != (0, "left"):  # the names stand left of the chart
+                width = 0.6 * shape["size"] * len(shape["text"])
+                left = shape["x"] - (width / 2 if shape["align"] == "center" else 0)
+                boxes.append((left, left + width, shape["y"], shape["text"]))
+        for a, b in combinations(boxes, 2):
+            assert abs(a[2] - b[2]) >= 11 or a[1] <= b[0] or b[1] <= a[0], (a, b)
+
+
+def test_kinds_of_faults_share_a_lane_only_if_room_is_short():
+    timeline = story(10, lambda c: c.freeze("c"), 12, lambda c: c.isolate("c"), 40, lambda c: c.recover(), end=60)
+    high, low = (lanes_of(chart_of(timeline, height=height)) for height in (200, 130))
+    assert [[piece["texts"] for piece in high[name]] for name in ("Frozen", "Isolated")] == [[["c"]], [["c"]]]
+    assert [piece["texts"][0] for piece in low["Faults"]] == ["c frozen", "c frozen; c isolated"]
+
+
+@pytest.mark.parametrize("pause, counts", [(0.25, ["7 faults"]), (0.5, [])])
+def test_narrow_faults_are_one_piece_if_they_touch(pause, counts):
+    steps = []
+    for number in range(7):
+        start = 10 + number * (0.5 + pause)
+        steps += [start, lambda c: c.drift("c", 1.01), start + 0.5, lambda c: c.drift("c", 1)]
+    pieces = lanes_of(chart_of(story(*steps, end=60), width=480))["Clocks"]  # 8 pixels a second
+    assert len(pieces) == (1 if counts else 7)
+    assert [text for piece in pieces for text in piece["texts"] if text.endswith("faults")] == counts
+
+
+def test_a_fault_that_has_ended_at_this_moment_does_not_last():
+    for steps, lasts in ((), True), ((60, lambda c: c.drift("c", 1)), False):
+        page = chart_of(story(40, lambda c: c.drift("c", 1.01), *steps, end=60))
+        (bar,) = (shape for shape in page.shapes if shape["colour"] == "amber")
+        assert len(bar["points"]) == (5 if lasts else 4), "an arrowhead"
+
+
+def test_near_waits_are_counted_and_have_the_length_of_the_longest():
+    frame = whole_run(Story("abc").everybody(1, "a").at(100).timeline)
+    wait = {"look": "stuck", "open": False, "noun": "client", "word": "stuck", "labels": ["client stuck"]}
+    frame["outages"]["bands"] = [{**wait, "start": start, "end": end} for start, end in ((10, 12), (14, 19), (60, 63))]
+    pieces = lanes_of(Page({**frame, "chart": [0, 100, 400, 180]}))["Client stuck"]
+    assert [(one["start"], one["end"], one["texts"][0]) for one in pieces] == [
+        (10, 19, "2 waits, up to 5.0 s"),
+        (60, 63, "3.0 s"),
+    ]
+
+
+def test_a_second_peer_that_believes_it_leads_has_a_lane_and_a_warning():
+    async def main():
+        async with Cluster(5, machine=Counter, rules=Rules().without("check_quorum")) as cluster:
+            old = await cluster.when().leader_elected()
+            await cluster.clock.advance(3)
+            cluster.isolate(old)
+            await cluster.clock.advance(20)
+            return old, cluster.leader(), cluster.timeline
+
+    old, new, timeline = run(main, seed=1)
+    page = chart_of(timeline)
+    names = {name: [piece["texts"][0] for piece in pieces] for name, pieces in lanes_of(page).items()}
+    assert names["Leader"] == [f"{old} · term 1", f"{new} · term 2"] and names["Old leader"] == [f"{old}: no majority"]
+    assert page.health["phrases"] == [[f"{old} is cut off", "fault"], [f"{old} still believes it leads", "warning"]]
+
+
+@pytest.mark.parametrize("every", [(0.25, 0.5), (0.5, 0.25)])
+@pytest.mark.parametrize("seed", [17, pytest.param(18, marks=pytest.mark.slow)])
+def test_of_two_histories_the_one_that_survives_is_solid(every, seed):
+    async def main():
+        async with Cluster(5, machine=Counter, quorum="bonded", seed=seed) as cluster:
+            await cluster.clock.advance(4)
+            for peer, pause in zip("ae", every):
+                cluster.client(every=pause, peer=peer)
+            cluster.partition({"a", "b"})
+            await cluster.clock.advance(15)
+            cluster.heal()
+            await cluster.clock.advance(8)
+            return cluster.timeline.until(cluster.clock.now)
+
+    timeline = run(main)
+    lost = timeline.commands().query("outcome == 'reverted'")
+    (loser,) = set(lost.origin)
+    page = chart_of(timeline, width=600, height=300)
+    lines = [shape for shape in page.plot if shape["kind"] == "line" and shape["width"] == 2]
+    assert {line["colour"] == "red" for line in lines} == {True, False}
+    assert all(line["dashed"] == (line["colour"] == "red") for line in lines)
+    red = [shape for shape in page.plot if shape["colour"] == "red"]
+    assert sorted(texts_of(red)) == [f"{len(lost)} lost", "history of a, b" if loser == "a" else "history of c, d, e"]
+    assert page.health["phrases"] == [[f"{len(lost)} writes lost", "damage"]] and " leads " in page.health["present"]
+
+
+def test_only_a_close_up_has_the_peers_that_are_behind():
+    async def main():
+        async with Cluster(5, machine=Counter, seed=7) as cluster:
+            cluster.client(peer="c")
+            await cluster.clock.advance(5)
+            cluster.partition({"a", "b"})
+            await cluster.clock.advance(10)
+            return cluster.timeline
+
+    timeline = run(main)
+    for detailed in False, True:
+        texts = texts_of(chart_of(timeline, window=(3, 15), detailed=detailed).shapes)
+        assert ("a, b behind" in texts) == detailed
+        assert {"Split", "a b | c d e", str(int(timeline.committed().max().max()))} <= set(texts)
+
+
+def test_a_fork_has_a_lane_and_a_dashed_line_for_its_original():
+    async def main():
+        async with Cluster(3, machine=Counter, seed=1) as cluster:
+            cluster.client(every=0.5)
+            await cluster.clock.advance(10)
+            cluster.kill(cluster.leader())
+            await cluster.clock.advance(10)
+        other = fork(cluster.timeline, without="all")
+        await other.clock.advance(10)
+        return other.timeline
+
+    page = chart_of(run(main))
+    assert {name: len(pieces) for name, pieces in lanes_of(page).items()} == {"Leader": 1, "Original": 2}
+    assert [shape["colour"] for shape in page.plot if shape.get("dashed")] == ["idle"]
