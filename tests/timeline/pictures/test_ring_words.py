@@ -27,7 +27,7 @@ def words(cluster):
     [
         (None, 0.01, {"below": ["State: value = 2"]}),
         (9.9, 1, {"below": ["State: value = 2"]}),
-        (9.9, 0.01, {"below": ["State: value = 2, on its way to c"]}),
+        (9.9, 0.01, {"below": ["State: value = 2, not yet at c"]}),
         (5, 1, {"below": ["State of a, b: value = 2"], "c": ["VALUE = 1", "behind"]}),
     ],
 )

@@ -131,7 +131,7 @@ async def test_three_of_nine_peers_that_are_cut_off_do_not_repeat_their_lines():
         await cluster.clock.advance(5)
         cluster.partition(set(side))
     others = ", ".join(str(peer.id) for peer in cluster if peer.id not in side)
-    assert words(cluster) == {"below": [f"State of {others}: x = 2, y = 2"], side[-1]: ["3 pre-votes, needs 5"]}
+    assert words(cluster) == {"below": [f"{', '.join(side)}: 3 pre-votes, needs 5", f"State of {others}: x = 2, y = 2"]}
 
 
 @virtual
