@@ -150,23 +150,21 @@ class Timeline(Recording):
         ax: Axes | FigureBase | None = None,
         closeups: bool | int | None = None,
         fold: bool | None = None,
+        headline: bool = True,
     ) -> Axes:
-        """Draws the figure of the run with matplotlib: leaders, the committed index, outages and faults.
+        """Draws the figure of the run with matplotlib: a headline, leaders, the committed index, outages and faults.
 
-        Above: who led in which term. A leader without a majority is pale. In the middle: the committed index of the
-        group. A peer has a thin line while it is behind, which is dashed below the axis, and a ring where it restarts.
-        Where writes are lost, it falls with a red arrow, and a sentence above the figure says how many and why.
-        The rows below appear if they have something to show:
+        The headline has the worst finding. Below it: who led in which term. A leader without a majority is pale. In the
+        middle: the committed index of the group, in the colour of its leader. A peer that is far behind has a thin
+        line. Where writes are lost, a red arrow has their count. Of two histories, the one that is lost is dashed.
+        Rings on the line mark the first violation, and peers that discard entries which were never committed.
 
-        - *outage* (red): the rows of ``outages()``, except for a short transfer in which no write failed. Close ones
-          share a label, which has the longest duration.
-        - *client* (amber): the parts of ``outages(clients=True)`` in which the group works. A rest of less than an
-          election timeout beside an outage of the group is left out.
-        - *faults* (amber): peers share a bar if they share its times. It is red during the outage that it began, and
-          while it is one of the faults that leave no majority. If labels lack room, four or more short faults in a
-          row are one bar. Each is shorter than a tenth of the picture, and no pause is longer than a twelfth.
-        - *logs* (grey): peers discard entries that were never committed. Four or more such marks in a row are one bar.
-        - Lost writes, the first violation, wipes, transfers, changes of the members, and the original of a fork.
+        - Grey bands are the rows of ``outages()``, except for a short transfer in which no write failed.
+        - *faults* (amber): peers share a bar if they share its times. One that lasts has an arrowhead. If labels lack
+          room, four or more short faults in a row are one bar.
+        - *client* (slate): a client is stuck or failing although the group works, with its whole wait. Many waits in a
+          row are one bar.
+        - Further rows have wipes, transfers, changes of the members, and the original of a fork.
 
         All axes are linear. What is too narrow to read gets a numbered close-up below the whole run, the worst first:
         lost writes or a violation, then what lasts, then the longest outages. One that would show only a flat line
@@ -193,6 +191,8 @@ class Timeline(Recording):
             ``figsize`` has room, and none with ``ax``, ``start``, ``end`` or ``around``.
         fold : bool, optional
             The old name of ``closeups``.
+        headline : bool, default True
+            Whether the worst finding stands above the figure, with its cause and the ending. A title goes above it.
 
         Returns
         -------
@@ -206,7 +206,15 @@ class Timeline(Recording):
         from groupkit.plot.over_time import figure_of
 
         return figure_of(
-            self, start=start, end=end, around=around, figsize=figsize, ax=ax, closeups=closeups, fold=fold
+            self,
+            start=start,
+            end=end,
+            around=around,
+            figsize=figsize,
+            ax=ax,
+            closeups=closeups,
+            fold=fold,
+            headline=headline,
         )
 
     def events(self) -> pd.DataFrame:

@@ -79,7 +79,7 @@ async def test_the_caption_of_a_loss_has_the_time_at_which_the_old_leader_drops_
         await cluster.clock.advance(100)
         figure = cluster.timeline.plot().figure
     figure.draw_without_rendering()
-    assert f"close-up at {round(dropped, 1):g} s" in texts(figure.axes[1])
+    assert f"Close-up at {round(dropped, 1):g} s" in texts(figure.axes[1])
 
 
 @pytest.mark.sampled(2)
@@ -155,7 +155,11 @@ def test_a_figure_under_bonded_quorum_says_so():
     for quorum in ("bonded", "members"):
         ax = Story("abc", quorum=quorum).everybody(1, "a").at(9.0).timeline.plot()
         ax.figure.draw_without_rendering()
-        assert ("bonded quorum" in texts(ax)) == ("Bonded quorum" in alternative(ax.figure)) == (quorum == "bonded")
+        assert (
+            ("bonded quorum" in " ".join(texts(ax)))
+            == ("Bonded quorum" in alternative(ax.figure))
+            == (quorum == "bonded")
+        )
 
 
 def test_in_a_part_of_a_run_an_earlier_fault_has_a_pointed_end_and_no_duration():

@@ -10,7 +10,7 @@ from matplotlib.figure import Figure
 from matplotlib.text import Text
 
 from groupkit import Cluster, Counter, plot, run
-from groupkit.timeline.figure.shapes import duration_text
+from groupkit.timeline.figure.shapes import duration_text, length_text
 
 SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 8))]
 
@@ -74,11 +74,11 @@ def test_every_number_in_a_label_equals_the_frames(seed):
             assert (match[1], int(match[2])) in zip(now["leader"], now["term"]), text
         elif match := re.search(r"outage ([\d.]+ m?s)", text):
             assert match[1] in map(duration_text, timeline.outages()["duration"]), text
-        elif match := re.fullmatch(r"(\w(?:, \w)*) down(?: (.+ m?s))?", text):
-            down = roles[(roles["role"] == "down") & (roles["start"] <= time) & (time < roles["end"])]
+        elif match := re.fullmatch(r"(\w(?:, \w)*) down ([\d.]+ m?s)", text):
+            first, last = ax.transData.inverted().transform(box.padded(12).get_points())[:, 0]  # its bar may be shorter
+            down = roles[(roles["role"] == "down") & (roles["start"] <= last) & (first < roles["end"])]
             named = down[down["peer"].isin(match[1].split(", "))]
-            assert len(named) == len(match[1].split(", ")), text
-            assert all(match[2] in (None, duration_text(seconds)) for seconds in named["duration"]), text
+            assert sorted(named["peer"][named["duration"].map(length_text) == match[2]]) == match[1].split(", "), text
         elif match := re.search(r"(\d+) → (\d+)", text):
             assert ((committed.shift() == int(match[1])) & (committed == int(match[2]))).any(axis=None), text
         elif match := box.x0 > ax.bbox.x1 and text.isdigit():

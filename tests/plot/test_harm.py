@@ -14,10 +14,12 @@ import pytest
 from groupkit import Cluster, CommandError, Counter, Timeline, run
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.layout import MOST_ROWS, Layout
-from groupkit.timeline.figure.shapes import Area, Label, Scale, duration_text
+from groupkit.timeline.figure.layout import Layout
+from groupkit.timeline.figure.rows import MOST_ROWS
+from groupkit.timeline.figure.shapes import Scale, duration_text
 from groupkit.timeline.figure.svg import text_width
 from tests.helpers import led, others, virtual
+from tests.plot.drawn import labels, spans
 from tests.timeline.conftest import Story
 
 MAIN = (2, 5, 11)  # they have reads, reverted writes, and stuck clients
@@ -83,22 +85,17 @@ def bars_of(timeline, *styles):
 
 
 def laid_out(timeline, width, end=None):
-    """The layout of a run, and the texts of its labels without their arrows."""
-    layout = Layout(content_of(timeline, 0, timeline.end), Scale(0, end or timeline.end, 0, width), 400)
-    return layout, [shape.text.strip("←→ ") for shape in layout.bars(text_width) if isinstance(shape, Label)]
+    """The layout of a run, and the texts of its labels."""
+    layout = Layout(content_of(timeline, 0, timeline.end), Scale(0, end or timeline.end, 0, width), 400, text_width)
+    return layout, labels(layout.bars())
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_the_red_bands_are_the_rows_of_outages(seed):
+def test_the_grey_bands_are_the_rows_of_outages(seed):
     timeline = generated(seed)
     outages, (layout, _) = timeline.outages(), laid_out(timeline, 20_000)
-    layout.content = layout.content._replace(commits=None)  # its lines would take long at this width
-    shapes = layout.commits(Scale(0, 10_000, layout.bottom, layout.top), text_width)
-    bands = [
-        shape.points for shape in shapes if isinstance(shape, Area) and shape.colour == "red" and shape.opacity < 1
-    ]
     expected = [[layout.time.pixel(row.start), layout.time.pixel(row.end)] for row in outages.itertuples()]
-    assert [[band[0][0], band[1][0]] for band in bands] == [pytest.approx(edges, abs=2) for edges in expected]
+    assert spans(layout.bars(), "band") == [pytest.approx(edges, abs=3) for edges in expected]
     for bar, row in zip(bars_of(timeline, "outage"), outages.itertuples(), strict=True):
         assert bar.texts()[0] == f"outage {duration_text(row.duration)}{' so far' * row.open}: {row.why}"
 
@@ -165,9 +162,9 @@ async def test_one_event_has_one_duration_and_a_harmless_follower_is_not_red():
     cluster.heal()
     await cluster.clock.advance(15)
     (outage,), (_, texts) = cluster.timeline.outages().itertuples(), laid_out(cluster.timeline, 1000)
-    long = [text for text in texts if re.search(r"\b2\d\.\d s", text)]
+    long = [text for text in texts if re.search(r"\b2\d(\.\d)? s", text)]
     assert len(long) == 2 and long[0].startswith(f"outage {outage.duration:.1f} s")
-    assert re.fullmatch(r"(network )?split (.+ \| ){2}.+ for 25.0 s", long[1])
+    assert re.fullmatch(r"(network )?split (.+ \| ){2}.+ for 25 s", long[1])
     assert [bar.stops for bar in bars_of(cluster.timeline, "down", "fault")] == [
         (),
         ((outage.start, outage.start + 25),),
@@ -180,7 +177,7 @@ async def test_what_has_just_begun_has_no_duration():
     await cluster.clock.advance(5)
     cluster.kill(leader)
     _, texts = laid_out(cluster.timeline, 700)
-    assert {f"outage: the leader {leader} was killed", f"{leader} down"} <= set(texts)
+    assert "outage" in texts and any(text.startswith(f"{leader} down since ") for text in texts)
     assert not [text for text in texts if "0 ms" in text]
 
 

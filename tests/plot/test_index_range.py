@@ -5,8 +5,9 @@ from random import Random
 import pytest
 
 from groupkit.timeline.analysis.steps import Steps
-from groupkit.timeline.figure.commit_lane import CommitLane, index_range
-from groupkit.timeline.figure.content import Commits, Fall
+from groupkit.timeline.figure.commit_lane import index_range
+from groupkit.timeline.figure.content import Commits, Content, Fall
+from groupkit.timeline.figure.layout import Layout
 from groupkit.timeline.figure.shapes import Area, Scale
 
 
@@ -35,6 +36,6 @@ def test_the_lane_holds_the_group_and_each_fall(seed):
 def test_the_arrow_of_a_fall_ends_at_the_new_index_unless_it_would_be_too_short_to_see(before, after):
     line = Steps([0.0, 5.0], [before, after])
     commits = Commits(line, {"a": line}, [], [Fall(5.0, "a", before, after)])
-    lane = CommitLane(commits, Scale(0, 10, 0, 100), Scale(0, 100, 100, 0), 10, lambda text, size: len(text) * size)
-    (head,) = (shape for shape in lane.shapes(True) if isinstance(shape, Area) and shape.colour == "red")
+    layout = Layout(Content(None, commits, [], 10), Scale(0, 10, 0, 100), 100, lambda text, size: len(text) * size)
+    (head,) = (one for one in layout.commits(Scale(0, 100, 100, 0)) if isinstance(one, Area) and one.colour == "red")
     assert head.points[-1] == pytest.approx((50, 100 - min(after, before - 7)), abs=1.01)

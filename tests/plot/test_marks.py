@@ -60,7 +60,7 @@ async def test_a_fork_shows_its_original_and_says_if_calls_keep_their_times(load
 def test_a_violation_is_marked_in_the_picture_and_in_its_words():
     story = Story("abc").everybody(1, "a").at(4.0).row("violation", "b", "Election Safety", (), ("a", "b"), 0, 1)
     story.at(6.0).fault("restart", "c", "wipe").at(9.0)
-    assert {"Election Safety violated by a and b", "c restarts with an empty disk"} <= set(texts(story.timeline))
+    assert {"Election Safety violated", "c restarts with an empty disk"} <= set(texts(story.timeline))
     figure = Figure()
     story.timeline.plot(ax=figure)
     words = alternative(figure)

@@ -5,9 +5,9 @@ import pickle
 import random
 import re
 
+import numpy as np
 import pytest
 from matplotlib import pyplot as plt
-from matplotlib.patches import Circle
 from matplotlib.text import Text
 
 from groupkit import plot
@@ -30,11 +30,14 @@ def check(lanes, timeline):
     assert named
     for leader, term, time, _ in named:
         assert (leader, term) in [(row.leader, row.term) for row in led.itertuples() if row.start < time < row.end]
-    circles = [circle for circle in lanes.findobj(Circle) if circle.radius < 5]  # the others hold numbers
-    rings = [ax.transData.inverted().transform(r.get_transform().transform((0, 0))) for r in circles]
-    roles, committed = timeline.roles(), timeline.committed(corners=False)
-    restarts = [(row.end, committed[row.peer].asof(row.start)) for row in roles.itertuples() if row.role == "down"]
-    assert rings and all(pytest.approx(tuple(ring), abs=0.01) in restarts for ring in rings)
+    drawn = [lanes.line.place.transform(piece.points) for piece in lanes.line.pieces]
+    (low, high), committed = sorted(ax.get_xlim()), timeline.committed(corners=False).max(axis=1).cummax()
+    for x, y in (corner for piece in drawn for corner in piece):  # the true line passes within a few dots
+        first, last = sorted(ax.transData.inverted().transform([(x - 4, y), (x + 4, y)])[:, 0].clip(low, high))
+        indexes = np.clip([committed.asof(first), committed.asof(last)], *sorted(ax.get_ylim()))
+        lowest, highest = sorted(ax.transData.transform([(first, index) for index in indexes])[:, 1])
+        assert lowest - 4 <= y <= highest + 4
+    assert drawn
     assert all(label.get_window_extent().y0 >= 0 for label in ax.get_xticklabels()), "the time axis is in the figure"
 
 

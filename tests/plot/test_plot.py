@@ -141,7 +141,9 @@ def test_a_plot_around_a_moment_shows_an_election_however_long_the_run_is(name: 
 def test_rules_that_were_off_are_in_every_picture(story: Make) -> None:
     s = story("abc", rules={"pre_vote": False, "log_matching": True}).at(2.0)
     for name in OF_A_RUN:
-        assert "rules off: pre_vote" in " ".join(texts(getattr(plot, name)(s.timeline)))
+        assert re.search("(rules off:|without) pre_vote", " ".join(texts(getattr(plot, name)(s.timeline))))
+    for options in {"headline": False}, {"figsize": (4, 2)}:
+        assert "rules off: pre_vote" in texts(s.timeline.plot(**options))
 
 
 def test_the_theme_follows_the_axes(run: Make) -> None:
@@ -152,7 +154,7 @@ def test_the_theme_follows_the_axes(run: Make) -> None:
     for ax, theme in ((dark, DARK), (light, LIGHT)):
         ax.figure.draw_without_rendering()
         faces = [face for areas in ax.findobj(PolyCollection) for face in areas.get_facecolor()]
-        assert any(same_color(face, theme.terms[0]) for face in faces)
+        assert any(same_color(face, theme.deep[0]) for face in faces)
 
 
 # -- protocols of users: see what they record in ``conftest.Story`` ------------------------------------------------
@@ -235,20 +237,20 @@ def test_a_line_that_goes_down_is_red_and_labelled(story: Make) -> None:
 def test_a_restart_is_shown_and_is_no_step_down(story: Make) -> None:
     s = story("a").everybody(1, "a").at(1.0).committed(9).at(2.0).state("a", "down", 1)
     written = texts(s.at(4.0).committed(0).state("a", "follower", 1).at(8.0).timeline.plot())
-    assert {"a restarts", "a down 2.0 s", "a behind", "9"} <= set(written) and "→" not in "".join(written)
+    assert {"a down 2 s", "a behind", "9"} <= set(written) and "→" not in "".join(written)
 
 
 def test_who_was_down_who_led_and_what_was_cut_is_written(story: Make) -> None:
     s = story("abc").at(1.0).everybody(1, "b").at(2.0).fault("partition", None, ("a", "b"), ("c",))
     s.at(5.0).fault("heal").fault("kill", "c").state("c", "down", 1)
-    assert {"c down 3.0 s", "b leads term 1", "network split a b | c for 3.0 s"} <= set(
+    assert {"c down since 5 s", "b leads term 1", "network split a b | c for 3 s"} <= set(
         texts(s.at(8.0).timeline.plot())
     )
 
 
 def test_faults_of_one_kind_and_time_share_a_bar(story: Make) -> None:
     s = story("abcd").at(1.0).everybody(1, "b").at(2.0).fault("isolate", "a").fault("isolate", "c").at(8.0)
-    assert [text for text in texts(s.timeline.plot()) if "c isolated" in text] == ["a, c isolated 6.0 s"]
+    assert [text for text in texts(s.timeline.plot()) if "c isolated" in text] == ["a, c isolated since 2 s"]
 
 
 def test_who_lags_is_named_at_its_line_also_after_it_was_down(story: Make) -> None:
@@ -282,7 +284,7 @@ def test_a_term_without_a_leader_can_be_read_on_dark(story: Make) -> None:
         dark = plot.roles(s.timeline)
     for ax, theme in ((dark, DARK), (plot.roles(s.timeline), LIGHT)):
         assert "follower" in texts(ax)
-        assert {text.get_color() for text in ax.findobj(Text) if text.get_text() == "follower"} == {theme.ink}
+        assert {text.get_color() for text in ax.findobj(Text) if text.get_text() == "follower"} == {theme.soft}
 
 
 @pytest.mark.slow

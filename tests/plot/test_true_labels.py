@@ -18,8 +18,9 @@ from groupkit.cluster.waits.obstacles import has_majority, network_split
 from groupkit.timeline.figure.commit_lane import index_range
 from groupkit.timeline.figure.content import content_of
 from groupkit.timeline.figure.layout import Layout
-from groupkit.timeline.figure.shapes import Area, Label, Line, Ring, Scale, colour_of_term, duration_text
+from groupkit.timeline.figure.shapes import Area, Label, Line, Ring, Scale, colour_of_leader, duration_text, length_text
 from groupkit.timeline.figure.svg import text_width
+from tests.plot.drawn import spans
 
 SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 6))]
 SEEDS += [pytest.param(seed, marks=pytest.mark.long) for seed in range(6, 14)]
@@ -46,7 +47,7 @@ def look_at(cluster):
     assert bool(network_split(hosts)) == (len({min(side) for side in sides.values() if len(side) > 1}) > 1)
     return Look(
         cluster.clock.now,
-        sorted((colour_of_term(host.node.term), has_majority(host, hosts)) for host in leaders),
+        sorted((colour_of_leader(host.node.term), has_majority(host, hosts)) for host in leaders),
         {host.id for host in hosts},
         sorted(name for name, process in hosts[0].world.processes.items() if process.frozen),
     )
@@ -120,29 +121,33 @@ class Drawing:
     def __init__(self, timeline, start, end):
         content = content_of(timeline, start, end)
         self.time = Scale(start, end, 0, WIDTH)
-        layout = Layout(content, self.time, HEIGHT)
+        layout = Layout(content, self.time, HEIGHT, text_width)
         self.index = Scale(*index_range(content.commits, start, end), layout.bottom, layout.top)
-        self.bars, self.middle = list(layout.bars(text_width)), list(layout.commits(self.index, text_width))
+        self.bars, self.middle = list(layout.bars()), list(layout.commits(self.index))
 
     def at(self, x):
         return self.time.low + x * self.time.unit
 
     def labels(self):
-        """Yields each text in the lanes, with the times at its two ends. The lines of one bar are one text."""
-        found = []
+        """Yields each text in the lanes, with the pixels that it speaks of: those under it, or its bar's middle."""
         for label in (shape for shape in self.bars + self.middle if isinstance(shape, Label) and 0 <= shape.x <= WIDTH):
-            width = 0 if label.align == "upright" else text_width(label.text, label.size)
+            width = text_width(label.text, label.size)
             left = label.x - width * {"left": 0, "right": 1}.get(label.align, 0.5)
-            if found and found[-1][0].x == label.x and label.y - found[-1][0].y == pytest.approx(label.size + 2):
-                found[-1][1] += f" {label.text}"
+            if label.colour == "soft":  # it stands above a bar, and may be wider
+                areas = [one for one in self.bars if isinstance(one, Area) and 0 < one.points[0][1] - label.y < 12]
+                below = [(max(0, first), min(WIDTH, last)) for first, last in spans(areas, "")]
+                first, last = max(below, key=lambda ends: min(ends[1], left + width) - max(ends[0], left))
+                assert first < left + width + 9 and left - 9 < last, label
+                yield label.text, (first + last) / 2 - 1, (first + last) / 2 + 1
+            elif label.colour == "ink" or "majority" in label.text:  # at the middle of a band, or of a pale bar
+                yield label.text, label.x - 1, label.x + 1
             else:
-                found.append([label, label.text, left, left + width])
-        return [(text, left, right) for _, text, left, right in found]
+                yield label.text, left, left + width
 
     def areas(self, colours):
         """Returns (left, right, area) for the bars of these colours."""
         areas = [shape for shape in self.bars if isinstance(shape, Area) and shape.colour.startswith(colours)]
-        return [(area.points[0][0], area.points[1][0], area) for area in areas]
+        return [(min(area.points)[0], max(area.points)[0], area) for area in areas]
 
 
 @cache
@@ -158,7 +163,7 @@ def test_a_leader_is_pale_while_the_running_cluster_gives_it_no_majority(seed):
     timeline, styles = generated(seed)
     pale = 0
     for drawing in drawings(seed):
-        bars = drawing.areas("term")
+        bars = drawing.areas("leader")
         for style in styles:
             x = drawing.time.pixel(style.time) - 1e-6
             if 2 < x < WIDTH - 2 and all(abs(x - edge) > 2 for left, right, _ in bars for edge in (left, right)):
@@ -204,7 +209,7 @@ class Facts:
         self.is_in(self.timeline.outages(clients=True), under)
 
     def is_in(self, frame, under, duration=None):
-        slack = 0.3 * (len(under) == 1)  # an arrow points at a bar that is at least two pixels wide
+        slack = 0.3 * (under[0] == under[-1])  # a bar is at least two pixels wide
         now = frame[(frame["start"] <= under[0] + slack) & (under[-1] - slack <= frame["end"])]
         assert len(now) and duration in (None, *map(duration_text, now["duration"]))
 
@@ -216,10 +221,10 @@ class Facts:
 
     def share_a_bar(self, frame, under, names, duration):
         """The named peers are all those whose fault has these times."""
-        slack = 0.3 * (len(under) == 1)  # an arrow points at a bar that is at least two pixels wide
+        slack = 0.3 * (under[0] == under[-1])  # a bar is at least two pixels wide
         now = frame[(frame["start"] <= under[0] + slack) & (under[-1] - slack <= frame["end"])]
         assert any(
-            re.findall(r"\w+", names) == sorted(rows["peer"]) and duration in (None, duration_text(end - start))
+            re.findall(r"\w+", names) == sorted(rows["peer"]) and duration in (None, length_text(end - start))
             for (start, end), rows in now.groupby(["start", "end"])
         )
 
@@ -234,8 +239,9 @@ class Facts:
             count = re.fullmatch(r"(\d+) peers", names)
             assert len(lagging) >= int(count[1]) if count else set(names.split(", ")) <= lagging
 
-    def restarts(self, under, near, names):
-        assert set(names.split(", ")) <= set(self.faults.query(f"verb == 'restart' and {near} ")["peer"])
+    def is_down(self, under, near, names):
+        for time in under:
+            assert set(names.split(", ")) <= set(self.during(self.roles.query("role == 'down'"), time)["peer"])
 
     def falls(self, under, near, names, before, after):
         fell = (self.committed.shift() == int(before)) & (self.committed == int(after))
@@ -255,12 +261,12 @@ CLAIMS = {
     r"(?:(\w): )?no majority": "pale",
     r"no leader": "gap",
     r"outage ([\d.]+ m?s).*|([\d.]+ m?s): .*": "outage",
-    r"client (?:stuck|failing) .*": "stuck",
-    r"(\w(?:,? \w)*) down(?: (.+ m?s))?": "down",
-    r"(\w(?:,? \w)*) frozen(?: (.+ m?s))?": "frozen",
-    r"(split).*|.*(cut).*": "links",
-    r"(.+?) (?:far behind, )?at (\d+)|(.+) behind": "behind",
-    r"(\w(?:, \w)*) restarts?": "restarts",
+    r"(?:stuck|failing) .*": "stuck",
+    r"(\w(?:,? \w)*) down ([\d.]+ m?s)": "down",
+    r"(\w(?:,? \w)*) frozen(?: ([\d.]+ m?s)| since .*)?": "frozen",
+    r"(\w(?:, \w)*) down(?:, at \d+| since .*)?": "is_down",
+    r"(?:network )?(split).*|.*(cut).*": "links",
+    r"(.+?) behind, at (\d+)|(.+?)(?: far)? behind": "behind",
     r"(?:(.+?)(?: falls? back)?: )?(\d+) → (\d+)": "falls",
     r"(\w) (join|leave)s.*": "members",
     r"voters: (.+)": "voters",
@@ -272,9 +278,7 @@ def test_each_label_is_true_where_it_stands(seed):
     facts, checked = Facts(*generated(seed)), Tally()
     for drawing in drawings(seed):
         for text, left, right in drawing.labels():
-            under = [drawing.at(left + 1 + (right - left - 2) * part) for part in (0, 0.5, 1)]
-            if text.startswith("← ") or text.endswith(" →"):  # it is about the bar at which its arrow points
-                text, under = text.strip("←→ "), [drawing.at(left - 3.01 if text[0] == "←" else right + 3.01)]
+            under = [drawing.at(left + 1 + round(right - left - 2, 6) * part) for part in (0, 0.5, 1)]
             near = f"{drawing.at(left - 30)} <= time <= {drawing.at(right + 30)}"
             for pattern, claim in CLAIMS.items():
                 if match := re.fullmatch(pattern, text):
@@ -291,13 +295,14 @@ def test_each_mark_stands_at_its_event(seed):
     facts = Facts(*generated(seed))
     for drawing in drawings(seed):
         inside = f"{drawing.time.low} < time <= {drawing.time.high}"
-        lines = [shape.points[0][0] for shape in drawing.bars if isinstance(shape, Line) and shape.dashed]
-        events = facts.events.query(f"kind in ('join', 'leave', 'changed') and {inside}")
-        assert all(any(abs(drawing.time.pixel(time) - x) < 1e-6 for time in events["time"]) for x in lines)
-        for time in events.query("kind != 'changed'")["time"]:
-            assert any(abs(drawing.time.pixel(time) - x) <= 1 for x in lines)
+        marks = drawing.areas("quiet")
+        for time in facts.events.query(f"kind in ('join', 'leave') and {inside}")["time"]:
+            assert any(left - 2 <= drawing.time.pixel(time) <= right + 2 for left, right, _ in marks)
         for ring in (shape for shape in drawing.middle if isinstance(shape, Ring)):
-            assert (facts.faults.query("verb == 'restart'")["time"] - drawing.at(ring.x)).abs().min() < 1e-6
+            marked = facts.events[
+                facts.events["text"].str.contains("discarded") | (facts.events["kind"] == "violation")
+            ]
+            assert (marked["time"] - drawing.at(ring.x)).abs().min() < 1e-6
         for arrow in (shape for shape in drawing.middle if isinstance(shape, Line) and shape.colour == "red"):
             (x, top), (_, tip) = arrow.points
             before, after = (facts.committed.loc[: drawing.at(x) + step].iloc[-1] for step in (-1e-6, 1e-6))
@@ -309,14 +314,15 @@ def test_each_mark_stands_at_its_event(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_the_width_of_a_bar_is_its_share_of_the_time_and_a_cut_end_is_pointed(seed):
+def test_the_width_of_a_bar_is_its_share_of_the_time_and_a_cut_end_has_an_arrowhead(seed):
     timeline, _ = generated(seed)
     down = timeline.roles().query("role == 'down'")
     for drawing in drawings(seed):
         low, high = drawing.time.low, drawing.time.high
         times = sorted({(row.start, row.end) for row in down.itertuples() if row.start <= high and row.end > low})
-        bars = [area.points for _, _, area in drawing.areas(("amber", "pale_amber"))]
-        shown = [(bar[0][0], bar[1][0], min(bar)[0] < 0, max(bar)[0] > WIDTH) for bar in bars]
+        shown = [
+            (max(0, left), min(WIDTH, right), left < -3, right > WIDTH + 3) for left, right, _ in drawing.areas("amber")
+        ]
         if any("faults" in text for text, _, _ in drawing.labels()):  # a burst has one bar
             continue
         for start, end in times:

@@ -10,8 +10,9 @@ from groupkit.timeline.analysis.periods import CUT, periods_of
 from groupkit.timeline.figure.bars import LEADS, MARK, VIOLATION, Bar
 from groupkit.timeline.figure.content import content_of
 from groupkit.timeline.figure.layout import Layout
+from groupkit.timeline.figure.rows import merged_marks
 from groupkit.timeline.figure.shapes import Scale
-from groupkit.timeline.figure.strips import _groups
+from groupkit.timeline.figure.svg import text_width
 from tests.helpers import INC, led, others, virtual
 
 
@@ -34,7 +35,7 @@ async def test_a_setting_of_the_links_has_a_bar_in_each_window_that_it_reaches(s
     setattr(cluster.link("a", "b"), setting, value)
     await cluster.clock.advance(2)
     for start, end in [(0, 0.5), (0, 3), (0.5, 1.5), (2, 2.5)]:
-        rows = Layout(content_of(cluster.timeline, start, end), Scale(start, end, 0, 700), 300).fault_rows
+        rows = Layout(content_of(cluster.timeline, start, end), Scale(start, end, 0, 700), 300, text_width).fault_rows
         assert [(bar.subject, bar.start) for row in rows for bar in row] == [(setting, 1)] * (end > 1)
 
 
@@ -78,5 +79,5 @@ async def test_cut_links_and_their_bars_do_not_depend_on_earlier_looks(seed):
 def test_marks_that_share_a_label_look_like_a_violation_if_one_of_them_is():
     for styles in product([MARK, VIOLATION], repeat=3):
         bars = [Bar("a", 1.0, 1.0, style, None, [name]) for name, style in zip("xyz", styles)]
-        (group,) = _groups(bars, Scale(0, 2, 0, 200), 8)
-        assert (group.main_bar.style == VIOLATION, group.texts[0]) == (VIOLATION in styles, "x, y, z")
+        (mark,) = merged_marks(bars, Scale(0, 2, 0, 200))
+        assert (mark.style == VIOLATION, mark.labels[0]) == (VIOLATION in styles, "x, y, z")

@@ -12,12 +12,14 @@ from groupkit import Cluster, CommandError, Counter, Node, Timeline, run, textbo
 from groupkit.check import CounterModel, linearizable
 from groupkit.timeline.analysis.derived_rows import losses_of
 from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.headline import headline_of
+from groupkit.timeline.figure.shapes import Line
 from groupkit.timeline.pictures.bands import bands_of, sentence_of
 from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.pictures.still import health_of
 from tests.page import Page
+from tests.plot.drawn import figure_shapes, labels
 from tests.timeline.lossy_runs import CAUSES, Journal, Play, lossy_run
-from tests.timeline.pictures.test_chart import flat, shapes_of
 
 NAMED = [(cause, seed % 2, is_back) for seed, cause in enumerate(CAUSES) for is_back in (False, True)]
 NAMED = [case for case in NAMED if case[0] != "random"]
@@ -81,15 +83,9 @@ def test_one_loss_has_one_size_one_arrow_and_at_most_one_mark_of_a_violation(cau
     content = content_of(timeline, 0, timeline.end)
     assert [fall.lost for fall in content.commits.falls] == [total]
     assert len([bar for bar in content.marks if bar.style == "violation"]) == bool(timeline.violations)
-    view = 0, timeline.end, 520, 150
-    shapes, page = shapes_of(timeline, *view), Page({**whole_run(timeline), "chart": view})
-    for shape, other in zip(shapes, page.shapes, strict=True):
-        assert flat([other.get(name) for name in shape._fields]) == pytest.approx(flat(shape), abs=0.01), shape
-    assert sizes(shape.get("text", "") for shape in page.shapes) == {total} == sizes([page.health["head"]])
-    assert any(shape.get("width") == 2.4 for shape in page.shapes), "the arrow"
-    if cause == "wiped":  # the violation comes with the loss, and an outage ends there
-        texts = " ".join(shape.get("text", "") for shape in page.shapes)
-        assert timeline.violations and "violat" not in texts and "outage" in texts
+    shapes = figure_shapes(timeline, width=520)
+    assert sizes(labels(shapes)) == {total} == sizes([Page(whole_run(timeline)).health["head"]])
+    assert [shape.colour for shape in shapes if isinstance(shape, Line)].count("red") == 1, "the arrow"
     if "bonded" not in cause and "at once" not in cause and "alone" not in cause:  # there the other side is ahead
         (fall,) = content.commits.falls
         assert content.commits.group.at(fall.time + 1e-6) <= fall.after + 3 < fall.before + 3
@@ -102,8 +98,8 @@ def test_the_figure_begins_with_the_sentence(cause):
     ax.figure.canvas.draw()
     texts = [text.get_text() for text in ax.figure.findobj(plt.Text)]
     plt.close(ax.figure)
-    lead, reason = first_line(play.timeline).split(": ", 1)
-    assert f"{lead}:" in texts and any(play.why in text and reason.startswith(text) for text in texts)
+    headline = headline_of(play.timeline)
+    assert headline.texts[0] in "".join(texts) and play.why in headline.cause and headline.cause in " ".join(texts)
     assert sizes(texts) == {sum(play.lost)}
 
 

@@ -27,6 +27,7 @@ from groupkit import (
 from groupkit.sim import world
 from groupkit.timeline import old_versions
 from groupkit.timeline.analysis.outages import outages_of, totals_of
+from groupkit.timeline.figure.content import content_of
 from groupkit.timeline.pictures.still import still
 from tests.timeline.eventful_runs import KINDS, cluster_of, play, quietly
 
@@ -532,6 +533,6 @@ def test_a_peer_that_leaves_while_it_is_down_has_no_mark_of_a_restart(restarts):
             else:
                 group.leave()
             await cluster.clock.advance(1)
-            assert ("a restarts" in still(cluster.timeline, details=True)) == restarts
+            assert bool(content_of(cluster.timeline, 0, 2).commits.restarts) == restarts
 
     run(main)

@@ -71,7 +71,7 @@ def test_pictures_have_no_empty_parts(beats: Any, tmp_path: Path) -> None:
     t: Timeline = beats.timeline
     assert repr(t) == "Timeline(3 peers, 0 to 5 s, 2 messages, seed 7)"
     picture = t._repr_html_()
-    assert ">Messages</text>" in picture and ">b down 3.0 s<" in picture and ">a–c cut 3.0 s<" in picture
+    assert ">Messages</text>" in picture and ">b down since 2 s<" in picture and ">a–c cut since 2 s<" in picture
     assert not [word for word in ("ommitted", "lead", "term ") if word in picture.split("</style>")[1]]
     t.to_html(tmp_path / "run.html")
     rows = whole_run(t)["rows"]
@@ -82,7 +82,9 @@ def test_the_plot_of_a_protocol_without_leaders_has_a_row_for_each_peer(beats: A
     figure, file = Figure(), io.StringIO()
     beats.timeline.plot(ax=figure).set_title("Beats")
     figure.savefig(file, format="svg")
-    assert {"a", "b", "c", "suspects=(), beats=0", "down 3.0 s"} <= {text.get_text() for text in figure.findobj(Text)}
+    assert {"a", "b", "c", "suspects=(), beats=0", "down since 2 s"} <= {
+        text.get_text() for text in figure.findobj(Text)
+    }
     assert re.search(r"<title>Beats: The run from 0 to 5 s\. From \S+ to 5 s: b down 3\.0 s\.", file.getvalue())
 
 
@@ -98,7 +100,7 @@ def test_without_roles_a_peer_leads_that_is_its_own_leader(beats: Any) -> None:
     beats.state("a", "peer", 1, "c").state("c", "peer", 1, "c").at(9.0)
     assert beats.timeline.leadership()[["leader", "term"]].to_numpy().tolist() == [["c", 1]]
     picture = still(beats.timeline, ring=True, plot=False)
-    assert picture.count('<path class="stroke-faint"') == 1 and ">c has no majority<" in picture, "a hollow crown"
+    assert picture.count('<path class="stroke-leader1"') == 1 and ">c has no majority<" in picture, "a hollow crown"
 
 
 def test_digests_and_differences_read_any_fields(beats: Any) -> None:

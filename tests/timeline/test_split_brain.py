@@ -10,17 +10,15 @@ from random import Random
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Rules, Timeline, run, textbook
-from groupkit.timeline.figure.commit_lane import index_range
+from groupkit.timeline.figure.commit_lane import GroupLine
 from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.layout import Layout
-from groupkit.timeline.figure.shapes import Label, Ring, Scale
-from groupkit.timeline.figure.svg import text_width
+from groupkit.timeline.figure.shapes import Line
 from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.pictures.still import still
-from tests.page import JS, Page, node
+from tests.page import JS, node
+from tests.plot.drawn import figure_shapes, labels
 from tests.timeline.eventful_runs import QUICK, quietly
 from tests.timeline.lossy_runs import CommitsAlone, Journal, Play
-from tests.timeline.pictures.test_chart import flat, shapes_of
 from tests.timeline.test_lost_writes import first_line
 
 ONE = Counter.Increment(1)
@@ -110,17 +108,6 @@ def played(kind, seed):
     return run(main)
 
 
-def figure_shapes(timeline, start=0.0):
-    content = content_of(timeline, start, timeline.end)
-    layout = Layout(content, Scale(start, timeline.end, 0, 900), 500)
-    index = Scale(*index_range(content.commits, start, timeline.end), layout.bottom, layout.top)
-    return [*layout.bars(text_width), *layout.commits(index, text_width)]
-
-
-def labels(shapes):
-    return [shape.text for shape in shapes if isinstance(shape, Label)]
-
-
 @pytest.mark.parametrize(("kind", "seed"), CASES)
 def test_each_history_has_one_line_with_its_peers_and_its_index(kind, seed):
     split = played(kind, seed)
@@ -167,23 +154,23 @@ def test_each_lost_history_has_one_arrow_and_the_line_of_the_group_falls_nowhere
 
 
 @pytest.mark.parametrize(("kind", "seed"), CASES)
-def test_pages_and_still_pictures_draw_the_same_and_no_side_is_behind(kind, seed):
+def test_each_side_is_named_and_none_is_behind(kind, seed):
     split = played(kind, seed)
     timeline, (start, _) = split.during, split.ledger[-4]
-    frame = whole_run(timeline)
-    for view in (0, timeline.end, 701, 300), (start, timeline.end - 0.001, 521, 300):
-        shapes, page = shapes_of(timeline, *view), Page({**frame, "chart": view})
-        for shape, other in zip(shapes, page.shapes, strict=True):
-            assert flat([other.get(name) for name in shape._fields]) == pytest.approx(flat(shape), abs=0.01), shape
-    close_up = [shape.get("text", "") for shape in Page({**frame, "chart": [*view, True]}).shapes]
     figure = labels(figure_shapes(timeline, start))
     if kind != "bonded":
         losers = {name for side in split.losers for name in side}
-        for text in *figure, *close_up:
-            assert not (text.endswith("behind") and losers.intersection(re.split(r"\W", text)))
-        assert any(text.endswith(" diverged") for text in close_up)
-        named = {text for text in [*figure, *close_up, *labels(shapes)] if text.endswith(" diverged")}
-        assert named and named <= {f"{', '.join(sorted(side))} diverged" for side in split.losers}
+        assert not [text for text in figure if text.endswith("behind") and losers.intersection(re.split(r"\W", text))]
+        named = {text.partition("history of ")[2] for text in figure if re.match("(lost|old) history of ", text)}
+        assert named and named <= {", ".join(sorted(side)) for side in split.losers}
+
+
+@pytest.mark.parametrize(("kind", "seed"), CASES)
+def test_of_two_histories_the_one_that_survives_is_solid(kind, seed):
+    lines = [shape for shape in figure_shapes(played(kind, seed).timeline) if isinstance(shape, Line)]
+    assert not any(line.dashed for line in lines if isinstance(line, GroupLine))
+    others = [line for line in lines if not isinstance(line, GroupLine) and line.colour.startswith("leader")]
+    assert others and all(line.dashed for line in others)
 
 
 TOOLTIPS = """
@@ -330,7 +317,7 @@ def test_the_largest_of_several_losses_is_explained_and_reads_are_not_among_them
         assert (one.commands().outcome == "reverted").sum() == total
 
 
-def test_after_a_power_cut_no_peer_is_behind_and_the_restart_is_on_the_line():
+def test_after_a_power_cut_no_peer_is_behind():
     async def main():
         async with Cluster(3, machine=Counter, seed=1, strict=False) as cluster:
             for peer in cluster:
@@ -344,31 +331,20 @@ def test_after_a_power_cut_no_peer_is_behind_and_the_restart_is_on_the_line():
             return cluster.timeline
 
     shapes = figure_shapes(run(main))
-    (line,) = (shape for shape in shapes if hasattr(shape, "width") and shape.colour in ("ink", "quiet"))
-    (ring,) = (shape for shape in shapes if isinstance(shape, Ring))
-    assert ring.y == [y for x, y in line.points if x < ring.x][-1]
+    assert not [text for text in labels(shapes) if text.endswith(("behind", "down"))]
+    assert all(isinstance(shape, GroupLine) for shape in shapes if isinstance(shape, Line) and shape.colour == "idle")
 
 
 def test_a_restart_from_a_snapshot_draws_no_spike(story):
     s = story("abc").everybody(1, "a").at(1).committed(50).at(2).state("c", "down", 1).at(3).committed(90, "ab")
     s.at(5).state("c", "follower", 1).committed(40, "c").at(5.02).committed(90, "c").at(10)
-    (lag,) = (shape for shape in figure_shapes(s.timeline) if hasattr(shape, "width") and shape.colour == "quiet")
+    (lag,) = (shape for shape in figure_shapes(s.timeline) if type(shape) is Line and shape.colour == "idle")
     assert len({y for _, y in lag.points}) == 2, "only the indexes 50 and 90"
-
-
-def labels_of_both_charts(timeline, start, end):
-    """Returns the labels of the still picture, whose shapes must be those of the page."""
-    view = start, end, 701, 300
-    shapes, page = shapes_of(timeline, *view), Page({**whole_run(timeline), "chart": view})
-    for shape, other in zip(shapes, page.shapes, strict=True):
-        assert flat([other.get(name) for name in shape._fields]) == pytest.approx(flat(shape), abs=0.01), shape
-    return labels(shapes)
 
 
 @pytest.mark.parametrize(("kind", "seed"), CASES)
 def test_an_arrow_and_its_bar_end_a_line_that_is_dropped_soon(kind, seed):
     timeline = played(kind, seed).timeline
-    labels_of_both_charts(timeline, 0, timeline.end)
     content = content_of(timeline, 0, timeline.end)
     if kind == "two copies":
         (fall,), (branch,), (bar,) = content.commits.falls, content.commits.branches, content.drawn_writes()
@@ -397,7 +373,7 @@ def test_a_deposed_leader_that_commits_has_its_own_line_also_if_the_other_side_w
             await cluster.clock.advance(0.5)
             with cluster.client(every=0.2, peer=cluster.leader()):
                 await cluster.clock.advance(1)
-            return f"{', '.join(side)} diverged", shared, polls, cluster.timeline
+            return f"lost history of {', '.join(side)}", shared, polls, cluster.timeline
 
     text, shared, polls, whole = run(main)
     for timeline in whole, whole.last(4.6):
@@ -406,7 +382,7 @@ def test_a_deposed_leader_that_commits_has_its_own_line_also_if_the_other_side_w
         assert commits.group.values == sorted(commits.group.values) and fall.after == shared
         for time, index in polls:
             assert (branch.line.at(time), commits.group.at(time)) == (index, shared)
-    assert text in labels(figure_shapes(whole)) and text in labels_of_both_charts(whole, 0, whole.end)
+    assert text in labels(figure_shapes(whole)) and f">{text}<" in still(whole)
 
 
 async def bonded_split(seed, turns):
@@ -440,7 +416,6 @@ def test_sides_that_overtake_each_other_keep_their_lines(turns, seed):
         assert (branch.line.at(time), commits.group.at(time)) == (indexes[thin], indexes[bold])
         assert branch.peers_at(time) == set({"a": "ab", "c": "cde"}[thin])
     assert branch.line.values == sorted(branch.line.values)
-    labels_of_both_charts(timeline, 0, timeline.end)
 
 
 def test_the_line_of_the_group_is_named_if_it_is_one_side_and_that_loses():
@@ -456,7 +431,7 @@ def test_the_line_of_the_group_is_named_if_it_is_one_side_and_that_loses():
             return cluster.timeline
 
     timeline = run(main)
-    assert "a, b" in labels(figure_shapes(timeline)) and "a, b" in labels_of_both_charts(timeline, 0, timeline.end)
+    assert "history of a, b" in labels(figure_shapes(timeline)) and ">history of a, b<" in still(timeline)
 
 
 @pytest.mark.parametrize(("seconds", "bars"), [(0.01, 1), (0.5, 2)])
@@ -473,14 +448,7 @@ def test_a_term_is_one_bar_unless_its_break_can_be_seen(seconds, bars):
 
     text, timeline = run(main)
     assert labels(figure_shapes(timeline)).count(text) == bars
-    assert labels_of_both_charts(timeline, 0, timeline.end).count(text) == bars
-
-
-def test_restarts_that_share_a_label_keep_their_circles(story):
-    s = story("abc").everybody(1, "a").at(1).committed(50)
-    for name, time in zip("abc", (5, 5.05, 5.1)):
-        s.at(time - 0.01).state(name, "down", 1).at(time).state(name, "follower", 1)
-    assert sum(isinstance(shape, Ring) for shape in figure_shapes(s.at(10).timeline)) == 3
+    assert still(timeline).count(f'"middle">{text}<') == bars
 
 
 CIRCLES = """

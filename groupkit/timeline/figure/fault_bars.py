@@ -200,8 +200,9 @@ def _labels(trouble: Trouble, members: Sequence[str], peers: int, place: str) ->
         whole = [f"network {text} for {DURATION}"] * text.startswith(subject)
         return [*whole, f"{text} for {DURATION}", text, text.removeprefix("split "), subject]
     has_value = text.removeprefix("partly ") != subject  # as in "a–b: 20 % packet loss for 3 s", unlike "a down 3 s"
+    value = " ".join(text.split()[:2])  # of a setting of links, such as "20 %"
     if members == [""]:  # the whole network
-        phrases = [text, subject] if subject != "drops" else [text, "drops messages"]
+        phrases, bare = [text, subject] if subject != "drops" else [text, "drops messages"], value
     else:
         of_links = subject in (*OF_LINKS, *LINK_SETTINGS)
         names = [", ".join(members)] if len(members) <= MAX_NAMES_IN_LABEL else []
@@ -213,7 +214,11 @@ def _labels(trouble: Trouble, members: Sequence[str], peers: int, place: str) ->
         if subject in LINK_SETTINGS and len(members) == peers - 1 > 1:  # perhaps all links of one peer
             shared = set.intersection(*[set(link.split("–")) for link in members])
             phrases = [f"{text} at {peer}" for peer in shared] or phrases
+            names = [*shared, *names]
+        bare = f"{min(names, key=len)}: {value}"
         if has_value and not of_links:
             phrases.append(f"{names[-1]}: {subject}")
     timed = [f"{phrase}{' for ' if has_value else ' '}{DURATION}" for phrase in phrases]
+    if subject in LINK_SETTINGS:  # for a lane that is named after the setting, the last but one has only the value
+        return [*(label for label in (*timed, *phrases) if label != subject), bare, subject]
     return [*timed, *phrases, subject]

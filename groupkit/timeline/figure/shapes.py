@@ -1,7 +1,7 @@
 """The shapes of which a figure consists, and its scales. Lengths are pixels, 96 to an inch; y goes down.
 
-A colour is a name: one of the fields of ``colours.Theme``, ``term0`` to ``term6``, or ``pale_red`` and
-``pale_amber``, on which text has the colour ``on_term``.
+A colour is a name: one of the fields of ``colours.Theme``, or that of a term. ``term0`` to ``term5`` are pale, and text
+on them has the colour ``on_term``. ``leader1`` to ``leader5`` are the full colours, for leaders and their lines.
 """
 
 from __future__ import annotations
@@ -15,12 +15,11 @@ from groupkit.timeline.pictures.colours import LIGHT, Theme
 Point = tuple[float, float]
 Measure = Callable[[str, float], float]  # the width of a text in a font size
 
-FONT: Final = 12.0
-SMALL: Final = 10.5  # of a label in two lines, or in a low bar
-TINY: Final = 9.0  # of a label in two lines that would not fit otherwise
-ARROW_HEAD: Final = 7.0  # pixels
+TEXT: Final = 11.0  # the font size in the figure of a run
+FONT: Final = 12.0  # that in other drawings
+SMALL: Final = 10.5
+BADGE_RADIUS: Final = 7.5
 BOLD: Final = 1.15  # bold text is so many times as wide
-TIP: Final = 5.0  # the length of the pointed end of a bar
 
 
 class Area(NamedTuple):
@@ -50,8 +49,7 @@ class Ring(NamedTuple):
 
 
 class Label(NamedTuple):
-    """One line of text. ``y`` is its middle; ``align`` says what ``x`` is: "left", "center", "right", or "upright" for
-    the middle of a text that is read from below."""
+    """One line of text. ``y`` is its middle; ``align`` says what ``x`` is: "left", "center" or "right"."""
 
     text: str
     x: float
@@ -70,11 +68,14 @@ def rectangle(left: float, top: float, right: float, bottom: float) -> list[Poin
     return [(left, top), (right, top), (right, bottom), (left, bottom)]
 
 
-def bar_outline(left: float, top: float, right: float, bottom: float, cut: tuple[bool, bool]) -> list[Point]:
-    """Returns the corners of a bar. ``cut``: whether it goes on beyond its left and its right end, which is pointed."""
-    (before, after), middle = cut, (top + bottom) / 2
-    right_side = [(right, top), *[(right + TIP, middle)] * after, (right, bottom)]
-    return [(left, top), *right_side, (left, bottom), *[(left - TIP, middle)] * before]
+def disc(x: float, y: float, radius: float) -> list[Point]:
+    """Returns the outline of a circle."""
+    return [(x + radius * math.cos(n * math.pi / 10), y + radius * math.sin(n * math.pi / 10)) for n in range(20)]
+
+
+def badge(number: int, x: float, y: float) -> list[Shape]:
+    """Returns a number in a circle. Few fonts have such characters."""
+    return [Ring(x, y, BADGE_RADIUS, "idle"), Label(str(number), x, y, "soft", size=SMALL)]
 
 
 def fitting(texts: Iterable[str], width: float, measure: Measure, size: float = FONT) -> str:
@@ -87,17 +88,16 @@ def colour_of_term(term: int | None) -> str:
     return f"term{(term - 1) % len(LIGHT.terms) + 1 if term else 0}"
 
 
+def colour_of_leader(term: int | None) -> str:
+    """Returns the name of the full colour of a term. Grey would look broken, so no term looks like term 2."""
+    return f"leader{((term or 2) - 1) % len(LIGHT.deep) + 1}"
+
+
 def palette(theme: Theme) -> dict[str, str]:
     """Returns the colours of a theme by their names."""
     named = {name: colour for name, colour in theme._asdict().items() if isinstance(colour, str)}
-    for name in ("red", "amber"):  # mixed with a dark background, amber would be brown
-        named[f"pale_{name}"] = _mixed(named[name], 0.6, 0xB0) if theme.dark else _mixed(named[name], 0.4, 0xFF)
+    named |= {f"leader{number}": colour for number, colour in enumerate(theme.deep, 1)}
     return named | {f"term{number}": colour for number, colour in enumerate((theme.none, *theme.terms))}
-
-
-def _mixed(colour: str, share: float, grey: int) -> str:
-    channels = bytes.fromhex(colour.removeprefix("#"))
-    return "#" + bytes(round(share * channel + (1 - share) * grey) for channel in channels).hex()
 
 
 class Scale:
@@ -108,9 +108,9 @@ class Scale:
     """
 
     def __init__(self, low: float, high: float, first: float, last: float) -> None:
-        self.low, self.high, self.first, self.last = low, high, first, last
-        self._origin, self._length = self.place(low), self.place(high) - self.place(low)
-        self.unit = self._length / max(1.0, abs(last - first))
+        self.low, self.high, self.first, self.last = map(float, (low, high, first, last))  # and not those of numpy
+        self._origin, self._length = self.place(self.low), self.place(self.high) - self.place(self.low)
+        self.unit = self._length / max(1.0, abs(self.last - self.first))
 
     def place(self, value: float) -> float:
         """Returns the place of a value on the axis."""
@@ -158,25 +158,18 @@ def _round_values(low: float, high: float, rough: float, least: float) -> list[f
 
 def time_ticks(time: Scale, measure: Measure) -> list[float]:
     """Returns round times whose labels have room on the axis."""
-    widest = max((measure(time_text(tick), FONT) for tick in time.ticks(48)), default=0.0)
-    return time.ticks(max(48, widest + 20, abs(time.last - time.first) / 11))
+    widest = max((measure(time_text(tick), TEXT) for tick in time.ticks(48)), default=0.0)
+    return time.ticks(max(48, widest + 20, abs(time.last - time.first) / 9))
 
 
 def index_ticks(index: Scale) -> list[float]:
     """Returns round indexes whose labels have room on the axis."""
-    return index.ticks(max(20, abs(index.last - index.first) / 6), least=1)
+    return index.ticks(max(22, abs(index.last - index.first) / 6), least=1)
 
 
 def time_text(time: float) -> str:
     """Returns the label of a time on the axis, such as ``12.5 s``."""
     return f"{time:.9f}".rstrip("0").rstrip(".") + " s"
-
-
-def arrow_down(x: float, top: float, tip: float) -> list[Shape]:
-    """Returns the red arrow of a committed index that goes back. It is at least as long as its head."""
-    tip = max(tip, top + ARROW_HEAD)
-    head = [(x - 4.5, tip - ARROW_HEAD), (x + 4.5, tip - ARROW_HEAD), (x, tip + 1)]
-    return [Line([(x, top), (x, tip - 5)], "red", 2.4), Area(head, "red")]
 
 
 def moment_text(seconds: float) -> str:

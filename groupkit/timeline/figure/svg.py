@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import unicodedata
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from groupkit.plain.text import svg_text as escape
+from groupkit.timeline.figure.heading import LEADING, HeadingLine
 from groupkit.timeline.figure.shapes import Area, Label, Line, Point, Ring, Shape, palette
 from groupkit.timeline.pictures.colours import Theme
 
-ANCHORS = {"left": "start", "center": "middle", "right": "end", "upright": "middle"}
+ANCHORS = {"left": "start", "center": "middle", "right": "end"}
 
 
 def text_width(text: str, size: float) -> float:
@@ -38,7 +39,8 @@ def element(shape: Shape) -> str:
             return f'<path class="fill-{colour}" fill-opacity="{opacity:g}" d="{_path(points)}z"/>'
         case Line(points, colour, width, dashed):
             attributes = (
-                f'fill="none" stroke-width="{width:g}" stroke-linejoin="round"' + ' stroke-dasharray="5 3"' * dashed
+                f'fill="none" stroke-width="{width:g}" stroke-linejoin="round" stroke-linecap="round"'
+                + ' stroke-dasharray="5 4"' * dashed
             )
             return f'<path class="stroke-{colour}" {attributes} d="{_path(points)}"/>'
         case Ring(x, y, radius, colour):
@@ -46,7 +48,6 @@ def element(shape: Shape) -> str:
             return f'<circle {attributes} cx="{x:.1f}" cy="{y:.1f}" r="{radius}"/>'
         case Label(text, x, y, colour, align, size, bold):
             attributes = f'font-size="{size:g}" text-anchor="{ANCHORS[align]}"' + ' font-weight="700"' * bold
-            attributes += f' transform="rotate(-90 {x:.1f} {y:.1f})"' * (align == "upright")
             return (
                 f'<text class="fill-{colour}" x="{x:.1f}" y="{y + 0.35 * size:.1f}" {attributes}>{escape(text)}</text>'
             )
@@ -54,3 +55,12 @@ def element(shape: Shape) -> str:
 
 def _path(points: Iterable[Point]) -> str:
     return "M" + "L".join(f"{x:.1f} {y:.1f}" for x, y in points)
+
+
+def heading_elements(lines: Iterable[HeadingLine], x: float, top: float) -> Iterator[str]:
+    """Yields the lines of a heading as SVG elements."""
+    for parts, size, bold in lines:
+        spans = "".join(f'<tspan class="fill-{colour}">{escape(text)}</tspan>' for text, colour in parts)
+        y, weight = top + (LEADING / 2 + 0.35) * size, ' font-weight="700"' * bold
+        yield f'<text x="{x:.1f}" y="{y:.1f}" font-size="{size:g}"{weight}>{spans}</text>'
+        top += size * LEADING

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import textwrap
+import math
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter
@@ -14,13 +14,26 @@ from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.figure import svg
 from groupkit.timeline.figure.bars import STUCK, short_name
-from groupkit.timeline.figure.commit_lane import CommitLane, index_range
-from groupkit.timeline.figure.content import Commits, content_of
-from groupkit.timeline.figure.measures import SIZE
-from groupkit.timeline.figure.shapes import Label, Line, Scale, Shape, fitting, index_ticks
+from groupkit.timeline.figure.commit_lane import index_range
+from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.heading import HeadingLine, headline_lines, height_of, text_lines
+from groupkit.timeline.figure.headline import Headline, headline_of
+from groupkit.timeline.figure.layout import NAMES_WIDTH, Layout
+from groupkit.timeline.figure.shapes import (
+    BOLD,
+    TEXT,
+    Label,
+    Line,
+    Scale,
+    Shape,
+    colour_of_leader,
+    fitting,
+    index_ticks,
+    time_text,
+    time_ticks,
+)
 from groupkit.timeline.figure.words import in_words
-from groupkit.timeline.pictures.bands import bands_of, sentence_of
-from groupkit.timeline.pictures.chart import Chart
+from groupkit.timeline.pictures.bands import bands_of
 from groupkit.timeline.pictures.clients import Clients, ClientSign, client_stops
 from groupkit.timeline.pictures.colours import DARK, LIGHT, Theme
 from groupkit.timeline.pictures.health import HURT, STOPPED, WELL, Health, HealthReader
@@ -58,9 +71,9 @@ def headline(timeline: Recording) -> str:
 
 WIDTH = 900  # pixels, of a picture with the chart
 TOP = 36  # pixels for the health line
-LINE = 17  # pixels for a line of the text below the chart
-CLAUSE_LINES = 3  # at most: the reason of a user's invariant may have any length
-LOW_CHART = 132  # pixels: the height of a chart above the messages
+MARGIN = 8  # pixels
+AXIS = 26  # pixels below the time axis
+PLOT = 130  # pixels: the least height of the plot, or of the messages
 MOST_LANES = 25  # peers whose messages are drawn
 MOST_MESSAGES = 400  # of more messages the newest
 LEVEL_COLOURS = {WELL: "green", HURT: "amber_text", STOPPED: "red"}
@@ -89,28 +102,30 @@ def health_of(timeline: Recording) -> Health:
     return _HEALTH.of(timeline.recorder).health().at_end(bands_of(timeline, MAX_OUTAGES))
 
 
-def still(
-    timeline: Recording, *, ring: bool = False, plot: bool = True, since: float = 0.0, details: bool = False
-) -> str:
+def still(timeline: Recording, *, ring: bool = False, plot: bool = True, since: float = 0.0) -> str:
     """Returns the still picture of a run as SVG, for saved notebooks, ``_repr_html_`` and pages without JavaScript.
 
-    It has the health line of the run's end. ``ring``: the peers as they were then. ``plot``: the chart from ``since``
-    (virtual seconds) on; if the protocol commits nothing, the messages stand below it. ``details``: the chart has an
-    index axis, and the peers that are behind.
+    It has the health line of the run's end. ``ring``: the peers as they were then. ``plot``: the headline of the run,
+    and its figure from ``since`` (virtual seconds) on. If the protocol commits nothing, that shows the messages.
     """
-    width, health = WIDTH if plot else RING, health_of(timeline)
+    width, height, health = WIDTH if plot else RING, HEIGHT, health_of(timeline)
     elements = [_group(_health_line(health, timeline, width), 0)]
     if ring:
         elements += ring_elements(timeline, health, client_signs(timeline))
     if plot:
-        start = max(timeline.start, min(since, timeline.end))
+        start, left = max(timeline.start, min(since, timeline.end)), RING + 2 * MARGIN if ring else MARGIN
+        finding = headline_of(timeline)
+        heading = _heading(finding, WIDTH - MARGIN - left)
+        top = TOP + height_of(heading)
+        shapes, axis = _figure(timeline, finding, start, left, HEIGHT - AXIS - top)
+        height = round(top + axis + AXIS)
         elements.insert(0, f"<desc>{escape(in_words(timeline, start, timeline.end))}</desc>")
-        elements += _chart(timeline, RING + 8 if ring else 8, start, details)
+        elements += [*svg.heading_elements(heading, left, TOP), _group(shapes, top)]
     return (
-        f'<svg xmlns="http://www.w3.org/2000/svg" class="gk-still" viewBox="0 0 {width} {HEIGHT}" width="{width}" '
-        f'height="{HEIGHT}" role="img" font-family="sans-serif" font-size="11"><title>{escape(headline(timeline))}'
+        f'<svg xmlns="http://www.w3.org/2000/svg" class="gk-still" viewBox="0 0 {width} {height}" width="{width}" '
+        f'height="{height}" role="img" font-family="sans-serif" font-size="11"><title>{escape(headline(timeline))}'
         f"</title><style>{_style()}</style>"
-        f'<rect class="fill-paper" width="{width}" height="{HEIGHT}"/>{"".join(elements)}</svg>'
+        f'<rect class="fill-paper" width="{width}" height="{height}"/>{"".join(elements)}</svg>'
     )
 
 
@@ -118,11 +133,12 @@ def _health_line(health: Health, timeline: Recording, width: int) -> Iterator[Sh
     """Yields the health line with its time, and the settings. A narrow picture needs several lines."""
     colour, settings = LEVEL_COLOURS.get(health.level, "quiet"), settings_line(timeline.meta, explained=False)
     is_calm = len(health.leaders) == 1 and health.level != STOPPED
-    yield Label(health.head, 8, 14, "ink" if is_calm else colour, "left", 14, bold=True)
+    term = present_of(timeline.recorder).peers()[health.leaders[0]].term if is_calm else None
+    yield Label(health.head, 8, 14, colour_of_leader(term) if is_calm else colour, "left", 15, bold=True)
     yield Label(f"at {timeline.end:.4g} s", width - 8, 14, "quiet", "right")
     is_narrow = width == RING  # the picture has no chart
-    x, y, size = (8, 30, SIZE) if is_narrow else (18 + 1.1 * svg.text_width(health.head, 14), 14, 13)
-    room = width - x - (8 if is_narrow else 88 + svg.text_width(settings, SIZE))  # 88 pixels are for the time
+    x, y, size = (8, 30, TEXT) if is_narrow else (18 + 1.1 * svg.text_width(health.head, 15), 14, 13)
+    room = width - x - (8 if is_narrow else 88 + svg.text_width(settings, TEXT))  # 88 pixels are for the time
     rest_colour = "ink" if health.level == STOPPED else colour  # text such as "now: a leads" must not be red
     yield Label(fitting(health.rests, room, svg.text_width, size), x, y, rest_colour, "left", size)
     if settings:
@@ -142,55 +158,54 @@ def _colours(theme: Theme) -> str:
     return "".join(f".gk-still {name}{{{style}}}" for name, style in svg.styles(theme).items())
 
 
-def _chart(timeline: Recording, left: float, start: float, details: bool) -> Iterator[str]:
-    """Yields the chart from the time ``start`` on and its sentence, to the right of the pixel ``left``."""
+def _heading(finding: Headline, width: float) -> list[HeadingLine]:
+    """Returns the lines above the figure. The health line above them has the ending and the settings."""
+    lines = headline_lines(finding, width, lambda text, size: svg.text_width(text, size) * 1.05, largest=13)
+    below = " ".join(filter(None, [finding.cause, finding.safe and f"{finding.safe}."]))
+    return lines + text_lines(below, "quiet", width, svg.text_width)
+
+
+def _figure(
+    timeline: Recording, finding: Headline, start: float, left: float, room: float
+) -> tuple[list[Shape], float]:
+    """Returns the figure from the time ``start`` on, right of the pixel ``left``, and the y of its time axis.
+
+    That is ``room``, unless the lanes need more.
+    """
     end = timeline.end if timeline.end > start else start + 1.0
     content, measure = content_of(timeline, start, end), svg.text_width
     if titled := title_bars(timeline, timeline.end):  # a user's protocol with a role such as "primary"
         content = content._replace(leaders=titled)
-    bands = bands_of(timeline, MAX_OUTAGES if start > timeline.start else None)
-    texts = []
-    for clause in sentence_of(timeline, bands):
-        texts += textwrap.wrap(clause.text, round((WIDTH - left) / 6.5), max_lines=CLAUSE_LINES, placeholder=" …")
-    height = HEIGHT - TOP - LINE * len(texts) - 6
-    lines = [Label(text, left, LINE * row + 10, "ink", "left") for row, text in enumerate(texts)]
-    # Where a committed index goes back (``falls``), its line needs a label and an axis with numbers.
-    if content.commits is not None and content.commits.falls:
-        details = True
-    margin = 0.0  # left of the chart: for the peers' names beside the messages, or for indexes of five digits or more
-    if content.commits is None:
-        margin = 10 + max((measure(short_name(peer), SIZE) for peer in timeline.peers[:MOST_LANES]), default=0.0)
-    elif details:
-        margin = 10 + measure(f"{max(content.commits.group.values):5}".replace(" ", "0"), SIZE)
-    time = Scale(start, end, left + margin, WIDTH - 8)
-    chart = Chart(content, bands, time, LOW_CHART if content.commits is None else height, measure)
-    shapes = list(chart.shapes())
-    if content.commits is None:
-        shapes += _messages(timeline, time, LOW_CHART + 4, height)
-    elif details:
-        shapes += _commit_details(chart, content.commits)
-    else:
-        shapes += chart.commit_line(content.commits)
-    yield _group(shapes, TOP)
-    yield _group(lines, TOP + height)
+    commits, names = content.commits, [short_name(peer) for peer in timeline.peers[:MOST_LANES]]
+    widest = measure(str(max(commits.group.values)), TEXT) if commits else 0.0  # of the indexes
+    beside = widest if commits else max((measure(name, TEXT) for name in names), default=0.0)
+    time = Scale(start, end, left + max(NAMES_WIDTH, beside + 10), WIDTH - 2 * MARGIN - widest * BOLD)
+    least = PLOT if commits else max(PLOT, 14 + 9 * len(names))
+    wanted = Layout(content, time, math.inf, measure).wanted
+    layout = Layout(content, time, max(room, wanted + max(least, wanted * (0.7 if commits else 1))), measure)
+    shapes = [*layout.bars(), *_time_axis(time, layout.height)]
+    if commits is None:
+        return [*shapes, *_messages(timeline, time, layout.top, layout.bottom)], layout.height
+    index = Scale(*index_range(commits, start, end), layout.bottom, layout.top)
+    shapes += layout.commits(index, rates=finding.rates if start == timeline.start else ())
+    shapes += [Label(f"{n:.0f}", time.first - 10, index.pixel(n), "quiet", "right", TEXT) for n in index_ticks(index)]
+    return [*shapes, *layout.axis_name("commits")], layout.height
+
+
+def _time_axis(time: Scale, y: float) -> Iterator[Shape]:
+    yield Line([(time.first, y), (time.last, y)], "rule", 1.0)
+    for tick in time_ticks(time, svg.text_width):
+        x, text = time.pixel(tick), time_text(tick)
+        yield Line([(x, y), (x, y + 3)], "rule", 1.0)
+        yield Label(text, min(x, WIDTH - svg.text_width(text, TEXT) / 2), y + 13, "quiet", size=TEXT)
 
 
 def _group(shapes: Iterable[Shape], top: float) -> str:
     return f'<g transform="translate(0 {top:g})">{"".join(map(svg.element, shapes))}</g>'
 
 
-def _commit_details(chart: Chart, commits: Commits) -> Iterator[Shape]:
-    """Yields the committed index with its axis, and the peers that are behind, as the matplotlib figure has them."""
-    time = chart.time
-    index = Scale(*index_range(commits, time.low, time.high), chart.bottom, chart.top)
-    yield from CommitLane(commits, time, index, chart.content.now, chart.measure).shapes(total=False, counts=False)
-    yield Label("index", time.first - 6, chart.top - 9, "quiet", "right", SIZE)
-    for tick in index_ticks(index):
-        yield Label(f"{tick:.0f}", time.first - 6, index.pixel(tick), "quiet", "right", SIZE)
-
-
 def _messages(timeline: Recording, time: Scale, top: float, bottom: float) -> Iterator[Shape]:
-    """Yields a line for each peer, and a thin one for each message. A red one ends half-way: the message was lost."""
+    """Yields a line for each peer, and a thin one for each message. An amber one ends half-way: it was lost."""
     recorder = timeline.recorder
     shown: Sequence[str] = timeline.peers[:MOST_LANES]
     hidden = len(timeline.peers) - len(shown)
@@ -198,12 +213,14 @@ def _messages(timeline: Recording, time: Scale, top: float, bottom: float) -> It
     newest = recorder.sent[max(0, end - MOST_MESSAGES) : end]
     is_part = newest and newest[0][SENT_AT] > time.low and (end > MOST_MESSAGES or recorder.dropped_messages)
     title = f"Messages; those before {newest[0][SENT_AT]:.4g} s are left out" if is_part else "Messages"
-    yield Label(f"{title}; {hidden} more peers are not drawn" if hidden else title, time.first, top + 6, "ink", "left")
+    yield Label(
+        f"{title}; {hidden} more peers are not drawn" if hidden else title, time.first, top + 6, "quiet", "left", TEXT
+    )
     lane_height = (bottom - top - 14) / max(1, len(shown))
     lanes = {peer: top + 14 + lane_height * (position + 0.5) for position, peer in enumerate(shown)}
     for peer, y in lanes.items():
-        yield Line([(time.first, y), (time.last, y)], "faint", 1.0)
-        yield Label(short_name(peer), time.first - 6, y, "ink", "right", min(SIZE, lane_height))
+        yield Line([(time.first, y), (time.last, y)], "rule", 1.0)
+        yield Label(short_name(peer), time.first - 6, y, "ink", "right", min(TEXT, lane_height))
     for number, sent, arrival, src, dst, _ in newest:
         if time.low <= sent <= time.high and src in lanes and dst in lanes:
             fate, _ = recorder.fates.get(number, ("delivered", 0.0))
@@ -214,4 +231,4 @@ def _messages(timeline: Recording, time: Scale, top: float, bottom: float) -> It
             reach = 1.0 if arrives or fate == "down" else 0.5
             visible = reach if last <= time.high else min(reach, (time.high - sent) / (last - sent))
             tip = time.pixel(sent + (last - sent) * visible), lanes[src] + (lanes[dst] - lanes[src]) * visible
-            yield Line([(time.pixel(sent), lanes[src]), tip], "quiet" if arrives else "red", 0.8)
+            yield Line([(time.pixel(sent), lanes[src]), tip], "idle" if arrives else "amber", 0.8)

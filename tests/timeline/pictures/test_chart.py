@@ -8,20 +8,16 @@ import pytest
 
 from groupkit import Cluster, Counter, Rules, fork, run
 from groupkit.timeline.figure import content
-from groupkit.timeline.figure.shapes import Label, Scale, duration_text
+from groupkit.timeline.figure.canvas import Box
+from groupkit.timeline.figure.headline import headline_of
+from groupkit.timeline.figure.layout import ROW
+from groupkit.timeline.figure.shapes import Area, Label, duration_text
+from groupkit.timeline.figure.svg import text_width
 from groupkit.timeline.pictures.bands import bands_of, sentence_of
-from groupkit.timeline.pictures.chart import SIZE, Chart
 from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.pictures.still import still
 from tests.page import Page
-
-
-def measure(text, size):
-    return 0.6 * size * len(text)
-
-
-def flat(value):
-    return [part for item in value for part in flat(item)] if isinstance(value, list | tuple) else [value]
+from tests.plot.drawn import figure_shapes, labels, spans
 
 
 def stormy(seed):
@@ -42,24 +38,17 @@ def stormy(seed):
     return run(main, seed=seed)
 
 
-def shapes_of(timeline, start, end, width, height):
-    whole = content.content_of(timeline, 0, timeline.end)
-    chart = Chart(whole, bands_of(timeline), Scale(start, end, 0, width), height, measure)
-    return [*chart.shapes(), *chart.commit_line(whole.commits)]
-
-
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(8))
-def test_a_page_draws_the_same_shapes_and_no_labels_touch(seed):
+def test_no_labels_of_a_still_picture_touch(seed):
     timeline = stormy(seed)
-    frame = whole_run(timeline)
-    for view in (0, frame["t"], 410, 150), (0, frame["t"], 890, 260), (31.3, 47.1, 295, 120):
-        shapes, theirs = shapes_of(timeline, *view), Page({**frame, "chart": view}).shapes
-        for shape, other in zip(shapes, theirs, strict=True):
-            assert flat([other.get(name) for name in shape._fields]) == pytest.approx(flat(shape), abs=0.01), shape
-        labels = [shape for shape in shapes if isinstance(shape, Label) and shape.align == "center"]
-        for a, b in combinations(labels, 2):
-            assert abs(a.y - b.y) >= SIZE or abs(a.x - b.x) >= measure(a.text + b.text, SIZE) / 2, (a, b)
+    for view in (0, timeline.end, 410, 220), (0, timeline.end, 890, 360), (31.3, 47.1, 295, 160):
+        boxes = []
+        for label in (shape for shape in figure_shapes(timeline, *view) if isinstance(shape, Label)):
+            width = text_width(label.text, label.size)
+            left = label.x - width * {"left": 0, "center": 0.5, "right": 1}[label.align]
+            boxes.append((label.text, Box(left, label.y - 5, left + width, label.y + 5)))
+        assert [(a, b) for (a, one), (b, other) in combinations(boxes, 2) if one.touches(other)] == []
 
 
 @pytest.mark.parametrize("after", [0, 8])
@@ -78,15 +67,11 @@ def test_the_bar_of_a_silent_leader_is_pale_from_the_start_of_the_outage(after):
 
     timeline = run(main, seed=12)
     (outage,) = timeline.outages().itertuples()
-    view = 0, timeline.end, 100 * timeline.end, 150  # a pixel is 10 ms
-    in_python = [shape._asdict() for shape in shapes_of(timeline, *view)]
-    for shapes in in_python, Page({**whole_run(timeline), "chart": view}).shapes:
-        bars = [shape for shape in shapes if shape["colour"].startswith("term")]
-        xs = {opacity: [flat(bar["points"])[::2] for bar in bars if bar["opacity"] == opacity] for opacity in (1, 0.25)}
-        edges = [x / 100 for bar in xs[1] for x in (min(bar), max(bar))]
-        assert [min(bar) / 100 for bar in xs[0.25]] == pytest.approx([outage.start], abs=0.001)
-        next_leader = [outage.end, timeline.end] if after else []
-        assert edges[1:] == pytest.approx([outage.start, *next_leader], abs=0.001)
+    shapes = figure_shapes(timeline, width=100 * timeline.end)  # a pixel is 10 ms
+    bars = [shape for shape in shapes if isinstance(shape, Area) and max(y for _, y in shape.points) <= 2 * ROW]
+    edges = [x / 100 for bar in spans(bars, "leader", 1) for x in bar]
+    assert [left / 100 for left, _ in spans(bars, "leader", 0.35)] == pytest.approx([outage.start], abs=0.001)
+    assert edges[1:] == pytest.approx([outage.start, *([outage.end, timeline.end] if after else [])], abs=0.011)
 
 
 def test_a_second_peer_that_believes_it_leads_is_in_the_chart_and_in_the_health_line():
@@ -107,7 +92,7 @@ def test_a_second_peer_that_believes_it_leads_is_in_the_chart_and_in_the_health_
 
 
 @pytest.mark.parametrize("loses_a_write", [False, True])
-def test_a_short_transfer_is_red_only_if_a_write_failed(loses_a_write):
+def test_a_short_transfer_has_a_band_only_if_a_write_failed(loses_a_write):
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             group = cluster[await cluster.when().leader_elected()].group
@@ -123,8 +108,8 @@ def test_a_short_transfer_is_red_only_if_a_write_failed(loses_a_write):
 
     target, timeline = run(main, seed=1)
     assert timeline.outages().reason.tolist() == ["transfer"]
-    shapes = shapes_of(timeline, 0, timeline.end, 520, 160)
-    assert any(shape.colour == "red" for shape in shapes) == loses_a_write
+    shapes = figure_shapes(timeline)
+    assert bool(spans(shapes, "band")) == loses_a_write
     assert bool(content.content_of(timeline, 0, timeline.end).outages) == loses_a_write
     assert any(getattr(shape, "text", "") == f"planned transfer to {target}" for shape in shapes)
     line = sentence_of(timeline, bands_of(timeline))[0].text
@@ -143,11 +128,11 @@ def test_red_bands_are_the_rows_of_outages_and_the_longest_can_be_read(seed):
     worst = last if last.open else longest
     if not (timeline.commands().outcome == "reverted").any():
         assert duration_text(worst.duration) in lines[0] and lines[0].endswith(worst.why)
-    labels = [shape.text for shape in shapes_of(timeline, 0, timeline.end, 296, 130) if isinstance(shape, Label)]
-    assert f"outage {duration_text(longest.duration)}" in labels
-    assert any(" down " in label for label in labels), "no burst hides a fault that lasts"
-    picture = "".join(ElementTree.fromstring(still(timeline)).itertext())
-    assert all(line[:100] in picture for line in lines)
+    texts = labels(figure_shapes(timeline, width=296, height=260))
+    assert any(text.endswith(duration_text(longest.duration)) for text in texts)
+    assert any(" down" in text for text in texts), "no burst hides a fault that lasts"
+    picture = ["".join(text.itertext()) for text in ElementTree.fromstring(still(timeline)).findall("{*}text")]
+    assert headline_of(timeline).texts[0] in picture
 
 
 def test_a_close_up_has_an_index_axis_and_the_peers_that_are_behind():
@@ -161,11 +146,11 @@ def test_a_close_up_has_an_index_axis_and_the_peers_that_are_behind():
 
     timeline = run(main)
     frame = whole_run(timeline)
+    assert ">a, b behind<" in still(timeline)
     for detailed in False, True:
         texts = {shape.get("text") for shape in Page({**frame, "chart": [3, 15, 400, 160, detailed]}).shapes}
         assert ({"index", "a, b behind"} <= texts) == detailed and ("commits" in texts) != detailed
-        assert (">index<" in still(timeline, details=detailed)) == detailed
-        assert any(text and text.startswith("split a b | c d e") for text in texts)
+        assert any(text and "split a b | c d e" in text for text in texts)
 
 
 def test_a_fork_shows_its_original_but_does_not_announce_its_outage(monkeypatch):

@@ -1,15 +1,11 @@
-"""The thresholds of the chart and the figure, each at its boundary. A page and a still picture must agree there."""
+"""The thresholds of the figure, each at its boundary."""
 
 import pytest
 
+from groupkit.timeline.figure.bursts import with_bursts
 from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.shapes import Label
-from groupkit.timeline.pictures.json_data import whole_run
-from tests.page import Page
-from tests.timeline.pictures.test_chart import shapes_of
+from tests.plot.drawn import figure_shapes, labels, spans
 from tests.timeline.test_outages import story
-
-VIEW = 0, 60, 3000, 260  # start, end, width and height
 
 
 def drifts(*spans, end=60):
@@ -18,14 +14,6 @@ def drifts(*spans, end=60):
     for start, stop in spans:
         steps += [start, lambda c: c.drift("c", 1.01), stop, lambda c: c.drift("c", 1)]
     return story(*steps, end=end)
-
-
-def labels_of_faults(timeline):
-    """Returns text and colour of these labels, after checking that a page has the same."""
-    still = [(shape.text, shape.colour) for shape in shapes_of(timeline, *VIEW) if isinstance(shape, Label)]
-    page = Page({**whole_run(timeline), "chart": VIEW}).shapes
-    assert [(shape["text"], shape["colour"]) for shape in page if "text" in shape] == still
-    return [(text, colour) for text, colour in still if "clock" in text or "fault" in text or "drift" in text]
 
 
 @pytest.mark.parametrize(
@@ -40,36 +28,27 @@ def labels_of_faults(timeline):
     ],
 )
 def test_a_burst_is_four_short_faults_with_short_pauses(last, is_burst):
-    texts = [text for text, _ in labels_of_faults(drifts((10, 11), (12, 13), (14, 15), *last))]
+    faults = content_of(drifts((10, 11), (12, 13), (14, 15), *last), 0, 60).faults
+    texts = [bar.labels[0] for bar in with_bursts(faults, 0, 60)]
     assert [text.endswith(" 4 times") for text in texts] == ([True] if is_burst else [False] * (3 + len(last)))
 
 
-def test_a_fault_that_has_ended_at_this_moment_does_not_last():
+def test_only_a_fault_that_lasts_has_an_arrowhead_and_says_since_when():
     lasting = story(50, lambda c: c.drift("c", 1.01), end=60)
-    for timeline, lasts in (lasting, True), (drifts((50, 60)), False):
-        assert len(labels_of_faults(timeline)) == 1
-        assert any(shape.colour == "amber" for shape in shapes_of(timeline, *VIEW)) == lasts
-        page = Page({**whole_run(timeline), "chart": VIEW})
-        assert any(shape["colour"] == "amber" for shape in page.shapes) == lasts
+    for timeline, lasts in (lasting, True), (drifts((50, 60)), False):  # the second has ended at this very moment
+        shapes = figure_shapes(timeline, width=3000)
+        ((_, right),), (text,) = spans(shapes, "amber"), (text for text in labels(shapes) if "clock" in text)
+        assert (right > 3000, text.endswith(" since 50 s"), text.endswith(" for 10 s")) == (lasts, lasts, not lasts)
 
 
-@pytest.mark.parametrize(("count", "labelled"), [(3, 3), (4, 1)])
+@pytest.mark.parametrize(("count", "labelled"), [(6, 6), (7, 1)])
 def test_of_many_outages_only_the_longest_has_a_label(count, labelled):
     steps = []
     for number in range(1, count + 1):
-        steps += [11 * number, lambda c: c.kill("a", "b", "c"), 12 * number, lambda c: c.recover()]
-    timeline = story(*steps, end=60)
-    labels_of_faults(timeline)
-    texts = [shape.text for shape in shapes_of(timeline, *VIEW) if isinstance(shape, Label) and "outage" in shape.text]
-    assert len(texts) == labelled and f"outage {timeline.outages().duration.max():.1f} s" in texts
-
-
-def test_faults_without_a_row_of_their_own_are_named():
-    timeline = story(10, lambda c: c.freeze("c"), 12, lambda c: c.isolate("c"), 40, lambda c: c.recover(), end=60)
-    for width, text in (600, "c frozen; c isolated"), (100, "2 faults"):
-        view = 0, 60, width, 100
-        assert text in [shape.text for shape in shapes_of(timeline, *view) if isinstance(shape, Label)]
-        assert text in [shape.get("text") for shape in Page({**whole_run(timeline), "chart": view}).shapes]
+        steps += [8 * number, lambda c: c.kill("a", "b", "c"), 8.2 * number, lambda c: c.recover()]
+    timeline = story(*steps, end=63)
+    texts = [text for text in labels(figure_shapes(timeline, width=3000)) if "outage" in text]
+    assert len(texts) == labelled and f"outage {timeline.outages().duration.max():.1f} s" in " ".join(texts)
 
 
 def test_the_figure_has_every_outage_however_many_there_are():

@@ -7,14 +7,13 @@ import pytest
 
 from groupkit import Cluster, Counter, Rules, run
 from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.shapes import BOLD, moment_text
+from groupkit.timeline.figure.shapes import moment_text
 from groupkit.timeline.pictures.bands import bands_of, sentence_of
-from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.pictures.still import headline
 from groupkit.timeline.sentences import feed_summary
-from tests.page import JS, Page, node
-from tests.timeline.pictures.test_chart import measure, shapes_of
-from tests.timeline.test_split_brain import CASES, figure_shapes, labels, played
+from tests.page import JS, node
+from tests.plot.drawn import figure_shapes, labels
+from tests.timeline.test_split_brain import CASES, played
 
 
 def recorded(scenario, peers=3, seed=1, **options):
@@ -24,19 +23,6 @@ def recorded(scenario, peers=3, seed=1, **options):
             return cluster.timeline.until(cluster.clock.now)
 
     return run(main)
-
-
-def both_charts(timeline, width=650):
-    """Returns the shapes of the still picture, and those of the page."""
-    view = 0, timeline.end, width, 280
-    in_python = [shape._asdict() for shape in shapes_of(timeline, *view)]
-    return in_python, Page({**whole_run(timeline), "chart": view}).shapes
-
-
-def edges(label):
-    width = measure(label["text"], label["size"]) * (BOLD if label["bold"] else 1)
-    left = label["x"] - width * {"left": 0, "center": 0.5, "right": 1}[label["align"]]
-    return left, left + width
 
 
 @pytest.mark.parametrize(("kind", "seed"), CASES)
@@ -79,7 +65,7 @@ def test_a_pale_bar_is_drawn_unless_it_would_be_a_hairline(seconds, bars):
         cluster.kill(leader)
         await cluster.clock.advance(5)
 
-    assert sum(getattr(shape, "opacity", 1) == 0.3 for shape in figure_shapes(recorded(scenario, 3, 1))) == bars
+    assert sum(getattr(shape, "opacity", 1) == 0.35 for shape in figure_shapes(recorded(scenario, 3, 1))) == bars
 
 
 def test_the_arrow_of_a_history_that_nobody_drops_stands_where_its_leader_steps_down():
@@ -98,17 +84,6 @@ def test_the_arrow_of_a_history_that_nobody_drops_stands_where_its_leader_steps_
     timeline = recorded(scenario, 3, 1, rules=Rules().without("joint_consensus"))
     (fall,) = content_of(timeline, 0, timeline.end).commits.falls
     assert fall.time == timeline.leadership().end[0]
-
-
-def test_a_fault_that_is_red_to_its_end_has_no_amber_edge():
-    async def scenario(cluster):
-        await cluster.clock.advance(5)
-        cluster.kill(*cluster)
-        await cluster.clock.advance(5)
-
-    shapes = figure_shapes(recorded(scenario, 3, 1))
-    amber, red = [shape for shape in shapes if shape.colour in ("pale_amber", "pale_red")][-2:]
-    assert (amber.colour, red.colour, red.points) == ("pale_amber", "pale_red", amber.points)
 
 
 def test_wipes_are_counted_and_their_bar_begins_with_the_first_acknowledgement():
@@ -140,41 +115,9 @@ def test_a_client_that_stays_stuck_after_an_outage_has_its_own_label_and_no_fals
     seconds = timeline.end - timeline.outages().end.iloc[-1]
     first, _ = sentence_of(timeline, bands_of(timeline))
     assert first.text.startswith(f"A client is still stuck, {seconds:.1f} s after the outage: ")
-    assert_clear_of_amber(timeline, "outage")
 
 
-def test_the_count_of_a_loss_does_not_stand_on_the_line_of_a_client():
-    async def scenario(cluster):
-        cluster.client(every=1, peer="a")
-        await cluster.clock.advance(15)
-        cluster.kill(*cluster)
-        cluster.restart(list("abc"), wipe=True)
-        cluster.isolate("a")
-        await cluster.clock.advance(35)
-
-    assert_clear_of_amber(recorded(scenario), "writes lost")
-
-
-def assert_clear_of_amber(timeline, words):
-    for shapes in both_charts(timeline):
-        (start, _), (end, _) = next(shape["points"] for shape in shapes if shape["colour"] == "amber")
-        left, right = edges(next(shape for shape in shapes if words in shape.get("text", "")))
-        assert right <= start or end <= left
-
-
-def test_a_steep_line_does_not_touch_its_label():
-    async def scenario(cluster):
-        await cluster.clock.advance(10)
-        cluster.client(every=0.05)
-        await cluster.clock.advance(3)
-
-    for shapes in both_charts(recorded(scenario)):
-        *_, line, label = shapes
-        left, right = edges(label)
-        assert all(abs(y - label["y"]) > 7 for x, y in line["points"] if left - 2 <= x <= right)
-
-
-def test_the_thin_line_has_one_label_although_one_side_overtakes_the_other():
+def test_each_history_has_one_label_although_one_side_overtakes_the_other():
     async def scenario(cluster):
         await cluster.clock.advance(4)
         cluster.client(every=0.2, peer="d")
@@ -186,10 +129,9 @@ def test_the_thin_line_has_one_label_although_one_side_overtakes_the_other():
         await cluster.clock.advance(15)
 
     timeline = recorded(scenario, 5, 42, quorum="bonded")
-    charts = [[shape.get("text", "") for shape in shapes] for shapes in both_charts(timeline)]
-    for texts in labels(figure_shapes(timeline)), *charts:
-        assert [text for text in texts if text.startswith(("a, d", "b, c, e"))] == ["b, c, e diverged"]
-        assert any("stuck 4.3 s" in text for text in texts), "it follows an outage, whose label is in the way"
+    texts = labels(figure_shapes(timeline))
+    assert [text for text in texts if "history" in text] == ["lost history of b, c, e", "history of a, d"]
+    assert any(text.startswith("stuck ") for text in texts)
 
 
 @pytest.mark.parametrize(("reason", "ending"), [("'d'", " with the reply 'd'"), ("None", "")])

@@ -68,13 +68,13 @@ def test_it_shows_who_leads_who_is_down_and_what_is_committed():
         new = await cluster.when().leader_changed()
         root, _ = drawn(cluster)
         peers = [(one.get("class"), one.get("fill-opacity")) for one in root.findall("{*}rect[@fill-opacity]")]
-        assert [look for look, opacity in peers if opacity == "1"] == ["fill-term2 stroke-term2"], "the new leader"
+        assert [look for look, opacity in peers if opacity == "1"] == ["fill-leader2 stroke-leader2"], "the new leader"
         assert [look for look, _ in peers].count("fill-term0 stroke-term0") == 1, "one is down"
-        assert len(root.findall("{*}path[@class='fill-gold']")) == 1, "one crown"
+        assert len(root.findall("{*}path[@class='fill-leader2']")) == 1, "one crown"
         assert f"{leader} is down" in root.itertext()
         words = still.text(cluster)
         assert f"{new} leads term" in words and f"{leader}: down" in words and f"{new}: leader, term" in words
-        assert 'class="fill-gold"' not in drawn(cluster, ("timeline",))[1]
+        assert not drawn(cluster, ("timeline",))[0].findall("{*}path"), "no ring"
 
     run(main, seed=1)
 

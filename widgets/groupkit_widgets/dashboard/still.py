@@ -28,9 +28,7 @@ def picture(network: Network, parts: tuple[str, ...], past: Timeline | None = No
     ring = "topology" in parts
     timeline = past or network.timeline
     since = min(timeline.end - SECONDS_SHOWN, start_of_newest(timeline))
-    return still.still(
-        timeline, ring=ring, plot=not ring or len(parts) > 1, since=since, details=parts == ("timeline",)
-    )
+    return still.still(timeline, ring=ring, plot=not ring or len(parts) > 1, since=since)
 
 
 def text(network: Network, past: Timeline | None = None) -> str:

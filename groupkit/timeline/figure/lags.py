@@ -1,0 +1,135 @@
+"""The thin lines of peers that are behind the group. A *lag* is drawn only if it is long, deep, and has its name.
+
+So slow motion shows what a long run hides. A label never reaches beyond the time in which all its peers are behind.
+Peers that hold another history are not behind: see ``commit_lane.py``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby
+from typing import Final, NamedTuple
+
+from groupkit.timeline.figure.bars import DOWN, Bar
+from groupkit.timeline.figure.canvas import OFF, Canvas, Place, names_of
+from groupkit.timeline.figure.shapes import Area, Label, Shape
+
+# Pixels
+LEAST_LENGTH: Final = 60
+LEAST_DEPTH: Final = 9
+NEAR: Final = 4  # lines that are nearer look like one
+SOON: Final = 4  # a peer that learns its index again so soon after a restart gets no spike
+
+
+class Lag(NamedTuple):
+    """A period in which a peer is behind. ``indexes`` has its committed index for each of these columns."""
+
+    peer: str
+    indexes: dict[int, int]
+
+
+def lag_shapes(canvas: Canvas, faults: Sequence[Bar], colours: Sequence[str]) -> Iterator[Shape]:
+    """Yields a tint, a line and a label for each lag. ``colours`` has that of the group's line for each column."""
+    groups: list[list[Lag]] = []  # of peers that fall behind together
+    for peer in canvas.commits.peers:
+        for lag in _lags(canvas, peer):
+            together = next((group for group in groups if _run_together(canvas, group[0], lag)), None)
+            if together is None:
+                groups.append([lag])
+            else:
+                together.append(lag)
+    for group in sorted(groups, key=lambda group: -len(group[0].indexes)):
+        lag = min(group, key=lambda lag: len(lag.indexes))
+        # The line leaves that of the group and returns to it, unless the peer is absent then.
+        first, last = min(lag.indexes), max(lag.indexes)
+        first -= _is_present(canvas, lag.peer, first - 1)
+        last += _is_present(canvas, lag.peer, last + 1)
+        points = canvas.curve(first, [lag.indexes.get(n, canvas.group[n]) for n in range(first, last + 1)])
+        reserved = len(canvas.segments)
+        line = canvas.line(points, "idle", 1.1, dashed=max(lag.indexes.values()) < canvas.index.low)
+        if not (label := _label(canvas, group, lag, faults)):
+            del canvas.segments[reserved:]
+            continue
+        above = canvas.curve(first, canvas.group[first : last + 1])
+        yield Area([*points, *reversed(above)], colours[(first + last) // 2], 0.07)
+        yield from (line, *label)
+
+
+def _label(canvas: Canvas, group: Sequence[Lag], lag: Lag, faults: Sequence[Bar]) -> list[Label]:
+    """Returns a label such as "b, c behind" at the line of ``lag``, for all peers of its ``group``."""
+    first, last = max(min(one.indexes) for one in group), min(max(one.indexes) for one in group)
+    peers = {one.peer for one in group}
+    for tenth in (5, 6, 4, 7, 3, 8, 2) if first < last else ():
+        column = first + (last - first) * tenth // 10
+        index, time = lag.indexes[column], canvas.times[column]
+        (x, y), left, right = canvas.point(column, index), canvas.xs[first], canvas.xs[last]
+        down = [bar for bar in faults if bar.style == DOWN and bar.start <= time < bar.end and peers & {*bar.members}]
+        word = "behind"
+        if peers <= {peer for bar in down for peer in bar.members}:
+            word, left = "down", max(left, *(canvas.time.clipped(bar.start) for bar in down))
+            right = min(right, *(canvas.time.clipped(bar.end) for bar in down))
+        if index < canvas.index.low:  # below the axis: the label has the index, which is true only in some columns
+            level = [n for n in range(first, last + 1) if all(one.indexes[n] == index for one in group)]
+            word = f"{word}, at {index}" if level else f"far {word}"
+            if level:
+                left, right = max(left, canvas.xs[level[0]]), min(right, canvas.xs[level[-1]])
+        places: list[Place] = [(x, y + OFF, "center"), (x + 2, y + OFF, "left"), (x, y - OFF, "center")]
+        if canvas.index.apart(index, canvas.group[column]) < 3 * OFF:
+            places.pop()  # it would seem to name the line of the group
+        if label := canvas.label([f"{name} {word}" for name in names_of(peers)], places, "quiet", within=(left, right)):
+            return label
+    return []
+
+
+def _lags(canvas: Canvas, peer: str) -> Iterator[Lag]:
+    """Yields the periods in which a peer is visibly behind the group."""
+    commits, group = canvas.commits, canvas.group
+    indexes = commits.peers[peer].at_each(canvas.times)
+    for first, last in _true_ranges(index == 0 for index in indexes):  # a restart resets the index to 0
+        if first > 0 and last - first < SOON:
+            indexes[first:last] = [indexes[first - 1]] * (last - first)
+        elif last < len(indexes) and group[first] == group[max(first, last - 2)]:  # it has missed nothing meanwhile
+            indexes[first:last] = [indexes[first - 1] if first else indexes[last]] * (last - first)
+    for restart in commits.restarts:  # or to the index of its snapshot
+        first = canvas.column(restart.time)
+        soon = indexes[first : first + SOON]
+        if restart.peer == peer and first and soon and soon[-1] >= indexes[first - 1]:
+            indexes[first : first + SOON] = [max(index, indexes[first - 1]) for index in soon]
+    for name, start, end in commits.absences:
+        if name == peer:
+            first, last = canvas.column(start), canvas.column(end)
+            indexes[first:last] = group[first:last]
+    for first, last in _true_ranges(own < highest for own, highest in zip(indexes, group)):
+        lag = Lag(peer, dict(enumerate(indexes[first:last], first)))
+        start, end = canvas.times[first], canvas.times[last - 1] + 3 * canvas.time.unit
+        is_in_wedge = any(fall.lost and start <= fall.time <= end for fall in commits.falls)  # of lost writes
+        if not is_in_wedge and len(_deep(canvas, lag)) >= LEAST_LENGTH:
+            yield lag
+
+
+def _deep(canvas: Canvas, lag: Lag) -> set[int]:
+    """Returns the columns in which a lag can be seen."""
+    return {n for n, index in lag.indexes.items() if canvas.index.apart(index, canvas.group[n]) >= LEAST_DEPTH}
+
+
+def _run_together(canvas: Canvas, one: Lag, other: Lag) -> bool:
+    """Whether two lags look like one line for most of their length."""
+    columns = _deep(canvas, one) | _deep(canvas, other)
+    both = columns & one.indexes.keys() & other.indexes.keys()
+    return sum(abs(canvas.index.apart(one.indexes[n], other.indexes[n])) < NEAR for n in both) > 0.7 * len(columns)
+
+
+def _is_present(canvas: Canvas, peer: str, column: int) -> bool:
+    if not 0 <= column < len(canvas.times):
+        return False
+    return not any(name == peer and start <= canvas.times[column] < end for name, start, end in canvas.commits.absences)
+
+
+def _true_ranges(flags: Iterable[bool]) -> Iterator[tuple[int, int]]:
+    """Yields for each range of true flags its first position, and the position after its last one."""
+    position = 0
+    for flag, same in groupby(list(flags)):
+        length = len(list(same))
+        if flag:
+            yield position, position + length
+        position += length

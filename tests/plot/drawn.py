@@ -1,0 +1,25 @@
+"""The shapes of the figure of a run, without matplotlib."""
+
+from groupkit.timeline.figure.commit_lane import index_range
+from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.layout import Layout
+from groupkit.timeline.figure.shapes import Area, Label, Scale
+from groupkit.timeline.figure.svg import text_width
+
+
+def figure_shapes(timeline, start=0.0, end=None, width=900, height=500):
+    end = end or timeline.end
+    content = content_of(timeline, start, end)
+    layout = Layout(content, Scale(start, end, 0, width), height, text_width)
+    index = Scale(*index_range(content.commits, start, end), layout.bottom, layout.top)
+    return [*layout.bars(), *layout.commits(index)]
+
+
+def labels(shapes):
+    return [shape.text for shape in shapes if isinstance(shape, Label)]
+
+
+def spans(shapes, colour, opacity=None):
+    """The left and the right edge of each area whose colour begins like this."""
+    areas = [one for one in shapes if isinstance(one, Area) and one.colour.startswith(colour)]
+    return [(min(one.points)[0], max(one.points)[0]) for one in areas if opacity in (None, one.opacity)]
