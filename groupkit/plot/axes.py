@@ -28,6 +28,16 @@ def theme_of(ax: Axes) -> Theme:
     return theme(dark=brightness < 0.5)
 
 
+def quiet_axes(ax: Axes, points: float = 0.75) -> None:
+    """Leaves only the lower edge of the axes, and makes ticks and labels grey. ``points``: the width of that edge."""
+    colours = theme_of(ax)
+    ax.spines[["left", "right", "top"]].set_visible(False)
+    ax.spines["bottom"].set(color=colours.rule, linewidth=points)
+    ax.tick_params(color=colours.rule, labelcolor=colours.quiet)
+    ax.tick_params(axis="y", length=0)
+    ax.xaxis.label.set_color(colours.quiet)
+
+
 def title_support(ax: Axes, height: float = 0.1) -> Axes:
     """Adds an empty inset above ``ax``, of ``height`` as a share of theirs. matplotlib puts titles above insets."""
     inset = ax.inset_axes((0, 1, 1, height))
@@ -40,7 +50,7 @@ def left_title(ax: Axes, text: str) -> None:
     """Adds a title on the left, over the axes. A later ``ax.set_title()`` goes above it."""
     height = float(ax.get_window_extent().height) / ax.figure.dpi * 72
     title_support(ax, TITLE_PADDING / max(1.0, height))
-    title = ax.set_title(literal(text), loc="left", fontsize=10, verticalalignment="top")
+    title = ax.set_title(literal(text), loc="left", fontsize=10, fontweight="bold", verticalalignment="top")
     title.__class__ = _LeftTitle
 
 

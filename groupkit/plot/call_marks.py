@@ -70,7 +70,7 @@ def draw_calls(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
     rows = [row for row in scene.rows if scene.start <= row[TIME] <= scene.end]
     marks = [mark for mark in call_marks(rows) if mark.peer in lane_of]
     theme, legend = scene.theme, []
-    for kind, colour in ((CALL, theme.accent), (ANSWER, theme.paper), (FAILURE, theme.red)):
+    for kind, colour in ((CALL, theme.accent), (ANSWER, theme.paper), (FAILURE, theme.slate)):
         points = [_point(mark, lane_of) for mark in marks if mark.kind == kind]
         if points:
             legend += draw_marks(
@@ -100,5 +100,5 @@ def _label(scene: Scene, marks: Iterable[CallMark], lane_of: dict[str, int]) -> 
         style["bbox"] = {"facecolor": scene.theme.paper, "edgecolor": "none", "alpha": 0.75, "pad": 0.5}
         scene.ax.annotate(
             literal(text), (left + width / 2, y), (0, 7 if is_above else -5), textcoords="offset points",
-            fontsize=FONT_SIZE, color=scene.theme.red if mark.kind == FAILURE else scene.theme.ink, **style,
+            fontsize=FONT_SIZE, color=scene.theme.slate if mark.kind == FAILURE else scene.theme.ink, **style,
         )  # fmt: skip

@@ -21,12 +21,11 @@ from groupkit.plot.scene import (
     make_scene,
 )
 from groupkit.timeline.analysis.periods import Election, periods_of
-from groupkit.timeline.pictures.colours import term_colour
+from groupkit.timeline.pictures.colours import leader_colour, term_colour
 
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
-HATCH_FAILED = ".."  # the pattern of an election that was not won
 MOST_COLUMNS = 36
 MOST_HORIZONTAL = 12  # columns; the labels of more are vertical
 
@@ -41,8 +40,8 @@ def elections(
 ) -> Axes:
     """Draws the votes of each election, with a row for each peer and a column for each election.
 
-    The star is the candidate, in the colour of the term. A filled mark is a yes, a hollow one a no, and a red cross a
-    peer that was down. An empty cell did not answer. Below stand term, time and outcome (amber: not won).
+    The star is the candidate, in the colour of the term. A filled mark is a yes, a hollow one a no, and a grey cross a
+    peer that was down. An empty cell did not answer. Below stand term, time and outcome (a grey column: not won).
 
     "pre" is a pre-vote. If it was won it is not drawn, as the election itself follows. Equal pre-votes of one peer in a
     row share a column ("×3"). If there are very many elections, only the newest are drawn, and the title says so.
@@ -114,27 +113,24 @@ def _are_equal_pre_votes(first: ElectionColumn, second: ElectionColumn) -> bool:
 
 
 def _draw_column(scene: Scene, x: int, column: ElectionColumn, lane_of: dict[str, int]) -> None:
-    election, ink = column.election, scene.theme.ink
-    colour = term_colour(election.term, scene.theme.dark)
+    election = column.election
+    colour, full = term_colour(election.term, scene.theme.dark), leader_colour(election.term, scene.theme.dark)
     failed = election.outcome in ("lost", "timed out")
-    top, height = -0.5, len(lane_of)
-    scene.ax.bar(x, height, 0.8, top, color=colour, alpha=0.1 if election.pre else 0.3, linewidth=0, zorder=0)
-    if failed:
-        style: StyleOptions = {"facecolor": "none", "edgecolor": scene.theme.amber, "hatch": HATCH_FAILED, "alpha": 0.5}
-        scene.ax.bar(x, height, 0.8, top, linewidth=0, zorder=0.5, **style)
+    tint, alpha = (scene.theme.band, 0.1) if failed else (colour, 0.1 if election.pre else 0.25)
+    scene.ax.bar(x, len(lane_of), 0.8, -0.5, color=tint, alpha=alpha, linewidth=0, zorder=0)
     yes = [lane_of[peer] for peer, granted in column.answers.items() if granted and peer in lane_of]
     no = [lane_of[peer] for peer, granted in column.answers.items() if not granted and peer in lane_of]
     size = max(12.0, min(60.0, 900.0 / len(lane_of)))
-    style = {"s": size, "linewidths": 0.9, "zorder": 3, "edgecolors": ink}
+    style: StyleOptions = {"s": size, "linewidths": 0.9, "zorder": 3, "edgecolors": full}
     scene.ax.scatter([x] * len(yes), yes, c=[colour], **style)
     scene.ax.scatter([x] * len(no), no, c=[scene.theme.paper], **style)
     if election.peer in lane_of:
-        style = {**style, "s": size * 2.6, "edgecolors": scene.theme.gold if election.outcome == "won" else ink}
-        scene.ax.scatter([x], [lane_of[election.peer]], marker="*", c=[colour], **{**style, "linewidths": 1.3})
+        fill = full if election.outcome == "won" else scene.theme.paper
+        scene.ax.scatter([x], [lane_of[election.peer]], marker="*", c=[fill], **{**style, "s": size * 4})
 
 
 def _draw_crosses(scene: Scene, shown: Sequence[ElectionColumn], lane_of: dict[str, int]) -> None:
-    """Draws a red cross for each peer that was down when an election began, and has not voted in it."""
+    """Draws a grey cross for each peer that was down when an election began, and has not voted in it."""
     down = [span for span in scene.roles if span.role == "down" and span.peer in lane_of]
     cells = [
         (x, lane_of[span.peer])
@@ -143,7 +139,7 @@ def _draw_crosses(scene: Scene, shown: Sequence[ElectionColumn], lane_of: dict[s
         if span.includes(column.election.start) and span.peer not in column.answers
     ]
     if cells:
-        style: StyleOptions = {"marker": "x", "c": scene.theme.red, "s": 24, "linewidths": 1.4, "zorder": 3}
+        style: StyleOptions = {"marker": "x", "c": scene.theme.quiet, "s": 24, "linewidths": 1.4, "zorder": 3}
         scene.ax.scatter([x for x, _ in cells], [y for _, y in cells], **style)
 
 
@@ -160,19 +156,19 @@ def _label_columns(scene: Scene, shown: Sequence[ElectionColumn]) -> None:
     scene.ax.tick_params(axis="x", length=0)
     for tick, column in zip(scene.ax.get_xticklabels(), shown):
         if column.election.outcome == "won":
-            tick.set_fontweight("bold")
+            tick.set(fontweight="bold", color=leader_colour(column.election.term, scene.theme.dark))
 
 
 def _legend(scene: Scene) -> list[LegendEntry]:
-    none, ink = scene.theme.none, scene.theme.ink
+    none, ink = scene.theme.none, scene.theme.soft
 
     def mark(label: str, marker: str, face: str, edge: str) -> Line2D:
         return Line2D([], [], label=label, marker=marker, linestyle="none", markerfacecolor=face, markeredgecolor=edge)
 
     return [
-        mark("candidate, won", "*", none, scene.theme.gold),
+        mark("candidate, won", "*", ink, ink),
         mark("yes", "o", none, ink),
         mark("no", "o", scene.theme.paper, ink),
-        mark("down", "x", scene.theme.red, scene.theme.red),
-        Patch(facecolor="none", edgecolor=scene.theme.amber, hatch=HATCH_FAILED, linewidth=0, label="not won"),
+        mark("down", "x", scene.theme.quiet, scene.theme.quiet),
+        Patch(facecolor=scene.theme.band, alpha=0.15, linewidth=0, label="not won"),
     ]

@@ -25,13 +25,13 @@ def draw_cuts(scene: Scene) -> list[LegendEntry]:
     if not cuts:
         return []
     periods = [(cut.start, max(cut.end, cut.start + scene.seconds(2))) for cut in cuts]  # at least 2 pixels wide
-    draw_bars(scene, periods, (0.0, BAR), full=True, facecolor=scene.theme.faint, linewidth=0, zorder=1.2)
+    draw_bars(scene, periods, (0.0, BAR), full=True, facecolor=scene.theme.amber, linewidth=0, zorder=1.2)
     groups = _at_same_moment(scene, cuts)
     for number, group in enumerate(groups):
         later_starts = [later[0].start for later in groups[number + 1 :]]
         until = min([max(cut.end for cut in group), *later_starts])
         _write_fitting(scene, group[0].start, until, [_cuts_text(group), group[0].verb, "cut"])
-    return [Patch(facecolor=scene.theme.faint, linewidth=0, label="links cut")]
+    return [Patch(facecolor=scene.theme.amber, linewidth=0, label="links cut")]
 
 
 def _at_same_moment(scene: Scene, cuts: Sequence[Fault]) -> list[list[Fault]]:

@@ -10,7 +10,7 @@ from groupkit.plot.scene import LegendEntry, Scene, StyleOptions, draw_bars, dra
 from groupkit.timeline.analysis.periods import DOWN, Band, periods_of
 from groupkit.timeline.analysis.spans import RoleSpan
 from groupkit.timeline.figure.bars import short_names
-from groupkit.timeline.pictures.colours import ink_on_term, term_colour
+from groupkit.timeline.pictures.colours import ink_on_term, leader_colour, term_colour
 
 # The thickness of a line, in lanes. Raft's roles have a style of their own, and "peer" stands for no role.
 THICKNESS = {"leader": 0.2, "candidate": 0.12, "follower": 0.06, "observer": 0.06, "peer": 0.06}
@@ -32,7 +32,7 @@ def draw_lifelines(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
             "linewidth": 0.0,
         }
         if span.role == "leader":
-            style |= {"edgecolor": scene.theme.gold, "linewidth": 1.6}
+            style |= {"facecolor": leader_colour(span.term, scene.theme.dark)}
         elif span.role == "candidate":
             style |= {"edgecolor": scene.theme.ink, "linewidth": 0.8, "linestyle": (0, (2, 1.5))}
         draw_bars(scene, [(span.start, span.end)], (lane_of[span.peer] - thickness / 2, thickness), zorder=1, **style)
@@ -54,6 +54,7 @@ def name_roles(scene: Scene, lane_of: dict[str, int], labels: FreeLabels) -> Non
             continue
         if scene.fitting([f" {span.role} "], FONT_SIZE, scene.pixels(end - start)):
             ink = ink_on_term(colours.get(span.role, span.term), scene.theme.dark)
+            ink = scene.theme.paper if span.role == "leader" else ink
             labels.write(span.role, [(start, lane_of[span.peer])], [(5, 0)], fontsize=FONT_SIZE, color=ink)
 
 
@@ -85,7 +86,7 @@ def _colours_of_own_roles(scene: Scene) -> dict[str, int]:
 def _draw_crashes(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
     down = [band for band in scene.bands(DOWN) if band.label in lane_of]
     for band in down:
-        style: StyleOptions = {"facecolor": scene.theme.red, "linewidth": 0.0, "alpha": 0.35}
+        style: StyleOptions = {"facecolor": scene.theme.rule, "linewidth": 0.0}
         draw_bars(scene, [(band.start, band.end)], (lane_of[band.label] - 0.015, 0.03), zorder=0.9, **style)
     crashes: list[tuple[float, float]] = []
     restarts: list[tuple[float, float]] = []
@@ -100,7 +101,7 @@ def _draw_crashes(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
             crashes.append((span.start, lane_of[span.peer]))
         elif before is not None and before.role == "down":
             restarts.append((span.start, lane_of[span.peer]))
-    legend = draw_marks(scene, crashes, "crash", color=scene.theme.red, marker="X", markersize=8)
+    legend = draw_marks(scene, crashes, "crash", color=scene.theme.amber, marker="X", markersize=8)
     return legend + draw_marks(scene, restarts, "restart", color=scene.theme.paper, marker="o")
 
 
@@ -115,6 +116,7 @@ def _draw_faults(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
     for number, (verb, bands) in enumerate(sorted(by_verb.items())):
         hatch = HATCHES[number % len(HATCHES)]
         style: StyleOptions = {"facecolor": "none", "edgecolor": scene.theme.amber, "linewidth": 0.0, "hatch": hatch}
+        style["alpha"] = 0.55
         for band in bands:
             draw_bars(scene, [(band.start, band.end)], (lane_of[band.label] - FAULT / 2, FAULT), zorder=0.8, **style)
         peers = short_names(sorted({band.label for band in bands}))

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from matplotlib.axes import Axes
 from matplotlib.collections import PolyCollection
+from matplotlib.colors import to_rgba
 from matplotlib.patches import Patch
 from matplotlib.ticker import MaxNLocator
 
@@ -17,7 +18,7 @@ from groupkit.plot.checks import check_run
 from groupkit.plot.scene import Scene, StyleOptions, add_lanes, add_legend, add_title, height_of, make_scene
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.state import committed_steps, entries_at
-from groupkit.timeline.pictures.colours import term_colour
+from groupkit.timeline.pictures.colours import leader_colour, term_colour
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.schema import rows_of_kind
 from groupkit.timeline.short_texts import command_text
@@ -39,11 +40,11 @@ def logs(
     indexes: tuple[int, int] | None = None,
     commands: bool = False,
 ) -> Axes:
-    """Draws the logs at one moment, with a row for each peer and a column for each index.
+    """Draws the logs at one moment, with a row for each peer that has not left, and a column for each index.
 
     Colour and text of a cell give the term of its entry. Under bonded quorum, the text also names the leader. A solid
-    border means that this peer knows that the entry is committed, and a dashed one that it does not yet. A dotted,
-    empty cell is an entry that only other peers have. A grey cell with a dot is no longer recorded.
+    border means that this peer knows that the entry is committed, and a pale, dashed cell that it does not yet. A
+    dotted, empty cell is an entry that only other peers have. A grey cell with a dot is no longer recorded.
 
     Parameters
     ----------
@@ -71,6 +72,10 @@ def logs(
     moment = _moment(timeline, at, start, end)
     scene = make_scene(timeline, ax, None, None, height=height_of(len(timeline.peers)) * 0.9)
     log_of = entries_at(scene.rows, scene.peers, moment)
+    gone = {peer for time, _, peer in rows_of_kind(scene.rows, "leave") if time <= moment}
+    gone -= {span.peer for span in scene.roles if span.includes(moment)}  # it has joined again
+    scene = scene._replace(peers=[peer for peer in scene.peers if peer not in gone])
+    log_of = {peer: log_of[peer] for peer in scene.peers}
     longest = max((log.last for log in log_of.values()), default=0)
     least_cell_pixels = 84 if commands else 24
     most_columns = max(4, int(scene.width / least_cell_pixels))
@@ -92,9 +97,10 @@ def logs(
             cells.append(LogCell(index, lane_of[peer], log.entry(index), index <= log.last, is_committed))
     _draw_boxes(scene, cells)
     _write_texts(scene, cells, commands or "term" not in scene.has)
-    if first <= longest:
-        last = min(last, longest)
+    last = min(last, longest)
     part = f", indexes {first} to {last} of {longest}" if last - first + 1 < longest else ""
+    if first > longest > 0:
+        part = f", which end at index {longest}"
     add_title(scene, f"Logs at {moment:.4g} s{part}")
     add_legend(scene, _legend(scene, cells))
     return scene.ax
@@ -164,9 +170,9 @@ def _draw_boxes(scene: Scene, cells: Sequence[LogCell]) -> None:
         alike = [cell for cell in cells if _border(cell) == line_style]
         boxes = [_box(cell.column, cell.lane) for cell in alike]
         faces = [_face(scene, cell) for cell in alike]
-        edge, width = (scene.theme.faint, 0.9) if line_style == MISSING else (scene.theme.ink, 1.3)
+        edges = [leader_colour(cell.entry[0], scene.theme.dark) if cell.entry else scene.theme.idle for cell in alike]
         scene.ax.add_collection(
-            PolyCollection(boxes, facecolors=faces, edgecolors=edge, linewidths=width, linestyles=line_style, zorder=2)
+            PolyCollection(boxes, facecolors=faces, edgecolors=edges, linewidths=0.8, linestyles=line_style, zorder=2)
         )
 
 
@@ -187,7 +193,7 @@ def _write_texts(scene: Scene, cells: Sequence[LogCell], commands: bool) -> None
             text, colour = "·", scene.theme.ink
         else:
             term, command = cell.entry[:2]
-            text, colour = _command(command, cell_width, size) if commands else str(term), scene.theme.on_term
+            text, colour = _command(command, cell_width, size) if commands else str(term), scene.theme.ink
         scene.ax.text(cell.column, cell.lane, literal(text), color=colour, **style)
 
 
@@ -197,10 +203,9 @@ def _border(cell: LogCell) -> Any:
     return "solid" if cell.committed else UNCOMMITTED
 
 
-def _face(scene: Scene, cell: LogCell) -> str:
-    if not cell.in_log:
-        return "none"
-    return scene.theme.none if cell.entry is None else term_colour(cell.entry[0], scene.theme.dark)
+def _face(scene: Scene, cell: LogCell) -> tuple[float, float, float, float]:
+    colour = scene.theme.none if cell.entry is None else term_colour(cell.entry[0], scene.theme.dark)
+    return to_rgba(colour, 0.0 if not cell.in_log else 0.5 if cell.committed else 0.12)
 
 
 def _box(index: int, lane: int) -> list[tuple[float, float]]:
@@ -222,7 +227,7 @@ def _label_roles(scene: Scene, moment: float) -> None:
     names = [literal(f"{peer}{words.get(roles.get(peer, ''), '')}") for peer in shown]
     scene.ax.set_yticks(scene.ax.get_yticks(), names, fontsize=size)
     for tick, peer in zip(scene.ax.get_yticklabels(), shown):
-        tick.set_color(scene.theme.red if roles.get(peer) == "down" else scene.theme.ink)
+        tick.set_color(scene.theme.quiet if roles.get(peer) == "down" else scene.theme.ink)
         tick.set_fontweight("bold" if roles.get(peer) == "leader" else "normal")
 
 
@@ -231,7 +236,7 @@ def _legend(scene: Scene, cells: Sequence[LogCell]) -> list[Patch]:
     labels: dict[Any, str] = {"solid": solid, UNCOMMITTED: "not committed there yet", MISSING: "missing"}
     used = {_border(cell) for cell in cells}
     return [
-        Patch(facecolor="none", edgecolor=scene.theme.ink, linestyle=line_style, linewidth=1.2, label=label)
+        Patch(facecolor="none", edgecolor=scene.theme.soft, linestyle=line_style, linewidth=0.8, label=label)
         for line_style, label in labels.items()
         if line_style in used
     ]

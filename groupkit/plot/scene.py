@@ -12,7 +12,7 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 from matplotlib.transforms import ScaledTranslation
 
-from groupkit.plot.axes import WIDTH, left_title, literal, theme_of
+from groupkit.plot.axes import WIDTH, left_title, literal, quiet_axes, theme_of
 from groupkit.plot.checks import limits
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.periods import Band, periods_of
@@ -109,7 +109,9 @@ def make_scene(
     if ax is None:
         ax = plt.figure(figsize=(WIDTH, height), layout="constrained").subplots()
     ax.set_xlim(first, last)
-    ax.set_xlabel("virtual time (s)")
+    ax.set_xlabel("virtual time (s)", fontsize="small")
+    ax.tick_params(axis="x", labelsize="small")
+    quiet_axes(ax)
     has = attributes_of(timeline.recorder)
     return Scene(ax, theme_of(ax), timeline, timeline.recorder.rows, has, peers_by_place(timeline), first, last)
 
@@ -150,7 +152,7 @@ def draw_marks(
 ) -> list[LegendEntry]:
     """Draws a marker at each visible (time, y). Returns the entry for the legend, if there is a marker."""
     shown = [point for point in points if scene.start <= point[0] <= scene.end]
-    style |= {"linestyle": "none", "markeredgecolor": scene.theme.ink}
+    style = {"linestyle": "none", "markeredgecolor": scene.theme.soft, "markeredgewidth": 0.8, **style}
     scene.ax.plot(*zip(*shown), zorder=6, clip_on=clip, **style)
     return [Line2D([], [], label=label, **style)] if shown else []
 
@@ -164,9 +166,7 @@ def add_lanes(scene: Scene, names: Sequence[str]) -> dict[str, int]:
     step = max(1, math.ceil(size * 0.9 / max(points_per_lane, 0.1)))
     texts = [lane_names(scene.timeline)[name] for name in names[::step]]
     scene.ax.set_yticks(range(0, count, step), list(map(literal, texts)), fontsize=size)
-    scene.ax.tick_params(axis="y", length=0)
-    for side in ("left", "right", "top"):
-        scene.ax.spines[side].set_visible(False)
+    scene.ax.tick_params(axis="y", labelcolor=scene.theme.ink)
     return {name: lane for lane, name in enumerate(names)}
 
 
@@ -196,6 +196,7 @@ def add_legend(scene: Scene, entries: Sequence[LegendEntry], points: float = 38)
         legend = scene.ax.legend(
             handles=list(entries), loc="upper left", bbox_to_anchor=(0, 0), bbox_transform=below, ncols=columns,
             frameon=False, fontsize=8, borderaxespad=0, columnspacing=1.4, handletextpad=0.6,
+            labelcolor=scene.theme.soft,
         )  # fmt: skip
         if legend.get_window_extent().width <= scene.width:
             return

@@ -80,10 +80,10 @@ def spacetime(
 ) -> Axes:
     """Draws a space-time diagram: a horizontal line for each peer, and messages as arrows between them.
 
-    The line of a peer has the colour of its term. It is thick with a gold edge while the peer leads, dashed while it is
+    The line of a peer has the colour of its term. It is thick, in the full colour, while the peer leads, dashed while it is
     a candidate, and hatched during a fault such as a freeze; × is a crash, ○ a restart. Arrows: dotted for requests for
     a vote, dashed for votes, and pale for those of a pre-vote; thick for log entries (with their indexes) and
-    snapshots, thin for the rest; a hollow head is a refusal; red with an × never arrived; a pale stub is still on its
+    snapshots, thin for the rest; a hollow head is a refusal; amber with an × never arrived; a pale stub is still on its
     way when the run ends. Of too many arrows, heartbeats and then answers are left out, and the title says so.
 
     The call of a client stands above the line of its peer, and the answer below it.
@@ -185,7 +185,7 @@ def number_steps(ax: Axes, step: float, count: int) -> Axes:
     ax.set_xticks([number * step for number in numbers], [str(number) for number in numbers])
     ax.set_xlabel("step")
     title = ax.get_title("left").replace(f" from {start:.4g} to {end:.4g} s", "")
-    ax.set_title(title, loc="left", fontsize=10, verticalalignment="top")
+    ax.set_title(title, loc="left", fontsize=10, fontweight="bold", verticalalignment="top")
     ax.grid(axis="x", color=theme_of(ax).faint, alpha=0.3, linewidth=0.6)
     return ax
 
@@ -349,7 +349,7 @@ def _draw_arrows(scene: Scene, arrows: Sequence[MessageArrow]) -> list[LegendEnt
         "lost beat": (0.0, 0.5, "solid", scene.theme.faint, f"{beats}, never arrived"),
         "named": (0.0, 0.9, "solid", ink, "message"),
         "stub": (0.0, 1.0, "solid", scene.theme.faint, "still on its way"),
-        "lost": (0.0, 1.1, "solid", scene.theme.red, "never arrived"),
+        "lost": (0.0, 1.1, "solid", scene.theme.amber, "never arrived"),
     }
     legend: list[LegendEntry] = []
     for family, (width_below, width, line_style, colour, label) in styles.items():

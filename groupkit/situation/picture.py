@@ -92,7 +92,7 @@ def _draw_panel(ax: Axes, panel: Panel, left: float, labels: float, top: float, 
     for index in range(1, columns + 1):
         write(zero + index, top + 1.3, skipped + index, alpha=0.6, fontsize=small)
     for row, (name, log) in enumerate(panel.logs.items()):
-        y, colour = top + 2.2 + row, theme.red if name in panel.down or name in panel.gone else theme.ink
+        y, colour = top + 2.2 + row, theme.quiet if name in panel.down or name in panel.gone else theme.ink
         write(zero + 0.3, y, panel.label(name), colour, "right", weight="bold" if name == panel.leader else "normal")
         write(zero + columns + 0.7, y, panel.notes.get(name, ""), ha="left", alpha=0.7)
         if log is None:

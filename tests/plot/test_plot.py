@@ -438,6 +438,7 @@ def test_logs_with_indexes_beyond_their_end() -> None:
 
     for last in (9, 30):
         assert plot.logs(play(main), indexes=(5, last)).get_title("left").endswith("indexes 5 to 8 of 8")
+        assert plot.logs(play(main), indexes=(9, last)).get_title("left") == "Logs at 0 s, which end at index 8"
 
 
 def test_a_moment_has_time_around_it_in_a_network_without_latency() -> None:
@@ -459,3 +460,9 @@ def test_the_indexes_of_logs_may_come_from_a_frame() -> None:
     timeline = play(main)
     last = timeline.entries()["index"].max()
     assert plot.logs(timeline, indexes=(2, last)).get_title("left").endswith("indexes 2 to 3 of 3")
+
+
+def test_logs_have_no_row_for_a_peer_that_has_left(story: Make) -> None:
+    timeline = story("abc").everybody(1, "a").at(2.0).row("leave", "c").at(4.0).timeline
+    for at, rows in (1.0, ["a leads", "b", "c"]), (2.0, ["a leads", "b"]):
+        assert [tick.get_text() for tick in plot.logs(timeline, at=at).get_yticklabels()] == rows

@@ -64,8 +64,8 @@ async def test_the_leader_that_causes_a_violation_is_marked_like_the_first():
     await cluster.clock.advance(2)
     (violation,) = cluster.violations
     for ax in (violation.plot(start=0), plot.spacetime(violation.timeline, start=0, end=1.2)):
-        gold = [bars for bars in ax.collections if LIGHT.gold in map(to_hex, bars.get_edgecolor())]
-        boxes = [bars.get_paths()[0].get_extents() for bars in gold]
+        full = [bars for bars in ax.collections if set(LIGHT.deep) & set(map(to_hex, bars.get_facecolor()))]
+        boxes = [bars.get_paths()[0].get_extents() for bars in full]
         assert [round((box.y0 + box.y1) / 2) for box in boxes] == [0, 1]
         assert all(box.width > 0.03 for box in boxes)
         assert boxes[0].x1 == boxes[1].x1, "both lead at the same time"

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from groupkit.timeline.analysis.majority import serves
 from groupkit.timeline.analysis.state import RunState, shown_role
-from groupkit.timeline.figure.measures import THINNEST
 from groupkit.timeline.figure.shapes import Scale, duration_text
 from groupkit.timeline.sentences import counted
 
@@ -34,6 +33,7 @@ WIPE: Final = "fault"  # that of a restart with an empty disk. Other faults have
 DURATION: Final = "{duration}"  # in a label; the layout replaces it by the length of the bar
 MAX_NAMES_IN_LABEL: Final = 5  # names or links in a label, at most
 MAX_NAME_CHARS: Final = 12  # characters of a peer's name that was shortened
+LEAST_BREAK: Final = 2.0  # pixels: a shorter loss of the majority does not break the bar of a leader
 POINTED_END_MARGIN: Final = 1e-5  # seconds: a bar that begins so much before a picture has a pointed end
 
 StartAndEnd = tuple[float, float]  # of a period, in virtual seconds
@@ -142,7 +142,7 @@ def without_short_breaks(leaders: Iterable[Bar], time: Scale) -> list[Bar]:
         own = places.setdefault(bar.subject, [])
         if bar.style == LEADS and [bars[index].style for index in own[-2:]] == [LEADS, MINORITY]:
             before = bars[own[-2]]
-            if before.labels[0] == bar.labels[0] and time.apart(before.end, bar.start) < THINNEST:
+            if before.labels[0] == bar.labels[0] and time.apart(before.end, bar.start) < LEAST_BREAK:
                 hidden.add(own.pop())
                 bars[own[-1]] = bar._replace(start=before.start)
                 continue

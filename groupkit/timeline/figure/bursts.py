@@ -7,10 +7,16 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
+from typing import Final
 
 from groupkit.timeline.figure.bars import DISCARD, FAULT, MARK, Bar
-from groupkit.timeline.figure.measures import BURST_PAUSE, FEWEST_IN_BURST, MOST_LISTED, SHORT_FAULT
 from groupkit.timeline.sentences import counted
+
+# The shares are of the time in the picture.
+SHORT_FAULT: Final = 1 / 10  # a shorter bar has no room for its label
+BURST_PAUSE: Final = 1 / 12  # a longer pause ends a burst
+FEWEST_IN_BURST: Final = 4
+MOST_LISTED: Final = 4  # faults, or kinds of faults, in a label that they share
 
 
 def with_bursts(faults: Iterable[Bar], start: float, end: float) -> list[Bar]:

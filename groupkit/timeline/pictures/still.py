@@ -13,7 +13,7 @@ from groupkit.timeline.analysis.incremental import ReaderCache, seen_in
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.figure import svg
-from groupkit.timeline.figure.bars import STUCK, short_name
+from groupkit.timeline.figure.bars import short_name
 from groupkit.timeline.figure.commit_lane import index_range
 from groupkit.timeline.figure.content import content_of
 from groupkit.timeline.figure.heading import HeadingLine, headline_lines, height_of, text_lines
@@ -88,13 +88,7 @@ def client_signs(timeline: Recording) -> list[ClientSign]:
     # The number 0 stands for calls that are not from ``cluster.client()``. Only the other numbers can be stopped.
     has_clients = any(number != 0 for number in clients.states)
     inputs = timeline.recorder.inputs if has_clients else ()
-    signs = clients.signs(timeline.end, {number for number, _ in client_stops(inputs)})
-    for band in bands_of(timeline, MAX_OUTAGES) if signs else ():
-        # The chart's band "client stuck" does not count an outage of the group before it. Limit the sign to the band's
-        # duration, or the picture would show two durations for one wait.
-        if band.open and band.style == STUCK:
-            return [sign._replace(waited=min(sign.waited, band.duration)) for sign in signs]
-    return signs
+    return clients.signs(timeline.end, {number for number, _ in client_stops(inputs)})
 
 
 def health_of(timeline: Recording) -> Health:

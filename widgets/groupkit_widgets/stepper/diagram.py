@@ -22,6 +22,7 @@ from uuid import uuid4
 from groupkit.experiments.explore.manual.position import Position
 from groupkit.experiments.explore.models.model import Action
 from groupkit.plain.text import valid_xml
+from groupkit.timeline.figure.shapes import colour_of_leader
 from groupkit.timeline.pictures.colours import LIGHT, Theme, ink_on_term
 from groupkit_widgets.stepper.signs import PeerSigns, signs
 
@@ -46,36 +47,37 @@ def term_class(term: int | None) -> str:
 def colours(theme: Theme, scope: str) -> str:
     """Returns the CSS that gives each class its ``color`` inside the selector ``scope``."""
     named: dict[Any, str] = dict(enumerate((theme.none, *theme.terms)))
-    named |= {name: getattr(theme, name) for name in ("ink", "paper", "gold", "red", "accent")}
+    named |= {name: getattr(theme, name) for name in ("ink", "paper", "amber", "red", "accent")}
+    named |= {f"leader{number}": colour for number, colour in enumerate(theme.deep, 1)}
     named |= {"plain": theme.faint, "on": ink_on_term(1)}
     return "".join(f"{scope} .gk-c-{name}{{color:{colour}}}" for name, colour in named.items())
 
 
 def token(peer: PeerSigns, radius: float) -> str:
     """Returns a peer as SVG, drawn as on the dashboard, around the point (0, 0)."""
-    colour = term_class(peer.term or 0)
+    leads = peer.role == "leader"
+    colour = f"gk-c-{colour_of_leader(peer.term)}" if leads else term_class(peer.term or 0)
     corner = 2 if peer.role == "observer" else radius
     shape = f'rect x="{-radius}" y="{-radius}" width="{2 * radius}" height="{2 * radius}" rx="{corner}"'
     svg = f'<{shape} class="{colour}" fill="currentColor"/>'
     edge = f'{shape} fill="none" stroke="currentColor"'
     if peer.role == "down":
         svg += _cross(radius * 0.6)
-    elif peer.role == "leader":
+    elif leads:
         transform = f"translate(0 {-radius}) scale({radius * 0.65:.1f})"
-        svg += f'<{edge} class="gk-c-gold" stroke-width="2"/>'
-        svg += f'<path class="gk-c-gold gk-crown" fill="currentColor" transform="{transform}" d="{CROWN}"/>'
+        svg += f'<path class="{colour} gk-crown" fill="currentColor" transform="{transform}" d="{CROWN}"/>'
     elif peer.role == "candidate":
         svg += f'<{edge} class="gk-c-ink" stroke-width="1.2" stroke-dasharray="3 2"/>'
     if peer.term is not None:
         size = min(radius / 2 + 6, 2.7 * radius / len(str(peer.term)))
-        style = f'class="gk-c-{"on" if peer.term else "ink"}" font-size="{size:.1f}" font-weight="600"'
+        style = f'class="gk-c-{"paper" if leads else "on" if peer.term else "ink"}" font-size="{size:.1f}" font-weight="600"'
         svg += f'<text {style} fill="currentColor" text-anchor="middle" dy=".36em">{peer.term}</text>'
     return svg
 
 
 def _cross(size: float) -> str:
     path = f"M{-size} {-size}L{size} {size}M{size} {-size}L{-size} {size}"
-    return f'<path class="gk-c-red" stroke="currentColor" stroke-width="2" stroke-linecap="round" d="{path}"/>'
+    return f'<path class="gk-c-amber" stroke="currentColor" stroke-width="2" stroke-linecap="round" d="{path}"/>'
 
 
 @dataclass
@@ -170,7 +172,7 @@ class Diagram:
             yield "</g>"
 
     def _lanes(self) -> Iterator[str]:
-        """Yields the lanes. A lane has the colour of its peer's term, and a gold edge while the peer leads."""
+        """Yields the lanes. A lane has the colour of its peer's term, which is full and wide while the peer leads."""
         for peer, states in self._signs.items():
             y = self._y(peer)
             yield self._line((0, y), (self._columns, y), 'class="gk-c-plain" opacity=".25"')
@@ -179,9 +181,9 @@ class Diagram:
                 steps = list(period)
                 ends = (steps[0], y), (min(steps[-1] + 1, self._last_step + 0.5), y)
                 if role == "leader":
-                    yield self._line(*ends, 'class="gk-c-gold" stroke-width="6"')
-                if role == "down":
-                    yield self._line(*ends, 'class="gk-c-red" stroke-dasharray="2 4"')
+                    yield self._line(*ends, f'class="gk-c-{colour_of_leader(term)}" stroke-width="6"')
+                elif role == "down":
+                    yield self._line(*ends, 'class="gk-c-plain" stroke-dasharray="2 4"')
                 else:
                     yield self._line(*ends, f'class="{term_class(term or 0)}" stroke-width="3"')
 
@@ -201,7 +203,9 @@ class Diagram:
                 style = f'class="{colour}" stroke-dasharray="3 3" opacity="{opacity}"'
                 yield self._line((arrow.sent, start), (arrow.sent + 0.8, before_end), style, f"{title} (on its way)")
             elif arrow.lost:
-                yield self._line((arrow.sent, start), (arrow.ended, before_end), 'class="gk-c-red"', f"{title} (lost)")
+                yield self._line(
+                    (arrow.sent, start), (arrow.ended, before_end), 'class="gk-c-amber"', f"{title} (lost)"
+                )
                 yield self._at(arrow.ended, before_end, _cross(3))
             else:
                 gap = self._radius if self._token_changes(receiver, arrow.ended) else 2

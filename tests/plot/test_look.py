@@ -1,0 +1,121 @@
+"""What programs do with the figure: count its axes, read and restyle its line, and give it a title."""
+
+import numpy as np
+import pytest
+from matplotlib import pyplot as plt
+from matplotlib.colors import to_hex, to_rgb
+from matplotlib.text import Text
+
+from groupkit import Cluster, Counter, plot
+from groupkit.timeline.figure.headline import headline_of
+from groupkit.timeline.pictures.colours import LIGHT
+from tests.helpers import virtual
+from tests.plot.drawn import figure_shapes, labels, spans
+from tests.plot.long_runs import long_run
+from tests.timeline.conftest import Story
+
+WHOLE, FIRST, SECOND = (0, 282.71), (38.12, 43.12), (244.65, 249.65)
+INDEXES = [(*WHOLE, -24.92, 380.92), (*FIRST, 68.58, 75.42), (*SECOND, 286.58, 293.42)]
+
+
+@pytest.mark.parametrize(
+    ("draw", "options", "limits"),
+    [
+        (plot.committed, {}, INDEXES),
+        (plot.committed, {"figsize": (8, 4)}, INDEXES[:1]),
+        (plot.committed, {"figsize": (8, 4.5)}, INDEXES),
+        (plot.committed, {"start": 30, "end": 100}, [(30, 100, 46.93, 162.07)]),
+        (plot.leadership, {}, [(*WHOLE, 4.5, -0.5), (*FIRST, 2.5, -0.5), (*SECOND, 2.5, -0.5)]),
+        (plot.roles, {"figsize": (6, 4)}, [(*times, 2.5, -0.5) for times in (WHOLE, FIRST, SECOND)]),
+    ],
+)
+def test_the_axes_and_the_line_are_those_of_version_0_11(draw, options, limits):
+    ax = draw(long_run(1)[0], **options)
+    found = [(*one.get_xlim(), *one.get_ylim()) for one in ax.figure.axes]
+    assert found == [pytest.approx(one, abs=0.01) for one in limits]
+    if limits is INDEXES:
+        (line,) = ax.lines
+        assert len(line.get_xdata()) == 358 and line.get_xydata().sum(axis=0) == pytest.approx([52841.4256, 63902])
+
+
+def two_terms():
+    """The index is 10 from 1 s on. The leader changes at 4 s, without a pause."""
+    return Story("abc").everybody(1, "a").at(1.0).committed(10).at(4.0).everybody(2, "b").at(8.0).timeline
+
+
+def colours_at(ax, *points):
+    ax.figure.canvas.draw()
+    image = np.asarray(ax.figure.canvas.buffer_rgba())[::-1]
+    return [to_hex(image[int(y), int(x), :3] / 255) for x, y in ax.transData.transform(points)]
+
+
+@pytest.mark.parametrize(
+    ("restyle", "index", "colours"),
+    [
+        (lambda line: None, 10, LIGHT.deep[:2]),
+        (lambda line: line.set_linewidth(30), 9.7, LIGHT.deep[:2]),
+        (lambda line: plt.setp(line, color="red"), 10, ["red"] * 2),
+        (lambda line: line.set_color(line.get_color()), 10, [LIGHT.ink] * 2),
+        (lambda line: line.set_ydata([3] * len(line.get_xdata())), 3, [LIGHT.ink] * 2),
+        (lambda line: line.set(visible=False), 9.97, ["white"] * 2),
+        (lambda line: line.remove(), 9.97, ["white"] * 2),
+    ],
+)
+def test_the_line_that_is_drawn_is_the_one_that_users_restyle(restyle, index, colours):
+    ax = two_terms().plot(figsize=(3, 2.5), headline=False)
+    ax.set_yticks([])  # and so no grid
+    restyle(ax.lines[0])
+    assert [to_rgb(one) for one in colours_at(ax, (2.5, index), (6, index))] == [to_rgb(one) for one in colours]
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("draw", [plot.committed, plot.leadership, plot.roles])
+@pytest.mark.parametrize("figsize", [None, (3, 3)])
+def test_the_headline_can_be_left_out_and_no_title_touches_it(draw, figsize):
+    timeline, _ = long_run(1)
+    for headline in True, False:
+        ax = draw(timeline, headline=headline, closeups=False, figsize=figsize)
+        titles = [ax.set_title("Mine", loc=side) for side in ("left", "center", "right")]
+        ax.figure.draw_without_rendering()
+        texts = ax.artists[0].findobj(Text)
+        written = " ".join(text.get_text() for text in texts)
+        assert any(text in written for text in headline_of(timeline).texts) == headline
+        boxes = [text.get_window_extent() for text in texts]
+        assert min(title.get_window_extent().y0 for title in titles) >= max(box.y1 for box in boxes)
+        assert all(ax.figure.bbox.count_contains(box.corners()) == 4 for box in boxes)
+
+
+def test_a_headline_of_ones_own_is_refused():
+    with pytest.raises(TypeError, match=r"headline is True or False, not 'Mine'\. .* ax.set_title"):
+        two_terms().plot(headline="Mine")
+
+
+def test_the_line_is_grey_and_level_during_an_outage():
+    timeline, _ = long_run(1)
+    shapes = figure_shapes(timeline)
+    for left, right in spans(shapes, "band"):
+        middle = (left + right) / 2
+        lines = [
+            one for one in shapes if getattr(one, "width", 0) > 2 and one.points[0][0] < middle < one.points[-1][0]
+        ]
+        assert [(line.colour, len({y for _, y in line.points})) for line in lines] == [("idle", 1)]
+
+
+@pytest.mark.parametrize(("seconds", "is_drawn"), [(0.5, False), (0.7, True)])
+def test_a_lag_is_drawn_with_its_name_if_it_is_long_enough(seconds, is_drawn):
+    story = Story("abc").everybody(1, "a").at(1.0).committed(10).at(4.0).committed(20, "ab").at(4.0 + seconds)
+    shapes = figure_shapes(story.committed(20).at(10.0).timeline, width=1000)
+    assert ("c behind" in labels(shapes)) == any(getattr(one, "width", 0) == 1.1 for one in shapes) == is_drawn
+
+
+@virtual
+async def test_many_waits_in_a_row_are_one_bar_that_counts_them():
+    async with Cluster(3, machine=Counter, seed=16) as cluster:
+        leader = await cluster.when().leader_elected()
+        cluster.client(every=0.1, peer=leader)
+        await cluster.clock.advance(3)
+        cluster.set_loss(0.4)
+        await cluster.clock.advance(12)
+    shapes, waits = figure_shapes(cluster.timeline, width=300), cluster.timeline.outages(clients=True)
+    (text,) = (text for text in labels(shapes) if " times" in text)
+    assert text.startswith(f"held up {len(waits)} times") and len(spans(shapes, "slate")) == 1
