@@ -80,7 +80,7 @@ def spacetime(
 ) -> Axes:
     """Draws a space-time diagram: a horizontal line for each peer, and messages as arrows between them.
 
-    The line of a peer has the colour of its term. It is thick, in the full colour, while the peer leads, dashed while it is
+    The line of a peer has the colour of its term. It is thick and stronger while the peer leads, dashed while it is
     a candidate, and hatched during a fault such as a freeze; × is a crash, ○ a restart. Arrows: dotted for requests for
     a vote, dashed for votes, and pale for those of a pre-vote; thick for log entries (with their indexes) and
     snapshots, thin for the rest; a hollow head is a refusal; amber with an × never arrived; a pale stub is still on its

@@ -63,6 +63,7 @@ def colours_at(ax, *points):
 )
 def test_the_line_that_is_drawn_is_the_one_that_users_restyle(restyle, index, colours):
     ax = two_terms().plot(figsize=(3, 2.5), headline=False)
+    ax.figure.set_dpi(200)
     ax.set_yticks([])  # and so no grid
     restyle(ax.lines[0])
     assert [to_rgb(one) for one in colours_at(ax, (2.5, index), (6, index))] == [to_rgb(one) for one in colours]
@@ -115,7 +116,9 @@ async def test_many_waits_in_a_row_are_one_bar_that_counts_them():
         cluster.client(every=0.1, peer=leader)
         await cluster.clock.advance(3)
         cluster.set_loss(0.4)
-        await cluster.clock.advance(12)
+        await cluster.clock.advance(5)
+        cluster.set_loss(0)
+        await cluster.clock.advance(5)
     shapes, waits = figure_shapes(cluster.timeline, width=300), cluster.timeline.outages(clients=True)
     (text,) = (text for text in labels(shapes) if " times" in text)
     assert text.startswith(f"held up {len(waits)} times") and len(spans(shapes, "slate")) == 1

@@ -70,7 +70,8 @@ def token(peer: PeerSigns, radius: float) -> str:
         svg += f'<{edge} class="gk-c-ink" stroke-width="1.2" stroke-dasharray="3 2"/>'
     if peer.term is not None:
         size = min(radius / 2 + 6, 2.7 * radius / len(str(peer.term)))
-        style = f'class="gk-c-{"paper" if leads else "on" if peer.term else "ink"}" font-size="{size:.1f}" font-weight="600"'
+        ink = "paper" if leads else "on" if peer.term else "ink"
+        style = f'class="gk-c-{ink}" font-size="{size:.1f}" font-weight="600"'
         svg += f'<text {style} fill="currentColor" text-anchor="middle" dy=".36em">{peer.term}</text>'
     return svg
 
