@@ -109,20 +109,17 @@ def test_the_longest_outage_has_its_duration_at_every_width(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_a_client_is_amber_exactly_while_it_is_stuck_and_the_group_works(seed):
-    timeline, luck = generated(seed), random.Random(seed)
+def test_a_client_has_a_bar_for_its_whole_wait_if_it_is_stuck_while_the_group_works(seed):
+    timeline = generated(seed)
     stuck, clients = bars_of(timeline, "stuck"), list(timeline.outages(clients=True).itertuples())
     unserved = [(0, timeline.leadership()["start"].min()), *timeline.outages()[["start", "end"]].to_numpy()]
-    for time in [luck.uniform(row.start, row.end) for row in clients] + [(bar.start + bar.end) / 2 for bar in stuck]:
-        is_amber = any(bar.start <= time <= bar.end for bar in stuck)
-        if is_amber:
-            assert any(row.start <= time <= row.end for row in clients)
-            assert not any(start < time < end for start, end in unserved)
-        else:
-            assert any(start - ELECTION <= time <= end + ELECTION for start, end in unserved)
-    beside_outage = [bar for bar in stuck if any(bar.start == end or bar.end == start for start, end in unserved)]
-    whole = {(row.start, row.end) for row in clients}
-    assert all(bar.end - bar.start >= ELECTION or (bar.start, bar.end) in whole for bar in beside_outage)
+    for bar in stuck:  # the calls of a cell wait only until their last error
+        assert any(row.start == bar.start and (row.end == bar.end or not row.client) for row in clients)
+        assert not any(start <= bar.start and bar.end <= end for start, end in unserved)
+    for row in clients:
+        middle = (row.start + row.end) / 2
+        if row.duration > ELECTION and not any(start - ELECTION <= middle <= end + ELECTION for start, end in unserved):
+            assert any(bar.start == row.start for bar in stuck)
 
 
 @pytest.mark.sampled(3)

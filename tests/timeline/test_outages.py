@@ -132,7 +132,7 @@ def test_to_look_during_the_run_changes_nothing(kind, seed):
         part = timeline.until(time)
         assert (outages_of(part), outages_of(part, clients=True)) == said[time]
         ended = [one for one in said[time][0] if not one.open and not one.is_harmless]
-        number, seconds, longest, _ = totals_of(part)
+        number, seconds, longest, *_ = totals_of(part)
         assert (number, seconds) == (len(ended), pytest.approx(sum(one.end - one.start for one in ended)))
         assert longest == max(ended, key=lambda one: one.end - one.start, default=None)
         assert outages_of(part, 1) == said[time][0][-1:]

@@ -58,6 +58,7 @@ class StuckPeriod:
     is_idle: bool = False  # all of its calls have failed, and rule 3 has not ended it yet
     allowed: float = 0.0  # seconds: the highest limit of rule 4 during it
     has_failed: bool = False
+    is_first: bool = False  # of its client in the recording
 
     @property
     def open(self) -> bool:
@@ -168,12 +169,14 @@ class Attempts:
         number = self._callers.pop(call, None)
         name = "" if number is None else client_name(number)
         key = name, "" if name else peer
-        if key not in self._clients:
+        is_first = key not in self._clients
+        if is_first:
             self._clients[key] = _Client(name)
         client = self._owners[call] = self._clients[key]
         client.calls[call] = time
         if client not in self._open_periods:
             self._begin_period(time, client, peer)
+            self._open_periods[client].is_first = is_first
 
     def _begin_period(self, time: float, client: _Client, peer: str) -> None:
         self._open_periods[client] = StuckPeriod(client.name, peer, time, time + self._limit(), self._faults.mark())

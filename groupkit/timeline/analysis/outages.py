@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 
 class Trigger(NamedTuple):
-    """The faults of one ``verb`` that have begun an outage of the group for certain, and the ``peers`` that they hit."""
+    """The faults of one ``verb`` that have certainly begun an outage, and the ``peers`` that they hit."""
 
     verb: str
     peers: frozenset[str] = frozenset()
@@ -59,6 +59,7 @@ class Outage(NamedTuple):
     no call waits. ``is_harmless``: it is a short transfer of the leadership during which no write has failed.
     ``splits`` has the sides of each partition that ``why`` may name. ``is_usual`` is as in ``Attempts``.
     ``trigger`` is None if other faults share the blame. ``has_served``: calls have succeeded in the group's outage.
+    ``is_partial``: it may have begun before the first row that is left of the run.
     """
 
     start: float
@@ -75,6 +76,7 @@ class Outage(NamedTuple):
     is_harmless: bool = False
     splits: tuple[Sequence[Sequence[str]], ...] = ()
     is_usual: bool = False
+    is_partial: bool = False
     trigger: Trigger | None = None
     has_served: bool = False
 
@@ -82,7 +84,7 @@ class Outage(NamedTuple):
 class Totals(NamedTuple):
     """The outages of the group that have ended: their ``number`` and ``seconds``, without the ``harmless`` ones.
 
-    ``has_served`` is true if it is for any of them. ``is_partial``: the first began before the rows that are left.
+    ``has_served`` and ``is_partial`` are true if they are for any of them.
     """
 
     number: int = 0
@@ -106,7 +108,7 @@ class Totals(NamedTuple):
             longest=longest,
             triggers=self.triggers | {outage.trigger},
             has_served=self.has_served or outage.has_served,
-            is_partial=self.is_partial or outage.reason == "earlier",
+            is_partial=self.is_partial or outage.is_partial,
         )
 
 
@@ -163,7 +165,7 @@ class Outages:
         self._names_leaders = is_builtin_raft(run.meta) or "leader" in run.meta.get("attributes", ())
         self._election_time = election_time(run.meta)
         self._meta, self._group = run.meta, Unavailability(run)
-        self.faults = self._group.faults
+        self.faults, self._start = self._group.faults, run.start
         self.attempts = Attempts(run.meta, self._group.faults)
         self._transfer: _Transfer | None = None  # the newest
         # The causes found so far, in the order of ``attempts.outages``. For an outage of the group the period itself
@@ -308,9 +310,9 @@ class Outages:
             end, last_faults = (now, None) if stuck.open else (stuck.end, stuck.last_faults)
             outage = Outage(stuck.start, end, stuck.open, client=stuck.client, peer=stuck.peer)
             idle_since = stuck.end if stuck.open and stuck.is_idle else None
-            outage = outage._replace(
-                waits=stuck.waits, idle_since=idle_since, is_usual=self.attempts.is_usual(stuck, now)
-            )
+            outage = outage._replace(waits=stuck.waits, idle_since=idle_since)
+            is_usual, is_partial = self.attempts.is_usual(stuck, now), stuck.is_first and self._start > 0
+            outage = outage._replace(is_usual=is_usual, is_partial=is_partial)
             outages.append(self._with_cause(outage, self._cause_of(stuck), stuck.first_faults, last_faults))
         return sorted(outages, key=lambda outage: (outage.start, outage.client, outage.peer))
 
@@ -324,7 +326,8 @@ class Outages:
         # Answers that were on their way when it began do not count.
         successes, settled = self.attempts.successes, outage.start + self._election_time / 2
         has_served = bisect_right(successes, settled) < bisect_left(successes, outage.end + outage.open)
-        outage = outage._replace(trigger=self._trigger(period), has_served=has_served)
+        is_partial = 0 < self._start == period.start
+        outage = outage._replace(trigger=self._trigger(period), has_served=has_served, is_partial=is_partial)
         return self._with_cause(outage, period.cause, period.first_faults, period.last_faults)
 
     def _trigger(self, period: UnavailablePeriod) -> Trigger | None:

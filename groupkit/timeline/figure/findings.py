@@ -20,7 +20,7 @@ from groupkit.timeline.analysis.outages import Outage, attempts_of, client_outag
 from groupkit.timeline.analysis.periods import BAR, periods_of
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.figure.bars import DOWN, FAULT, Bar
+from groupkit.timeline.figure.bars import DOWN, FAULT, LEADS, Bar, leader_of
 from groupkit.timeline.figure.harm import waits
 from groupkit.timeline.recording import Recording
 
@@ -52,11 +52,12 @@ class Rate(NamedTuple):
 
 
 class Slowdown(NamedTuple):
-    """The rate before a ``fault``, and during it."""
+    """The rate before a ``fault``, and during it. ``leader`` has led all through it; "" if no peer has."""
 
     usual: Rate
     slow: Rate
     fault: Bar
+    leader: str = ""
 
     @property
     def share(self) -> float:
@@ -117,7 +118,8 @@ def _added(
         faults[bar.subject] = frozenset(sorted(known)[:2])
         slowdown = _slowdown(run, bar, start, end)
         if slowdown and (worst is None or slowdown.share < worst.share):
-            worst = slowdown
+            leaders = bars_between(run, slowdown.slow.end, slowdown.slow.end, LEADS)
+            worst = slowdown._replace(leader=next((leader_of(one) for one in leaders if one.start <= bar.start), ""))
     return Findings(longest, worst, faults)
 
 

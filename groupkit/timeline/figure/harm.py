@@ -13,6 +13,7 @@ Red stops the service. Amber is broken, but the group survives it.
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
@@ -40,6 +41,7 @@ from groupkit.timeline.recording import Recording
 from groupkit.timeline.verbs import DISABLING, word_of
 
 OF_PEERS: Final = frozenset(map(word_of, DISABLING))  # the subjects of the faults that take peers away
+TRIFLE: Final = 0.02  # of the time in a picture: waits that are shorter in all are not worth a lane
 
 
 def rank_of(style: str, start: float, end: float, now: float) -> tuple[int, bool, float]:
@@ -67,9 +69,12 @@ def outage_bars(run: Recording, start: float, end: float) -> list[Bar]:
 
 
 def wait_bars(run: Recording, start: float, end: float) -> list[Bar]:
-    """Returns a bar for each of the ``waits`` that reaches into this time."""
-    found = waits(run, client_outages_since(run, start))
-    return [_bar(STUCK, wait, run.start) for wait in found if start <= wait.end and wait.start <= end]
+    """Returns a bar for each of the ``waits`` that reaches into this time. A lone hiccup gets none."""
+    found = [wait for wait in waits(run, client_outages_since(run, start)) if start <= wait.end and wait.start <= end]
+    trifle = min(election_time(run.meta) / 2, TRIFLE * (min(end, run.end) - start))
+    if sum(math.inf if wait.open else wait.end - wait.start for wait in found) < trifle:
+        return []
+    return [_bar(STUCK, wait) for wait in found]
 
 
 def waits(run: Recording, outages: Sequence[Outage]) -> list[Outage]:
@@ -135,7 +140,7 @@ def _outside(outage: Outage, others: Sequence[StartAndEnd], first: int) -> Itera
     yield start, outage.end
 
 
-def _bar(style: str, outage: Outage, known_from: float = 0.0) -> Bar:
+def _bar(style: str, outage: Outage) -> Bar:
     """Returns the bar of an outage of the group (style ``OUTAGE``) or of a client (``STUCK``).
 
     Its labels are alternatives, of which the first that fits is drawn. ``DURATION`` stands for the bar's length.
@@ -146,13 +151,11 @@ def _bar(style: str, outage: Outage, known_from: float = 0.0) -> Bar:
     - "2.0 s: the leader a was killed"
     - without a cause: "outage 2.0 s so far", "outage 2.0 s", and "2.0 s"
 
-    Two codes in ``outage.reason`` matter here. "earlier": the group's outage began before the first row that is left
-    of the run, so its duration is a lower bound. "start": no leader had been elected yet.
-    A client's outage has only a lower bound if it begins at ``known_from``, the time of the first row that is left.
+    The duration of one that ``is_partial`` is a lower bound.
     """
     noun = "outage" if style == OUTAGE else client_word(outage)
     start, duration, short = outage.start, DURATION, DURATION
-    if (outage.reason == "earlier" and style == OUTAGE) or 0 < known_from == start:
+    if outage.is_partial:
         # A bar that begins before the picture is drawn with a pointed end.
         start, duration, short = start - POINTED_END_MARGIN, f"at least {DURATION}", f"≥ {DURATION}"
     elif outage.open:

@@ -11,6 +11,7 @@ A headline is a claim, so it says only what the recorded rows show:
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from functools import reduce
 from typing import Any, Final, NamedTuple
@@ -47,8 +48,8 @@ NOUNS: Final = {  # by the subject of a fault's bar: one of them, and several
     "fail disk": ("a failing disk", "failing disks"),
     "loss": ("packet loss",) * 2,
     "latency": ("changed latency",) * 2,
-    "duplicate": ("duplicated messages",) * 2,
-    "reorder": ("reordered messages",) * 2,
+    "duplicate": ("duplication of messages",) * 2,
+    "reorder": ("reordering of messages",) * 2,
     "drops": ("a rule that drops messages", "rules that drop messages"),
 }
 OF_LEADER: Final = {  # by verb: one fault of the leader, and several
@@ -94,19 +95,30 @@ def headline_of(
     end = run.end if end is None else max(run.start, min(end, run.end))
     start = run.start if start is None else min(max(start, run.start), end)
     found, periods = findings_of(run, start, end), periods_of(run.recorder)
-    # The whole run includes what is known of the time before its first row.
-    harm = _harm(run, start if start > run.start else -math.inf, end)
-    headline = harm or _split_brain(run, end) or _outages(run, start, end, found.wait)
-    headline = headline or _slowdown(run, found.slowdown) or _stuck(run, found.wait)
-    headline = headline or _calm(run, start, end, found, is_live)
-    if not harm and (earlier := _harm(run, -math.inf, end)):
-        headline = headline._replace(cause=f"{headline.cause} Before this: {earlier.texts[0]}.".strip())
+    is_whole = start == run.start and end == run.end
+    outages = [one for one in outages_since(run, end if is_whole else start) if one.start <= end]
+    totals = totals_of(run) if is_whole else reduce(Totals.with_one, [one for one in outages if not one.open], Totals())
+    headline = (
+        _harm(run, start if start > run.start else -math.inf, end)  # an excerpt knows the harm before its first row
+        or _split_brain(run, end)
+        or _lasting_outage(outages, totals)
+        or _past_outages(run, totals, found.wait)
+        or _slowdown(run, found.slowdown)
+        or _stuck(run, found.wait)
+        or _calm(run, start, end, found, is_live)
+    )
+    notes = [headline.cause]
+    if totals.harmless and not totals.number and not headline.red:
+        notes.append(f"No write failed in {counted(totals.harmless, 'planned transfer')}")
+    if not is_whole and (worst := _harm(run, -math.inf, end)) and worst.kind != headline.kind:
+        notes.append(f"Before this: {worst.texts[0]}")
     is_harmed = periods.reverts.bars or periods.past.violation or _diverged(run, run.end)
     is_safe = not is_harmed and would_show_losses(run.recorder)
     now = [one for one in periods.since(end).values() if one.start <= end and (one.end is None or one.end > end)]
     peers = set(run.peers) - {one.peer for one in now if one.kind == ABSENT}
     down = {one.peer for one in now if one.kind == PEER_DOWN} & peers
     return headline._replace(
+        cause=_sentences(*notes),
         protocol=", ".join(filter(None, [protocol_name(run.meta), counted(len(peers), "peer")])),
         safe=SAFE if is_safe else "",
         ending=_ending(run, end, len(peers), len(down)) if peers else "",
@@ -156,20 +168,15 @@ def _split_brain(run: Recording, end: float) -> Headline | None:
     return Headline("split brain", texts, lasts=True, red="Split brain")
 
 
-def _outages(run: Recording, start: float, end: float, wait: Outage | None) -> Headline | None:
-    """The outage that lasts, or else all that are over."""
-    is_whole = start <= run.start and end >= run.end
-    outages = [one for one in outages_since(run, end if is_whole else start) if one.start <= end]
-    totals = totals_of(run) if is_whole else reduce(Totals.with_one, [one for one in outages if not one.open], Totals())
-    if outages and outages[-1].open and not outages[-1].is_harmless:
-        return _lasting_outage(outages[-1], totals)
+def _past_outages(run: Recording, totals: Totals, wait: Outage | None) -> Headline | None:
+    """The outages that are over, and a client's ``wait`` if it is clearly longer."""
     longest, is_one = totals.longest, totals.number == 1
     if longest is None:
         return None
-    length = f"{'at least ' if totals.is_partial else ''}{length_text(totals.seconds)}{'' if is_one else ' in all'}"
+    length = _total_length(totals)
     count = NUMBERS.get(totals.number, f"{totals.number:,}")
     texts = [f"An outage of {length}" if is_one else f"{count} outages, {length}"]
-    cause = _beginning(longest, "It" if is_one else f"The longest ({length_text(longest.end - longest.start)})")
+    cause = _beginning(longest, "It" if is_one else "The longest")
     if totals.has_served:  # as under a protocol that needs no majority
         texts.insert(0, f"No leader had a majority for {length}")
     elif culprit := _culprit(run, totals.triggers, "" if is_one else count):
@@ -177,24 +184,32 @@ def _outages(run: Recording, start: float, end: float, wait: Outage | None) -> H
         cause = ""
     elif is_one:
         texts.insert(0, f"The cluster was out of service for {length}")
-    if wait and wait.end - wait.start > totals.seconds + max(totals.seconds, election_time(run.meta)):
-        if is_one and not cause and wait.client and not wait.open and set(wait.faults) == set(longest.faults):
+    if wait and wait.end - wait.start > longest.end - longest.start + 2 * election_time(run.meta):
+        is_whole = wait.client and not wait.open and not wait.is_partial
+        if is_one and not cause and is_whole and wait.faults == longest.faults:  # the same faults have held up both
             texts.insert(0, f"{texts[0]}, one client for {length_text(wait.end - wait.start)}")
         else:
-            cause = f"{cause} A {_wait_text(run, wait)}.".strip()
+            cause = _sentences(cause, f"A {_wait_text(wait)}")
     return Headline("outage", texts, cause, longest.start)
 
 
-def _lasting_outage(outage: Outage, earlier: Totals) -> Headline:
-    since = f"since {moment_text(outage.start)}{' or earlier' if outage.reason == 'earlier' else ''}"
+def _lasting_outage(outages: Sequence[Outage], earlier: Totals) -> Headline | None:
+    """The last of the ``outages``, if it is not over at the end of the run."""
+    if not outages or not outages[-1].open or outages[-1].is_harmless:
+        return None
+    outage = outages[-1]
+    since = f"since {moment_text(outage.start)}{' or earlier' * outage.is_partial}"
     texts = [f"The cluster has been out of service {since}", f"No service {since}"]
     if outage.has_served:
         texts = [f"No leader has had a majority {since}", f"No majority {since}"]
     cause = _beginning(outage, "It")
     if earlier.number:
-        length = f"{'at least ' if earlier.is_partial else ''}{length_text(earlier.seconds)}"
-        cause = f"{cause} Before it: {counted(earlier.number, 'outage', ',')}, {length}.".strip()
+        cause = _sentences(cause, f"Before it: {counted(earlier.number, 'outage', ',')}, {_total_length(earlier)}")
     return Headline("outage", texts, cause, outage.start, lasts=True)
+
+
+def _total_length(totals: Totals) -> str:
+    return f"{'at least ' * totals.is_partial}{length_text(totals.seconds)}{' in all' * (totals.number > 1)}"
 
 
 def _beginning(outage: Outage, subject: str) -> str:
@@ -231,12 +246,15 @@ def _slowdown(run: Recording, slowdown: Slowdown | None) -> Headline | None:
     """The worst slowdown, which names its fault and does not blame it."""
     if slowdown is None:
         return None
-    usual, slow, fault = slowdown
+    usual, slow, fault, leader = slowdown
     text = f"Commits fell from {usual.number} to {slow.text}"
     word = "during" if fault.subject in (DOWN, "split", "loss") else "with"
     texts = [f"{text} {word} {_noun(fault.subject, len(fault.members))}"]
     if fault.subject in ("loss", "latency") and ":" not in fault.name:  # a list of links would not fit the sentence
         texts.insert(0, f"{text} during {fault.name}")
+        value, _, peer = fault.name.partition(" at ")
+        if peer and peer == leader:
+            texts.insert(0, f"{text} during {value} at the leader")
     lasts = fault.lasts and slow.end >= run.end
     return Headline("slowdown", [*texts, text, "Commits slowed down"], "", slow.start, lasts, rates=(usual, slow))
 
@@ -245,15 +263,15 @@ def _stuck(run: Recording, wait: Outage | None) -> Headline | None:
     """The longest wait of a client, unless it is shorter than an election."""
     if wait is None or wait.end - wait.start < election_time(run.meta):
         return None
-    text = _wait_text(run, wait)
+    text = _wait_text(wait)
     texts = [f"No outage, but a {text}", f"A {text}"] if needs_leader(run) else [f"A {text}"]
     cause = f"Its peer {wait.why}." if wait.reason.startswith("peer_") else ""
     return Headline("stuck", texts, cause, wait.start, wait.open)
 
 
-def _wait_text(run: Recording, wait: Outage) -> str:
+def _wait_text(wait: Outage) -> str:
     """Returns a text such as "client was stuck for 15 s"."""
-    noun, is_partial = "client" if wait.client else "caller", 0 < run.start == wait.start
+    noun, is_partial = "client" if wait.client else "caller", wait.is_partial
     if wait.open:
         return f"{noun} has been {client_word(wait)} since {moment_text(wait.start)}{' or earlier' * is_partial}"
     return f"{noun} was {client_word(wait)} for {'at least ' * is_partial}{length_text(wait.end - wait.start)}"
@@ -268,23 +286,19 @@ def _calm(run: Recording, start: float, end: float, found: Findings, is_live: bo
     line = present_of(run.recorder).group
     commits = line.at(end) - line.at(start) if "committed" in attributes_of(run.recorder) and not is_live else 0
     if not needs_leader(run):
-        text = (
-            f"{counted(commits, 'commit', ',')}{window}"
-            if commits > 0
-            else f"The run{window or f' of {length_text(end)}'}"
+        text = (counted(commits, "commit", ",") if commits > 0 else "The run") + (
+            window or f" until {moment_text(end)}"
         )
         return Headline("none", [f"{text}, with {faults}", text] if faults else [text])
     first_served = periods_of(run.recorder).first_served
     if first_served is None or first_served > end:
-        return Headline("none", ["No leader has been elected yet", "No leader yet"])
+        return Headline("none", ["No leader yet" if end == run.end else f"No leader yet at {moment_text(end)}"])
     texts = [f"No outage{window}"]
     if commits > 1:  # each leader of Raft commits an empty entry
         texts.insert(0, f"{commits:,} commits and no outage{window}")
     if faults:
         texts.insert(0, f"{texts[0]}, despite {faults}")
-    transfers = totals_of(run).harmless if start <= run.start and end >= run.end else 0
-    cause = f"Apart from {counted(transfers, 'planned transfer')} in which no write failed." if transfers else ""
-    return Headline("none", texts, cause)
+    return Headline("none", texts)
 
 
 # The ending
@@ -300,15 +314,18 @@ def _ending(run: Recording, end: float, peers: int, down: int) -> str:
         names = leaders or former
         leads = f"{named_peers(names)} {'lead' if len(names) > 1 else 'leads'}" if names else "nobody leads"
         parts.append(f"{leads} without a majority" if former and not leaders else leads)
-    up = peers - down
-    parts.append(f"{up or 'none'} of {peers} {'is' if up < 2 else 'are'} up" if down or peers == 1 else "all are up")
+    if down in (0, peers):
+        parts.append(f"{'all are' if peers > 1 else 'its peer is'} {'down' if down else 'up'}")
+    else:
+        parts.append(f"{peers - down} of {peers} {'is' if peers - down == 1 else 'are'} up")
     text = f"{'At the end' if end >= run.end else f'At {moment_text(end)}'}, {' and '.join(parts)}"
-    lasting: dict[str, int] = {}
+    lasting: Counter[str] = Counter()
     for bar in bars_between(run, end, end, FAULT):
         if bar.lasts:
-            lasting[bar.subject] = lasting.get(bar.subject, 0) + len(bar.members)
-    if lasting:
-        text += f", still with {_kinds(lasting)}"
+            lasting[bar.subject] += len(bar.members)
+    if faults := _kinds(lasting):
+        is_one = faults == _noun(next(iter(lasting)), 1)
+        text += f", but {faults} {'remains' if is_one else 'remain'}"
     if diverged := _diverged(run, end):
         text += f"; {named_peers(diverged)} {'hold' if len(diverged) > 1 else 'holds'} another history"
     return text

@@ -1,4 +1,4 @@
-"""The figure in words, as its text alternative: each bar and mark in order of time, and what was committed.
+"""The figure in words, as its text alternative: its headline, each bar and mark in order, and what was committed.
 
 A *mark* is a ``Bar`` that shows a moment, such as a join or a discard of entries.
 """
@@ -11,6 +11,7 @@ from typing import Final
 from groupkit.timeline.figure.bars import DURATION, POINTED_END_MARGIN, REVERTED, VIOLATION, Bar
 from groupkit.timeline.figure.bursts import discards_among, with_bursts, without_discards
 from groupkit.timeline.figure.content import LANES, content_of
+from groupkit.timeline.figure.headline import headline_of
 from groupkit.timeline.figure.reverts import lost_labels
 from groupkit.timeline.recording import Recording, rules_note
 
@@ -26,8 +27,9 @@ def in_words(run: Recording, start: float, end: float) -> str:
     if len(content.faults) > MOST_FAULTS:
         content = content._replace(faults=with_bursts(content.faults, start, end))
     content = content._replace(marks=[*without_discards(content.marks), *discards_among(content.marks, start, end)])
+    headline = headline_of(run, start, end)
     sentences = [
-        *([f"{content.loss.lead}: {content.loss.reason}"] if content.loss else []),
+        *filter(None, [headline.texts[0], headline.cause.removesuffix("."), headline.safe]),
         f"The run from {_time(start)} to {_time(end)} s",
         *["Bonded quorum"] * (run.meta.get("quorum") == "bonded"),
         *filter(None, [rules_note(run.meta), *content.notes[:1]]),

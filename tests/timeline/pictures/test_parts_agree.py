@@ -103,7 +103,7 @@ def test_wipes_are_counted_and_their_bar_begins_with_the_first_acknowledgement()
     assert " 0 committed" in headline(timeline)
 
 
-def test_a_client_that_stays_stuck_after_an_outage_has_its_own_label_and_no_false_beginning():
+def test_a_client_that_stays_stuck_after_an_outage_has_its_whole_wait():
     async def scenario(cluster):
         leader = await cluster.when().leader_elected()
         cluster.client(every=1, peer=leader)
@@ -112,9 +112,9 @@ def test_a_client_that_stays_stuck_after_an_outage_has_its_own_label_and_no_fals
         await cluster.clock.advance(25)
 
     timeline = recorded(scenario)
-    seconds = timeline.end - timeline.outages().end.iloc[-1]
+    seconds = timeline.outages(clients=True).duration.iloc[-1]
     first, _ = sentence_of(timeline, bands_of(timeline))
-    assert first.text.startswith(f"A client is still stuck, {seconds:.1f} s after the outage: ")
+    assert first.text.startswith(f"A client is stuck for {seconds:.1f} s, since 12 s: ")
 
 
 def test_each_history_has_one_label_although_one_side_overtakes_the_other():

@@ -112,10 +112,11 @@ def test_an_outage_that_lasts_comes_before_a_longer_one_and_a_stuck_client_after
 
 
 @pytest.mark.parametrize("answered", [1, 2])
-def test_bands_that_overlap_last_while_any_of_their_clients_is_stuck(answered):
+def test_clients_whose_waits_overlap_have_a_band_each(answered):
     story = call(call(led().at(10), 1, client=1).at(12), 2, client=2)
     timeline = answer(story.at(15), answered).at(20).timeline
-    assert [(band.start, band.end, band.open) for band in bands_of(timeline)] == [(10, 20, True)]
+    expected = [(10, 15, False), (12, 20, True)] if answered == 1 else [(10, 20, True), (12, 15, False)]
+    assert [(band.start, band.end, band.open) for band in bands_of(timeline)] == expected
     assert health_of(timeline).level == "hurt"
 
 
@@ -152,7 +153,7 @@ def test_a_wait_that_began_in_an_outage_has_the_number_of_its_band():
     outage(2)(story)
     timeline = story.at(17).timeline
     [[live]], [sign] = Page({**whole_run(timeline), "signs": [17]}).signs, client_signs(timeline)
-    assert live["waited"] == sign.waited == bands_of(timeline)[-1].duration == 5
+    assert live["waited"] == sign.waited == bands_of(timeline)[-1].duration == 7
 
 
 def test_after_a_violation_the_health_line_marks_the_present():

@@ -1,0 +1,181 @@
+"""Generated runs with a ledger, which is polled from the live cluster after each event. No recorded row is read."""
+
+from bisect import bisect_right
+from functools import cache
+from itertools import groupby, permutations
+from random import Random
+from typing import NamedTuple
+
+from groupkit import Cluster, ConsensusConfig, Counter, fork, run, textbook
+from groupkit.timeline.figure.headline import headline_of
+from tests.timeline.eventful_runs import QUICK
+
+KINDS = ("raft", "slow", "no client", "random", "nodes", "fork")
+PAUSE = 0.1  # of each client, between an answer and its next call
+PLACES = {"east": ["a", "b"], "west": ["c", "d"], "north": ["e"]}
+
+
+class Look(NamedTuple):
+    """The cluster after the last event of one time."""
+
+    time: float
+    leaders: frozenset
+    serving: frozenset  # the leaders that have a majority
+    down: frozenset
+    frozen: frozenset
+    cut: frozenset
+    settings: frozenset  # such as "40 % packet loss", with "at c" if only the links of c have it
+    committed: int
+
+
+class Ledger:
+    def __init__(self, cluster):
+        self.cluster, self.names = cluster, [str(peer.id) for peer in cluster]
+        self.links = {pair: cluster.link(*pair) for pair in permutations(self.names, 2)}
+        self.is_node = "protocol" in cluster.timeline.meta
+        self.latency = self.links["a", "b"].latency
+        self.looks, self.stood, self.clients, self.live = [], {}, [], []
+        self.look()
+
+    def look(self):
+        cluster = self.cluster
+        peers = {str(peer.id): peer.node if self.is_node else peer.group.status() for peer in cluster if peer.alive}
+        frozen = {name for name in peers if cluster[name].frozen}
+        cut = {pair for pair, link in self.links.items() if link.is_cut}
+        for name in self.names:  # a peer that has stood for election ignores its leader, until it hears from it
+            peer = peers.get(name)
+            stands = peer and not peer.leader and (peer.role == "candidate" or self.stood.get(name) == peer.term)
+            self.stood[name] = peer.term if stands else None
+        leaders, serving = {name for name, peer in peers.items() if peer.role == "leader"}, set()
+        for leader in leaders - frozen:
+            reached = [name for name in peers.keys() - frozen if not {(name, leader), (leader, name)} & cut]
+            loyal = [name for name in reached if peers[name].term <= peers[leader].term and self.stood[name] is None]
+            if 2 * len(loyal) > len(self.names):
+                serving.add(leader)
+        committed = max([one.committed for one in (*peers.values(), *self.looks[-1:])], default=0)
+        sets = leaders, serving, set(self.names) - peers.keys(), frozen, cut, self.settings()
+        if self.looks and self.looks[-1].time == cluster.clock.now:
+            self.looks.pop()
+        self.looks.append(Look(cluster.clock.now, *map(frozenset, sets), committed))
+
+    def settings(self):
+        having = {}
+        for pair, link in self.links.items():
+            if link.loss:
+                having.setdefault(f"{100 * link.loss:g} % packet loss", []).append(set(pair))
+            if link.latency != self.latency:
+                having.setdefault(f"{1000 * link.latency[0]:g} ms latency", []).append(set(pair))
+        return {" at ".join([text, *set.intersection(*pairs)]) for text, pairs in having.items()}
+
+    async def wait(self, seconds):
+        self.look()
+        end = self.cluster.clock.now + seconds
+        while self.cluster.clock.now < end:
+            await self.cluster.clock.step()
+            self.look()
+            if len(self.looks) % 50 == 0:  # as a live picture does
+                self.live.append((self.looks[-1], headline_of(self.cluster.timeline)))
+
+    def close(self):
+        self.end, self.timeline = self.cluster.clock.now, self.cluster.timeline.until(self.cluster.clock.now)
+        self.answers = [(call.ret, call.client) for call in self.cluster.history() if call.ret is not None]
+        return self
+
+    def at(self, time):
+        return self.looks[bisect_right(self.looks, time, key=lambda look: look.time) - 1]
+
+    def between(self, start, end):
+        return [self.at(start), *(look for look in self.looks if start < look.time <= end)]
+
+    def outages(self):
+        """Returns (start, end) of each time without a serving leader, the first election too. An end may be inf."""
+        changes = [next(looks) for _, looks in groupby(self.looks, lambda look: bool(look.serving))]
+        ends = [look.time for look in changes[1:]] + [float("inf")]
+        return [(look.time, end) for look, end in zip(changes, ends) if not look.serving]
+
+    def waits(self):
+        """Returns (start, end) of each time from a client's call to its next success. An end may be inf."""
+        waits = []
+        for client, start in self.clients:
+            for time in sorted(time for time, name in self.answers if name == client):
+                waits.append((start, time))
+                start = time + PAUSE
+            waits.append((start, float("inf")))
+        return waits
+
+
+def make_fault(cluster, kind, random):
+    names = [str(peer.id) for peer in cluster]
+    leader = str(cluster.leader() or "a")
+    peer, other = random.sample(names, 2)
+    peer = random.choice([peer, leader])
+    if kind == "slow":
+        faults = [
+            lambda: cluster.set_loss(random.choice([0.1, 0.25])),
+            lambda: cluster.set_latency(0.12, peer=peer),
+            lambda: cluster.set_latency(0.09),
+        ]
+    else:
+        faults = [
+            lambda: cluster.kill(peer),
+            lambda: cluster.kill(leader),
+            lambda: cluster.kill(*(next(own for own in PLACES.values() if leader in own))),
+            lambda: cluster[peer].alive and cluster.freeze(peer),
+            lambda: cluster.isolate(peer),
+            lambda: cluster.partition({peer, other}),
+        ]
+    random.choice(faults)()
+
+
+async def play(cluster, kind, seed):
+    random, ledger = Random(f"{kind} {seed}"), Ledger(cluster)
+    cluster.clock.pause()
+    await ledger.wait(random.choice([0, 1.5]))
+    for peer in [] if kind == "no client" else random.choice([[None], [cluster.leader() or "a"], [None, "b"]]):
+        ledger.clients.append((cluster.client(every=PAUSE, peer=peer).name, cluster.clock.now))
+    await ledger.wait(random.choice([2, 3]))
+    if kind == "random":
+        cluster.random_faults(seed)
+        for _ in range(random.randint(2, 6)):
+            await ledger.wait(2)
+        return ledger.close()
+    return await disturb(ledger, kind, random)
+
+
+async def disturb(ledger, kind, random):
+    cluster = ledger.cluster
+    for left in reversed(range(random.choice([1, 1, 2, 3]))):
+        for _ in range(random.choice([1, 1, 1, 2])):
+            make_fault(cluster, kind, random)
+            await ledger.wait(random.choice([0.2, 2.5, 4]))
+        if left or random.random() < 0.6:
+            cluster.recover()
+            await ledger.wait(2.5)
+    return ledger.close()
+
+
+def cluster_for(kind, seed):
+    if kind == "nodes":
+        return Cluster(3 + 2 * (seed % 2), node=textbook.Raft, seed=seed)
+    places = PLACES if seed % 2 else None
+    return Cluster(3 + 2 * (seed % 2), machine=Counter, config=ConsensusConfig(**QUICK), places=places, seed=seed)
+
+
+@cache
+def ledger_of(kind, seed):
+    """Returns the ledger of a generated run. A fork goes on from the end of a run, with other random numbers."""
+
+    async def main():
+        async with cluster_for(kind, seed) as cluster:
+            original = await play(cluster, kind, seed)
+        if kind != "fork":
+            return original
+        async with fork(original.timeline, seed=seed + 1000) as cluster:
+            ledger = Ledger(cluster)
+            ledger.looks, ledger.stood, ledger.clients = original.looks, original.stood, original.clients
+            ledger.latency = original.latency
+            cluster.recover()
+            await ledger.wait(2)
+            return await disturb(ledger, kind, Random(seed))
+
+    return run(main)

@@ -1,0 +1,379 @@
+"""Each number and each claim of a headline is in the ledger of the live cluster. A text that no check reads fails."""
+
+import math
+import re
+from random import Random
+
+import pytest
+
+from groupkit import Cluster, Counter, Node, run, textbook
+from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.figure import findings
+from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.headline import NUMBERS, SAFE, headline_of
+from tests.helpers import others, virtual
+from tests.timeline.headline_ledger import KINDS, PLACES, ledger_of
+from tests.timeline.lossy_runs import CAUSES, CommitsAlone, lossy_run
+
+MAIN = {("raft", 2), ("slow", 2), ("no client", 0)}
+RUNS = pytest.mark.parametrize(
+    ("kind", "seed"),
+    [
+        pytest.param(kind, seed, marks=[] if (kind, seed) in MAIN else pytest.mark.long)
+        for seed in range(12)
+        for kind in KINDS
+    ],
+)
+TIME = r"([\d.]+ m?s)"
+COUNTS = {word: number for number, word in NUMBERS.items()}
+
+
+def rounds_to(text, value):
+    """Whether a number, perhaps with its unit of time, is ``value`` up to its last digit."""
+    number, _, unit = text.partition(" ")
+    error = 0.5 / 10 ** len(number.partition(".")[2]) + 1e-6
+    return abs(float(number) - value * (1000 if unit == "ms" else 1)) <= error
+
+
+def names_in(text):
+    return set(re.findall(r"\b[a-e]\b", text))
+
+
+class Reader:
+    """Checks the texts about a window. ``read`` takes each claim out of a text, and nothing may be left."""
+
+    def __init__(self, ledger, timeline, start, end, is_exact):
+        self.ledger, self.start, self.end = ledger, start, end
+        self.election, self.known_from = election_time(timeline.meta), timeline.start
+        first_election, *outages = ledger.outages()
+        if not is_exact:  # no poll shows that messages get lost or come too late
+            frame = ledger.timeline.outages().query("reason != 'start'")
+            outages = [(row.start, math.inf if row.open else row.end) for row in frame.itertuples()]
+        self.first_served = first_election[1]
+        if "start" in ledger.timeline.outages().reason.tolist():
+            outages.insert(0, first_election)
+        self.outages = self.reaching(outages)
+        self.over = [(first, last) for first, last in self.outages if last < math.inf]
+        self.waits = self.reaching(ledger.waits())
+
+    def reaching(self, periods):
+        return [(first, last) for first, last in periods if first <= self.end and last >= self.start]
+
+    def read(self, text):
+        rest = text
+        for pattern, check in (
+            (rf"(?:(?:A|a) client was (?:stuck|failing)|, one client) for (at least )?{TIME}", self.waited),
+            (rf"(?:A|a) client has been (?:stuck|failing) since {TIME}( or earlier)?", self.waits_since),
+            (rf"(?:The cluster has been out of|No) service since {TIME}( or earlier)?", self.out_since),
+            (rf"Before it: (\d+) outages?, (at least )?{TIME}(?: in all)?", self.total),
+            (rf"(\w+) outages, (at least )?{TIME} in all", self.total),
+            (rf"(An|The) (?:outage of|cluster was out of service for) (at least )?{TIME}", self.total),
+            (rf"^(.*) stopped the cluster for {TIME}(?: in all)?", self.stopped),
+            (r"(It|The longest) began (when|at the start:|before this recording)([^.]*)", self.began),
+            (r"Its peer (\w) ([^.]*)", self.peer_was),
+            (r"(\d+) commits and ", self.committed),
+            (rf"[Nn]o outage(?: from {TIME} to {TIME})?(?:, but )?", self.no_outage),
+            (r", despite (.*)", lambda faults: self.had(faults, self.ledger.between(self.start, self.end))),
+            (rf"No leader yet(?: at {TIME})?", lambda _: self.first_served > self.end),
+        ):
+            if found := re.search(pattern, rest):
+                assert check(*found.groups()), (found[0], text, self.start, self.end, self.outages)
+                rest = rest.replace(found[0], "")
+        assert not rest.strip(". "), text
+
+    def waited(self, at_least, text):
+        if at_least:
+            seconds = float(text.split()[0]) / (1000 if "ms" in text else 1)
+            return self.known_from and any(last - first >= seconds - 0.05 for first, last in self.waits)
+        return any(rounds_to(text, last - first) for first, last in self.waits)
+
+    def waits_since(self, text, or_earlier):
+        return any(last == math.inf and self.is_start(text, first, or_earlier) for first, last in self.waits)
+
+    def is_start(self, text, start, or_earlier):
+        return rounds_to(text, start) or (or_earlier and self.known_from and start < float(text.split()[0]))
+
+    def is_idle(self, first, last):
+        return not any(first + self.election / 2 < time < last for time, _ in self.ledger.answers)
+
+    def out_since(self, text, or_earlier):
+        first, last = self.outages[-1]
+        return last == math.inf and self.is_start(text, first, or_earlier) and self.is_idle(first, last)
+
+    def total(self, count, at_least, text):
+        count = int(count) if count.isdigit() else COUNTS.get(count, 1)
+        seconds = sum(last - max(first, self.known_from) for first, last in self.over)
+        is_partial = self.over[0][0] < self.known_from
+        return count == len(self.over) and rounds_to(text, seconds) and bool(at_least) == is_partial
+
+    def stopped(self, culprit, text):
+        for first, last in self.over:
+            before, after = self.ledger.at(first - 1e-9), self.ledger.at(first)
+            killed = after.down - before.down
+            if "leader" in culprit:
+                isolated = {name for name in before.serving if sum(name in pair for pair in after.cut - before.cut)}
+                hit = killed if "crash" in culprit else isolated if "solat" in culprit else after.frozen - before.frozen
+                assert hit == before.serving
+            elif "split" in culprit:
+                assert after.cut - before.cut and not killed
+            else:
+                assert killed == set(PLACES.get(culprit.removeprefix("Losing "), names_in(culprit)))
+            assert all(look.down <= after.down and look.cut <= after.cut for look in self.ledger.between(first, last))
+            assert self.is_idle(first, last)
+        return self.total(culprit.split()[0], None, text)
+
+    def began(self, which, how, why):
+        is_open = self.outages[-1][1] == math.inf
+        first, _ = (
+            self.outages[-1] if is_open else max(self.over, key=lambda one: one[1] - max(one[0], self.known_from))
+        )
+        if how != "when":
+            return first <= self.known_from
+        before, after = self.ledger.at(first - 1e-9), self.ledger.at(first)
+        beginning = re.split(" while |, then ", why)[0]
+        for names, verb in re.findall(r"((?:\b[a-e]\b(?:, | and )?)+) (?:was|were) (killed|frozen)", beginning):
+            assert names_in(names) <= (after.down - before.down if verb == "killed" else after.frozen - before.frozen)
+        return all(name in before.leaders for name in re.findall(r"the leader (\w)\b", beginning))
+
+    def peer_was(self, name, what):
+        looks = [
+            look
+            for first, last in self.waits
+            if last - first >= self.election
+            for look in self.ledger.between(first, last)
+        ]
+        if what.startswith("could not reach the leader"):
+            return any(look.serving and name not in look.leaders for look in looks)
+        if what.startswith("had no majority"):
+            return any(name in look.leaders - look.serving for look in looks)
+        states = {"was down": "down", "was frozen": "frozen"}
+        if what in states:
+            return any(name in getattr(look, states[what]) for look in looks)
+        return what == "was isolated" and any(
+            sum(name == src for src, _ in look.cut) == len(self.ledger.names) - 1 for look in looks
+        )
+
+    def committed(self, count):
+        return int(count) == self.ledger.at(self.end).committed - self.ledger.at(self.start).committed
+
+    def no_outage(self, start, end):
+        return not self.outages and (not start or (rounds_to(start, self.start) and rounds_to(end, self.end)))
+
+    def had(self, faults, looks):
+        """Whether these looks have exactly the kinds of faults that the text names."""
+        kinds = {
+            "crash": any(look.down for look in looks),
+            "frozen": any(look.frozen for look in looks),
+            "split|isolated|cut": any(look.cut for look in looks),
+            "loss": any("loss" in text for look in looks for text in look.settings),
+            "latency": any("latency" in text for look in looks for text in look.settings),
+        }
+        if "kinds of faults" in faults:
+            return sum(kinds.values()) <= int(faults.split()[0]) <= sum(kinds.values()) + 2
+        return all(bool(re.search(words, faults)) == is_there for words, is_there in kinds.items())
+
+    def read_slowdown(self, headline):
+        (usual, slow), ledger = headline.rates, self.ledger
+        assert self.start <= usual.start < usual.end <= slow.start < slow.end <= self.end and not self.outages
+        before, during = (
+            (ledger.at(end).committed - ledger.at(start).committed) / (end - start) for start, end, _ in (usual, slow)
+        )
+        assert during <= before / 2
+        looks = ledger.between(slow.start, slow.end - 1e-9)
+        for text in headline.texts[:-1]:
+            high, low, fault = re.fullmatch(
+                r"Commits fell from (\S+) to (\S+) per second(?: (?:during|with) (.*))?", text
+            ).groups()
+            assert rounds_to(high, before) and rounds_to(low, during), text
+            if fault and fault[0].isdigit():
+                for look in looks:
+                    assert fault.replace("the leader", "".join(look.leaders)) in look.settings, text
+
+    def read_ending(self, text):
+        look = self.ledger.at(self.end)
+        pattern = rf"At (?:the end|{TIME}), (.*?) leads?( without a majority)? and "
+        pattern += r"(all|\d of \d) (?:are|is) (up|down)(?:, but (.*) remains?)?"
+        time, leaders, is_minority, how_many, state, faults = re.fullmatch(pattern, text).groups()
+        assert rounds_to(time, self.end) if time else self.end == self.ledger.end
+        is_out = any(first <= self.end < last for first, last in self.outages) or not look.serving
+        assert names_in(leaders) == (look.leaders if is_out else look.serving), text
+        assert bool(is_minority) == bool(is_out and look.leaders), text
+        peers = len(self.ledger.names)
+        up = int(how_many[0]) if how_many != "all" else peers if state == "up" else 0
+        assert up == peers - len(look.down), text
+        assert self.had(faults or "", [look._replace(down=frozenset())]), text
+
+
+def check(ledger, kind, timeline, start, end):
+    headline, reader = headline_of(timeline, start, end), Reader(ledger, timeline, start, end, kind != "slow")
+    if headline.kind == "slowdown":
+        reader.read_slowdown(headline)
+    for text in [] if headline.kind == "slowdown" else headline.texts:
+        reader.read(text)
+    reader.read(headline.cause)
+    reader.read_ending(headline.ending)
+    assert headline.protocol == f"Raft, {len(ledger.names)} peers"
+    assert (headline.kind == "outage") == bool(reader.outages)
+    if headline.kind == "none":  # no long wait is kept quiet
+        first_calm = max(reader.first_served, timeline.start, *(last for _, last in ledger.outages() if last < start))
+        assert all(min(last, ledger.end) - max(first, first_calm) < 3 * reader.election for first, last in reader.waits)
+    if timeline.start or not ledger.answers:
+        assert not headline.safe
+    elif kind != "nodes":
+        assert headline.safe == SAFE
+
+
+@RUNS
+def test_each_claim_about_a_run_or_a_window_is_in_the_ledger(kind, seed):
+    ledger, random = ledger_of(kind, seed), Random(seed)
+    check(ledger, kind, ledger.timeline, 0, ledger.end)
+    for _ in range(6):
+        check(ledger, kind, ledger.timeline, *sorted(random.uniform(0, ledger.end) for _ in range(2)))
+
+
+@RUNS
+def test_a_recording_without_its_start_claims_no_more_than_it_has(kind, seed):
+    ledger, random = ledger_of(kind, seed), Random(seed)
+    for _ in range(3):
+        rest = ledger.timeline.last(random.uniform(0.1, ledger.end - 2))
+        check(ledger, kind, rest, rest.start, ledger.end)
+
+
+@RUNS
+def test_a_live_headline_is_that_of_the_recording_so_far(kind, seed):
+    ledger = ledger_of(kind, seed)
+    for look, headline in ledger.live[::-8]:
+        if ledger.at(look.time) is look:  # nothing else happened at that time
+            assert headline == headline_of(ledger.timeline.until(look.time))
+
+
+@pytest.mark.parametrize(
+    ("cause", "seed"),
+    [
+        pytest.param(cause, seed, marks=[] if (cause, seed) == ("bonded", 0) else pytest.mark.long)
+        for seed in range(4)
+        for cause in CAUSES
+    ],
+)
+def test_the_lost_writes_are_those_that_the_last_leader_lacks(cause, seed):
+    play = run(lambda: lossy_run(cause, seed, is_back=seed < 2))
+    headline, lost = headline_of(play.timeline), sum(play.lost)
+    assert (headline.kind == "loss") == bool(lost)
+    if lost:
+        assert headline.red == (
+            f"{lost} acknowledged writes were lost" if lost > 1 else "1 acknowledged write was lost"
+        )
+        assert all(headline.red in text for text in headline.texts)
+        assert headline.texts[0].startswith("Split brain") == (cause == "bonded")
+        assert not headline.safe and not headline_of(play.timeline, 0, 1).safe
+        assert f"Before this: {headline.texts[0]}" in headline_of(play.timeline, play.timeline.end - 0.1).cause
+
+
+class Forgetful(Node):
+    """Acknowledges each write, and keeps it only in memory."""
+
+    def __init__(self):
+        self.leader, self.committed = "a", 0
+
+    def on_client_request(self, request, value):
+        self.committed += 1
+        self.answer(request, "ok")
+
+
+class LogsLater(textbook.Raft):
+    def on_client_request(self, request, command):
+        self.answer(request, "ok")
+
+
+@pytest.mark.parametrize(("node", "is_safe"), [(Forgetful, False), (LogsLater, False), (textbook.Raft, True)])
+@virtual
+async def test_no_write_is_called_safe_whose_loss_would_not_be_seen(node, is_safe):
+    async with Cluster(3, node=node, seed=1) as cluster:
+        await cluster.clock.advance(1)
+        assert not headline_of(cluster.timeline).safe, "there is no write yet"
+        cluster.client(command="x")
+        await cluster.clock.advance(1)
+        assert bool(headline_of(cluster.timeline).safe) == is_safe
+        cluster.kill("a", "b", "c")
+        assert not headline_of(cluster.timeline).safe, "only a restart shows what a node has kept"
+
+
+@virtual
+async def test_a_leader_that_goes_on_without_a_majority_has_not_stopped():
+    async with Cluster(3, node=CommitsAlone, seed=1, strict=False) as cluster:
+        leader = await cluster.when().leader_elected()
+        cluster.client(peer=leader)
+        await cluster.clock.advance(2)
+        cluster.kill(*others(cluster, cluster.leader()))
+        await cluster.clock.advance(2)
+        assert headline_of(cluster.timeline).texts[0].startswith("No leader has had a majority since")
+
+
+@virtual
+async def test_a_client_at_a_leader_without_a_majority_has_its_whole_wait():
+    async with Cluster(5, machine=Counter, seed=11) as cluster:
+        await cluster.clock.advance(4)
+        leader, (beside, *_) = cluster.leader(), others(cluster, cluster.leader())
+        cluster.client(every=0.3, peer=leader)
+        await cluster.clock.advance(2)
+        cluster.partition({leader, beside})
+        await cluster.clock.advance(8)
+        cluster.client(every=0.3, peer=beside)
+        await cluster.clock.advance(7)
+        cluster.heal()
+        await cluster.clock.advance(2)
+    assert re.fullmatch(
+        r"A network split stopped the cluster for \S+ s, one client for (14\.[7-9]|15\S*) s",
+        headline_of(cluster.timeline).texts[0],
+    )
+    whys = [why.split(" while ")[0] for why in cluster.timeline.outages(clients=True).why]
+    assert whys == [f"{leader} had no majority", f"{beside} could not reach the leader"]
+
+
+@virtual
+async def test_commits_that_fall_because_the_client_has_stopped_are_no_slowdown():
+    async with Cluster(3, machine=Counter, seed=1) as cluster:
+        with cluster.client(every=0.1):
+            await cluster.clock.advance(6)
+        cluster.set_latency(0.1)
+        await cluster.clock.advance(6)
+    assert headline_of(cluster.timeline).kind == "none"
+
+
+@pytest.mark.parametrize(
+    "seed", [seed if seed < 2 else pytest.param(seed, marks=pytest.mark.long) for seed in range(30)]
+)
+@virtual
+async def test_no_write_is_marked_while_a_slower_one_is_not(seed):
+    random = Random(seed)
+    async with Cluster(3, machine=Counter, seed=seed) as cluster:
+        leader = await cluster.when().leader_elected()
+        await cluster.clock.advance(0.5)
+        cluster.client(every=0.01, peer=random.choice([leader, *others(cluster, cluster.leader())]), timeout=20)
+        await cluster.clock.advance(random.uniform(0.2, 0.4))
+        if seed % 2:  # a hiccup before the slow time
+            cluster.freeze(leader)
+            await cluster.clock.advance(0.15)
+            cluster.thaw(leader)
+            await cluster.clock.advance(0.2)
+        cluster.set_latency(random.choice([0.1, 0.3, 0.5]), peer=random.choice([leader, None]))
+        await cluster.clock.advance(6)
+    timeline = cluster.timeline
+    marked = {bar.start for bar in content_of(timeline, 2, timeline.end).stuck if not bar.lasts}
+    calls = sorted((call.ret - call.call, call.call in marked) for call in cluster.history() if call.ret)
+    assert [is_marked for _, is_marked in calls] == sorted(is_marked for _, is_marked in calls)
+
+
+@virtual
+async def test_a_live_update_reads_only_the_newest_faults(monkeypatch):
+    async with Cluster(3, machine=Counter, seed=1) as cluster:
+        await cluster.clock.advance(3)
+        for _ in range(20):
+            follower = others(cluster, cluster.leader())[0]
+            cluster.kill(follower)
+            cluster.restart(follower)
+            await cluster.clock.advance(2)
+        before, read = headline_of(cluster.timeline), []
+        monkeypatch.setattr(findings, "_slowdown", lambda run, bar, *_: read.append(bar))
+        assert headline_of(cluster.timeline) == before and before.texts[0] == "No outage, despite crashes"
+        assert 0 < len(read) <= 3
