@@ -4,6 +4,10 @@ One ``Watchdog`` sees all peers of a group. Each host calls it after a change: `
 ``applied``, ``wrote``, ``booted``. It remembers the first answer that any peer gave (the leader of a term, the entry
 committed at an index, the state of the machine there) and reports a violation if a later one differs.
 
+To compare the machines at every index would be slow. So a host calls ``applied`` only at some indexes. What comes after
+the last of them, and what a query changes, is covered by ``compare_machines``: when the group has been idle for a
+while, when the user reads the violations, and when the cluster is closed.
+
 A *host* runs the protocol (``node``) and the state machine (``replica``) of one peer. An entry is ``(term, command,
 identity)``. The entry of index i is ``_committed[i - 1]`` here, and ``log.entries[i - 1 - log.base]`` in a peer's log,
 whose first ``base`` entries a snapshot has replaced.
@@ -12,12 +16,14 @@ whose first ``base`` entries a snapshot has replaced.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from operator import is_
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from groupkit.plain import short_repr
 from groupkit.raft.fingerprints import same
 from groupkit.raft.log import Entry, Ident
+from groupkit.raft.machine import ApplyError
 from groupkit.raft.machine_prints import MachineFingerprint, difference, fingerprint_of, with_data
 from groupkit.raft.protocol import LEADER, Raft
 from groupkit.sim.disks import with_cause
@@ -25,6 +31,7 @@ from groupkit.sim.recorder import BrokenProperty
 
 if TYPE_CHECKING:
     from groupkit.raft.machine import Replica
+    from groupkit.sim.process import Process
     from groupkit.sim.world import World
 
 NEVER: Final = 1 << 64  # as ``Watchdog.every``: no index is a multiple of it
@@ -41,7 +48,9 @@ class Watched(Protocol):
     """The part of a host that the checks use."""
 
     id: str
+    left: bool
     node: Raft
+    process: Process
     replica: Replica
     world: World
 
@@ -53,16 +62,26 @@ class Watchdog:
 
     The properties are the five of the paper's Figure 3 and some more. Each check looks only at what has just changed
     and compares by reference where it can, so that it can always be on.
+
+    With ``samples_only``, as in the runs of earlier releases, machines are compared only where a commit ends at a
+    multiple of ``every``.
     """
 
     __slots__ = (
-        "_by_term", "_committed", "_fingerprints", "_hard", "_highest", "_idents", "_leaders", "_led", "_stride",
-        "_terms", "every", "report",
+        "_by_term", "_committed", "_fingerprints", "_hard", "_highest", "_hosts", "_idents", "_idle", "_idle_at",
+        "_idle_limit", "_leaders", "_led", "_samples_only", "_stride", "_terms", "every", "every_in_batch", "report",
+        "uncompared",
     )  # fmt: skip
 
-    def __init__(self, report: Callable[[BrokenProperty], None]) -> None:
+    def __init__(self, report: Callable[[BrokenProperty], None], samples_only: bool = False) -> None:
         self.report = report
+        self._samples_only = samples_only
         self.every = 1  # a host calls ``applied`` only at indexes that are multiples of this
+        self.every_in_batch = NEVER  # it stops at a multiple of this, if a commit of many entries would pass over it
+        self.uncompared = False  # whether a machine has applied an entry or answered a query since it was compared
+        self._hosts: dict[str, Watched] = {}  # by peer
+        self._idle_at, self._idle = 0, 0  # the leader's applied index, and how many heartbeats it has sent there
+        self._idle_limit = 2  # so many heartbeats make the group idle
         self._stride = 1  # grows with the size of the machine, since large ones are compared less often
         # index -> (the first peer that applied it, the fingerprint of that peer's machine)
         self._fingerprints: dict[int, tuple[str, MachineFingerprint]] = {}
@@ -80,6 +99,7 @@ class Watchdog:
         """Stop reporting violations."""
         self.report = _ignore
         self._led.clear()
+        self._hosts.clear()
 
     def led(self, host: Watched) -> None:
         """Check Election Safety (5.2) and Leader Completeness (5.4), after ``host`` has won an election."""
@@ -189,15 +209,48 @@ class Watchdog:
         while ours.size > CHARS_PER_INDEX * self._stride:
             self._stride *= 2
         self.every = self._stride if index < COMPARE_ALL_UP_TO else STRIDE * self._stride
+        if not self._samples_only:
+            self.every_in_batch = STRIDE * self.every
         other, theirs = self._fingerprints.setdefault(index, (host.id, ours))
         if len(self._fingerprints) > MAX_FINGERPRINTS:
             for old in list(self._fingerprints)[: MAX_FINGERPRINTS // 2]:
                 del self._fingerprints[old]
         if theirs is not ours:
-            self.every = NEVER  # stop comparing, or each later index would report the same difference
-            machine = type(host.replica.machine).__name__
-            values = (index, other, machine, *difference(host.replica, theirs))
-            self._violated(host, "Machines Equal", (host.id, other), index, "machines_differ", *values)
+            self._machines_differ(host, other, theirs)
+
+    def heartbeat(self, leader: Watched) -> None:
+        """Compare the machines if ``leader`` has applied nothing for some heartbeats."""
+        if leader.replica.applied != self._idle_at:
+            self._idle_at, self._idle = leader.replica.applied, 0
+        self._idle += 1
+        if self._idle >= self._idle_limit:
+            self._idle_limit *= 2  # or a slow client would cause a comparison of large machines after each write
+            self.compare_machines()
+
+    def compare_machines(self) -> None:
+        """Check that the live peers which have applied the same entries have equal machines now."""
+        if not self.uncompared or self._samples_only or self.every == NEVER:
+            return
+        self.uncompared = False
+        by_index: dict[int, list[Watched]] = {}
+        for host in self._hosts.values():
+            if host.process.alive and not host.left:
+                by_index.setdefault(host.replica.applied, []).append(host)
+        with suppress(ApplyError):  # ``snapshot()`` fails. That stops a peer only when it needs one
+            for first, *others in by_index.values():
+                if not others:
+                    continue
+                theirs = fingerprint_of(first.replica)
+                for host in others:
+                    if fingerprint_of(host.replica, theirs) is not theirs:
+                        self._machines_differ(host, first.id, with_data(theirs, first.replica))
+                        return
+
+    def _machines_differ(self, host: Watched, other: str, theirs: MachineFingerprint) -> None:
+        self.every = self.every_in_batch = NEVER  # stop comparing, or each later index would report the same difference
+        index, machine = host.replica.applied, type(host.replica.machine).__name__
+        values = (index, other, machine, *difference(host.replica, theirs))
+        self._violated(host, "Machines Equal", (host.id, other), index, "machines_differ", *values)
 
     def wrote(self, host: Watched) -> None:
         """Note the term and vote that ``host`` has written."""
@@ -213,7 +266,7 @@ class Watchdog:
 
     def booted(self, host: Watched) -> None:
         """Check that ``host`` has read from its disk the term and vote that it wrote last (5.1)."""
-        node = host.node
+        node, self._hosts[host.id] = host.node, host
         read = (node.term, node.vote)
         written = self._hard.get(host.id, (read,))
         if read in written:
