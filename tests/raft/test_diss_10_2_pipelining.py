@@ -70,6 +70,7 @@ async def test_diss_10_2_catching_up_in_an_idle_group_takes_as_long_for_many_ent
     begun, last = cluster.clock.now, cluster["a"].group.committed()
     await cluster["c"].group.when().committed().reaches(last)
     assert cluster.clock.now - begun <= 4 * latency + 1e-6  # a refusal, a first append, its answer, and all others
+    await cluster.clock.sleep(1)
     messages = cluster.timeline.messages().query("dst == 'c' and kind == 'append' and sent >= @begun")
     # Under bonded quorum, the refusal of a heartbeat from before can look like a gap, once.
     assert len(messages) <= (2 if quorum == "bonded" else 1) * last / 8 + 5
@@ -95,6 +96,15 @@ async def test_diss_10_2_a_slow_follower_gets_a_snapshot_only_after_a_loss(seed)
     await cluster.clock.sleep(3)
     assert (cluster.timeline.messages().kind == "snapshot").sum() == 1
     assert cluster["c"].node.machine.value == count + 20
+
+    cluster.kill("c")
+    await cluster["a"].group.execute_many([INC(1)] * 20)
+    rule = cluster.drop(lambda message: message.kind == "snapshot")  # the first snapshots after a restart are lost
+    cluster.restart("c")
+    await cluster.clock.sleep(2.5)
+    rule.remove()
+    await cluster.clock.sleep(2)
+    assert cluster["c"].node.machine.value == count + 40
 
 
 @pytest.mark.parametrize("src, dst, kind", [("a", "c", "append"), ("c", "a", "forward")])

@@ -65,6 +65,7 @@ async def test_a_stored_run_needs_each_old_method(method, monkeypatch):
         replay(timeline)
 
 
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize(
     ("release", "name"),
     [

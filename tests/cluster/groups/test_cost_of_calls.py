@@ -9,6 +9,7 @@ from random import Random
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Timeline, TransferFailed, fork, replay
+from groupkit.cluster.network import raft_of
 from tests.helpers import INC, others, virtual
 
 DATA = Path(__file__).parents[2] / "data"
@@ -35,9 +36,11 @@ async def test_the_messages_for_each_read_write_and_change_are_bounded(seed):
     sent = collections.Counter()
     cluster.drop(lambda message: sent.update([message.kind]))
     group, reads, writes, begun = cluster[peer].group, [], [], cluster.clock.now
-    changes = [group.remove_voter(others(cluster, "a", peer)[0])] if seed % 4 == 0 else []
+    changes = []
     share, pause = random.choice([0.2, 0.5, 0.9]), random.choice([0.002, 0.01])
-    for _ in range(120):
+    for step in range(120):
+        if seed % 4 == 0 and step > 40 and not changes and not raft_of(cluster).host(peer).running:  # it is writing
+            changes.append(group.remove_voter(others(cluster, "a", peer)[0]))
         if random.random() < share:
             reads.append(group.query(Counter.Value()))
         else:
