@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.browser.dashboards import BUILD, led_dashboard, value, wait_attribute
+from tests.browser.dashboards import BUILD, led_dashboard, value, wait_attribute, x_of
 
 pytestmark = pytest.mark.browser
 
@@ -32,20 +32,21 @@ def wait_shown(nb, low, high):
 
 def wait_close_up(nb, time):
     nb.wait_text(".gk-close-up", "^Past: ")
+    nb.wait_text(".gk-close-up p", r"^2 outages, .* s in all. The longest, .* s at 100 s: the leader . was killed")
     low, high = numbers(nb, "window")
     assert low < time and time + 2 < high < time + 10
 
 
 def test_it_ends_at_now_zooms_on_request_and_returns_with_each_act(notebook):
     nb = led_dashboard(notebook, LONG, "cluster.recover()", build=PAUSED)
-    nb.wait_text(".gk-outage", "^No outage so far")
+    nb.wait_text(".gk-heading strong", "^No outage so far")
     nb.run_cell(1)
     for reload in (False, True):
         if reload:
             nb.reload()
         wait_attribute(nb, ".gk", "data-now", "600.000000")
         wait_window(nb, 0, 600)
-    nb.wait_text(".gk-outage", r"^2 outages, .* s in all. The longest, .* s at 100 s: the leader . was killed")
+    nb.wait_text(".gk-heading strong", r"^Two .* s in all$")
     assert value(nb, CHART, "aria-description").count("outage") == 2
     chart, mouse = nb.locator(CHART), nb.page.mouse
     chart.scroll_into_view_if_needed()
@@ -60,7 +61,7 @@ def test_it_ends_at_now_zooms_on_request_and_returns_with_each_act(notebook):
 
     chart.scroll_into_view_if_needed()
     box = chart.bounding_box()
-    mouse.click(box["x"] + box["width"] * 101 / 600, box["y"] + numbers(nb, "lane")[0] + 5)  # on the first band
+    mouse.click(x_of(box, 101 / 600), box["y"] + numbers(nb, "lane")[0] + 5)  # on the first band
     wait_close_up(nb, 100)
     chart.press("Escape")
     wait_window(nb, 0, 600)
@@ -68,7 +69,7 @@ def test_it_ends_at_now_zooms_on_request_and_returns_with_each_act(notebook):
     box = chart.bounding_box()
     mouse.move(box["x"] + box["width"] - 15, box["y"] + box["height"] - 8)  # the handle
     mouse.down()
-    mouse.move(box["x"] + box["width"] * 2 / 3, box["y"] + 30, steps=3)
+    mouse.move(x_of(box, 2 / 3), box["y"] + 30, steps=3)
     wait_shown(nb, 395, 405)
     assert value(nb, f"{CHART} .gk-tip", "data-open") == "no", "the tooltip would cover the line"
     mouse.up()

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.browser.dashboards import BUSY, from_menu, let_go, value, wait_attribute
+from tests.browser.dashboards import BUSY, from_menu, let_go, value, wait_attribute, x_of
 from tests.browser.notebook import PANEL
 
 pytestmark = pytest.mark.browser
@@ -28,7 +28,7 @@ def drag_back(nb):
     box, mouse = nb.locator(".gk-timeline").bounding_box(), nb.page.mouse
     mouse.move(box["x"] + box["width"] - 10, box["y"] + box["height"] - 8)
     mouse.down()
-    mouse.move(box["x"] + box["width"] * 0.28, box["y"] + box["height"] / 2, steps=4)
+    mouse.move(x_of(box, 0.28), box["y"] + box["height"] / 2, steps=4)
     mouse.up()
     nb.page.wait_for_function("() => Number(document.querySelector('.gk')?.dataset.now) < 5.9")
 
@@ -76,7 +76,7 @@ def test_a_click_on_the_bar_of_a_fault_forks_without_it(notebook):
     wait_attribute(nb, "[data-peer=d]", "data-role", "down")
     nb.locator(".gk-timeline").scroll_into_view_if_needed()
     box = nb.locator(".gk-timeline").bounding_box()
-    x, y = box["x"] + box["width"] * 0.7, box["y"] + box["height"] - 24
+    x, y = x_of(box, 0.7), box["y"] + box["height"] - 28
     nb.page.mouse.move(x, y)
     nb.wait_text(".gk-timeline .gk-tip", "d down.* Click to")
     tip = nb.locator(".gk-timeline .gk-tip").bounding_box()

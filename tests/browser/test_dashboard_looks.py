@@ -82,7 +82,8 @@ def test_a_rule_that_is_off_and_good_news_are_not_red(notebook):
 
     def is_grey(css):
         colours = nb.locator(css).evaluate("e => [getComputedStyle(e).color, getComputedStyle(e).backgroundColor]")
-        return all(len(set(re.findall(r"\d+", colour)[:3])) == 1 for colour in colours)
+        channels = [sorted(map(int, re.findall(r"\d+", colour)[:3])) for colour in colours]
+        return all(high - low < 25 for low, _, high in channels)
 
     assert [is_grey(css) for css in (".gk-leader", ".gk-trouble", ".gk-off")] == [False, True, True]
 

@@ -71,7 +71,7 @@ IN_THE_PRESENT = {
     "Keep writing": "keep_writing .*",
     r"(.): .*Enter (kill|restart)s it.*": r"verb \2 \1",
     r"link between (.) and (.): .*Enter (cut|heal)s it.*": r"verb \3 \1 \2",
-    r"Cut only from (.) to (.)": r"verb cut \1 \2 True",
+    r"Cut only from (.) to (.)": r"(verb heal \1 \2\n)?verb cut \1 \2 True",
     r"(Kill|Restart|Freeze|Thaw|Isolate)": r"verb \1 .",
     r"(Cut|Heal)": r"verb \1 . .",
     "Restart with an empty disk": "verb restart . True",
@@ -154,7 +154,7 @@ def act(luck, root, used):
     elif kind == "time":
         if not root.locator("div.gk-chart").is_visible():
             root.locator("[data-panel=timeline]").click()
-        root.locator("div.gk-chart").click(position={"x": luck.uniform(40, 250), "y": 8})
+        root.locator("div.gk-chart").click(position={"x": luck.uniform(90, 280), "y": 8})
     return kind, ""
 
 

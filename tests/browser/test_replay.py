@@ -5,7 +5,9 @@ import itertools
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Rules, Timeline, run
+from tests.browser.dashboards import x_of
 from tests.browser.notebook import WAIT_SECONDS
+from tests.timeline.pictures.test_health import Pair
 
 pytestmark = pytest.mark.browser
 
@@ -64,7 +66,7 @@ class Shown:
     def at(self, part):
         """Press on the time axis at this part of the run."""
         box = self.page.locator(f"{ROOT} .gk-timeline").bounding_box()
-        self.page.mouse.click(box["x"] + box["width"] * part, box["y"] + box["height"] - 8)
+        self.page.mouse.click(x_of(box, part), box["y"] + box["height"] - 8)
         end = float(self.fact("end"))
         self.until(f"Math.abs(r.now - {end * part}) < {end / 50}")
 
@@ -189,6 +191,21 @@ def test_what_the_pointer_is_on_is_explained(show):
     assert abs(shown.now / timeline.end - (first.start + first.end) / 2 / timeline.end) < 0.02
 
 
+def test_page_down_stops_where_a_primary_takes_over(show):
+    async def main():
+        async with Cluster(2, node=Pair) as cluster:
+            await cluster.clock.advance(3)
+            cluster.kill("a")
+            await cluster.clock.advance(3)
+            return cluster.timeline
+
+    shown = show(run(main, seed=1))
+    for name, low, high in ("a", 0.09, 0.11), ("b", 3, 4.1):
+        shown.press("PageDown")
+        shown.until(f"{low} < r.now && r.now < {high}")
+        assert shown.peers("role")[name] == "primary"
+
+
 def test_it_follows_the_colour_scheme_and_fits_a_phone(show):
     for scheme in ("light", "dark"):
         shown = show(a_run(), color_scheme=scheme, viewport={"width": 390, "height": 800}, reduced_motion="reduce")
@@ -257,7 +274,8 @@ def test_a_violation_is_marked_on_the_tape_and_a_click_in_the_feed_looks_there(s
     shown.until("r.state === 'ended'")
     marked = shown.page.locator(f"{ROOT} .gk-timeline").get_attribute("aria-description")
     assert f"{violation.property} violated" in marked
-    assert shown.page.locator(".gk-outage").first.inner_text().startswith(f"{violation.property} was violated at ")
+    assert shown.page.locator(".gk-heading em").inner_text().startswith(f"{violation.property} was violated")
+    assert f"{violation.property} was violated" in shown.page.locator(".gk-health").inner_text()
     row = shown.page.locator(".gk-sentences li[data-kind=violation]").last
     assert f"violation of {violation.property}" in row.inner_text()
     assert row.locator(".gk-reason").is_visible(), "the reason needs no click"

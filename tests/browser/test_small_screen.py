@@ -73,7 +73,7 @@ def test_the_time_axis_and_the_reason_are_in_view_and_cover_no_peer(notebook, pe
     nb.page.evaluate("() => localStorage.clear()")
     nb.run_all()
     nb.wait_text(".gk-health", "No majority .* are down")
-    nb.page.wait_for_function(SEEN, arg=[".gk-ring", ".gk-timeline", ".gk-outage"])
+    nb.page.wait_for_function(SEEN, arg=[".gk-ring", ".gk-timeline", ".gk-heading"])
     reason, ring = (nb.locator(css).bounding_box() for css in (".gk-health p", ".gk-ring"))
     assert reason["y"] + reason["height"] <= ring["y"] + 1
 

@@ -61,10 +61,10 @@ def test_the_cause_stays_in_view_with_the_logs(notebook):
     nb = led_dashboard(notebook, "cluster.kill(cluster.leader())\nawait cluster.clock.advance(9)")
     nb.run_cell(1)
     nb.click_on("[data-panel=timeline]")
-    sentence = nb.wait_text(".gk-outage span", "Outage of")
+    nb.wait_text(".gk-heading strong", "^A leader crash stopped the cluster")
     assert not nb.locator(".gk-cause").is_visible()
     nb.click_on("[data-panel=logs]")
-    expect(nb.locator(".gk-cause")).to_have_text(sentence)
+    nb.wait_text(".gk-cause", "^Outage of .*: the leader . was killed$")
     expect(nb.locator(".gk-cause")).to_be_in_viewport(ratio=0.9)
 
 

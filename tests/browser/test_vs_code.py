@@ -45,8 +45,8 @@ def test_a_dashboard_fits_a_low_window_and_has_no_white_frame(page, outputs):
         page.set_viewport_size({"width": width, "height": 700})
         outputs.locator(f"#{name}").scroll_into_view_if_needed()
         outputs.locator(f"#{name} .gk[data-theme=dark]").wait_for()
-        whole, sentence = (outputs.locator(f"#{name}{css}").bounding_box() for css in ("", " .gk-outage:visible"))
-        assert sentence["y"] + sentence["height"] <= whole["y"] + whole["height"] <= whole["y"] + most, (width, name)
+        whole, chart = (outputs.locator(f"#{name}{css}").bounding_box() for css in ("", " .gk-timeline:visible"))
+        assert chart["y"] + chart["height"] <= whole["y"] + whole["height"] <= whole["y"] + most, (width, name)
     background = "element => getComputedStyle(element).backgroundColor"
     for name in ("dashboard", "replay", "stepper"):
         assert outputs.locator(f"#{name}").evaluate(background) == "rgba(0, 0, 0, 0)"
