@@ -169,7 +169,7 @@ def test_a_replay_names_a_link_where_links_cross(page):
 def test_the_past_names_a_link_where_links_cross(page):
     page.add_style_tag(content=str(Dashboard._css))
     page.evaluate(LIVE, [str(Dashboard._esm), list(Dashboard.parts), {**FULL, **four_peers()}])
-    page.locator(".gk-timeline").click(position={"x": 55, "y": 5})
+    page.locator(".gk-timeline").click(position={"x": 125, "y": 5})
     page.locator(".gk[data-state=past]").wait_for()
     page.mouse.click(*crossing(page))
     expect(page.locator(".gk-menu-title")).to_have_text(re.compile("link (a – c|b – d)"))

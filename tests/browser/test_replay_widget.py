@@ -7,6 +7,7 @@ pytestmark = pytest.mark.browser
 BUILD = """
 from groupkit import Cluster, Counter
 from groupkit_widgets import Replay
+from tests.browser.dashboards import x_of
 
 async def a_run(peers):
     async with Cluster(peers, machine=Counter, seed=7, pace=float("inf")) as cluster:
@@ -60,8 +61,8 @@ class Shown:
         """Press on the tape where ``time`` is."""
         tape = self.root.locator(".gk-timeline")
         box = tape.bounding_box()
-        width, end = box["width"], float(self.fact("end"))
-        tape.click(position={"x": width * time / end, "y": box["height"] - 8})
+        end = float(self.fact("end"))
+        tape.click(position={"x": x_of(box, time / end) - box["x"], "y": box["height"] - 8})
         self.until(f"Math.abs(r.now - {time}) < {end / 50}")
 
     def peers(self, fact):

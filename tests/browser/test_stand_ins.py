@@ -130,7 +130,7 @@ def test_every_live_plot_shows_a_fault_that_has_lasted(page):
 
     page.set_viewport_size({"width": 900, "height": 1400})
     page.evaluate(KEEP_DRAWN)
-    faulty, cut, down = f"bar {LIGHT.amber}", "bar #757575", f"bar {LIGHT.red}"
+    faulty, cut, down = f"bar {LIGHT.amber}", f"bar {LIGHT.quiet}", f"bar {LIGHT.idle}"
     for verb in ["heal", *LASTING]:
         label, *widgets = run(lambda verb=verb: after(verb))
         page.evaluate("() => document.body.replaceChildren()")
@@ -144,12 +144,12 @@ def test_every_live_plot_shows_a_fault_that_has_lasted(page):
         }
         messages = drawn.pop("live .gk-spacetime")
         if bars == {down}:
-            assert LIGHT.red in messages, "a cross and a dotted line"
+            assert LIGHT.idle in messages, "a cross and a dotted line"
         else:
             assert messages & {faulty, cut, down} == bars, verb
         assert not label or f"a: {label}" in messages, verb
         for plot, painted in drawn.items():
-            assert (LIGHT.none in painted) == bool(bars), (verb, plot)  # the grey bar of a fault that is over
+            assert (LIGHT.amber in painted) == bool(bars), (verb, plot)  # the bar of the fault
 
 
 def test_the_edge_of_the_ring_cuts_no_word(page):

@@ -13,7 +13,7 @@ export class ClusterState {
   constructor(names, { has, places } = { has: [], places: [] }) {
     this.namesLeaders = has.includes("leader"); // whether each peer says whom it follows
     this.peers = new Map(names.map((name, number) => [name, { name, place: places[number] ?? null, faults: {}, lost: new Set() }]));
-    this.health = { level: "starting", head: "", rests: [], leaders: [], signs: {}, removed: [] }; // see groupkit/timeline/pictures/health.py
+    this.health = { level: "starting", head: "", rests: [], present: "", phrases: [], leaders: [], signs: {}, removed: [] }; // see groupkit/timeline/pictures/health.py
     this.clients = new Map(); // number -> its state, see clients.js
     this.links = new Map(); // "a>b" -> {cut, latency, loss, duplicate, reorder}: the directions that were changed
   }

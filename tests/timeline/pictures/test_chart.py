@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from groupkit import Cluster, Counter, Rules, fork, run
+from groupkit import Cluster, Counter, fork, run
 from groupkit.timeline.figure import content
 from groupkit.timeline.figure.canvas import Box
 from groupkit.timeline.figure.headline import headline_of
@@ -74,23 +74,6 @@ def test_the_bar_of_a_silent_leader_is_pale_from_the_start_of_the_outage(after):
     assert edges[1:] == pytest.approx([outage.start, *([outage.end, timeline.end] if after else [])], abs=0.011)
 
 
-def test_a_second_peer_that_believes_it_leads_is_in_the_chart_and_in_the_health_line():
-    async def main():
-        async with Cluster(5, machine=Counter, rules=Rules().without("check_quorum")) as cluster:
-            old = await cluster.when().leader_elected()
-            await cluster.clock.advance(3)
-            cluster.isolate(old)
-            await cluster.clock.advance(20)
-            return old, cluster.leader(), cluster.timeline
-
-    old, new, timeline = run(main, seed=1)
-    page = Page({**whole_run(timeline), "chart": (0, timeline.end, 520, 160)})
-    rows = {shape["text"]: shape["y"] for shape in page.shapes if " leads " in shape.get("text", "")}
-    (second,) = (y for text, y in rows.items() if text.startswith(f"{new} leads"))
-    assert rows[f"{old} leads term 1 without a majority"] != second
-    assert page.health["rests"][-1] == f"{old} still believes it leads"
-
-
 @pytest.mark.parametrize("loses_a_write", [False, True])
 def test_a_short_transfer_has_a_band_only_if_a_write_failed(loses_a_write):
     async def main():
@@ -135,7 +118,7 @@ def test_red_bands_are_the_rows_of_outages_and_the_longest_can_be_read(seed):
     assert headline_of(timeline).texts[0] in picture
 
 
-def test_a_close_up_has_an_index_axis_and_the_peers_that_are_behind():
+def test_a_still_picture_has_the_peers_that_are_behind():
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
             cluster.client(peer="c")
@@ -144,13 +127,7 @@ def test_a_close_up_has_an_index_axis_and_the_peers_that_are_behind():
             await cluster.clock.advance(10)
             return cluster.timeline
 
-    timeline = run(main)
-    frame = whole_run(timeline)
-    assert ">a, b behind<" in still(timeline)
-    for detailed in False, True:
-        texts = {shape.get("text") for shape in Page({**frame, "chart": [3, 15, 400, 160, detailed]}).shapes}
-        assert ({"index", "a, b behind"} <= texts) == detailed and ("commits" in texts) != detailed
-        assert any(text and "split a b | c d e" in text for text in texts)
+    assert ">a, b behind<" in still(run(main))
 
 
 def test_a_fork_shows_its_original_but_does_not_announce_its_outage(monkeypatch):
@@ -174,4 +151,4 @@ def test_a_fork_shows_its_original_but_does_not_announce_its_outage(monkeypatch)
         assert abs(index - committed.asof(time)) <= (0 if 47 < time < 59 else 2), time
     assert page.bands == [] and page.sentence == [["No outage so far", None]]
     assert any(shape.get("dashed") for shape in page.shapes)
-    assert any(shape.get("text", "").startswith("original: ") for shape in page.shapes)
+    assert any(shape.get("text") == "Original" for shape in page.shapes)

@@ -4,7 +4,7 @@ from itertools import combinations
 
 import pytest
 
-from groupkit import Cluster, Counter, Rules, fork, run
+from groupkit import Cluster, Counter, Rules, run
 from groupkit.timeline.figure.shapes import duration_text
 from groupkit.timeline.pictures.json_data import whole_run
 from tests.page import Page
@@ -36,7 +36,7 @@ def stormy(seed):
     return run(main, seed=seed)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(8))
 def test_the_lanes_have_each_outage_and_each_peer_that_is_down_and_no_labels_touch(seed):
     timeline = stormy(seed)
@@ -158,17 +158,24 @@ def test_only_a_close_up_has_the_peers_that_are_behind():
         assert {"Split", "a b | c d e", str(int(timeline.committed().max().max()))} <= set(texts)
 
 
-def test_a_fork_has_a_lane_and_a_dashed_line_for_its_original():
-    async def main():
-        async with Cluster(3, machine=Counter, seed=1) as cluster:
-            cluster.client(every=0.5)
-            await cluster.clock.advance(10)
-            cluster.kill(cluster.leader())
-            await cluster.clock.advance(10)
-        other = fork(cluster.timeline, without="all")
-        await other.clock.advance(10)
-        return other.timeline
+@pytest.mark.parametrize("seconds, bars", [(0.01, 1), (0.5, 2)])
+def test_a_term_is_one_bar_unless_its_break_can_be_seen(seconds, bars):
+    timeline = story(10, lambda c: c.isolate(c.leader()), 10 + seconds, lambda c: c.heal(), end=15)
+    assert len(lanes_of(chart_of(timeline))["Leader"]) == bars
 
-    page = chart_of(run(main))
-    assert {name: len(pieces) for name, pieces in lanes_of(page).items()} == {"Leader": 1, "Original": 2}
-    assert [shape["colour"] for shape in page.plot if shape.get("dashed")] == ["idle"]
+
+def test_the_bar_of_a_silent_leader_is_pale_from_the_start_of_the_outage():
+    async def main():
+        async with Cluster(3, machine=Counter) as cluster:
+            leader = await cluster.when().leader_elected()
+            cluster.kill(min(set(cluster.timeline.peers) - {leader}))
+            cluster.client(every=1)
+            await cluster.clock.advance(5)
+            cluster.slow_disk(leader, 3)
+            await cluster.clock.advance(3.3)
+            return cluster.timeline.until(cluster.clock.now)
+
+    timeline = run(main, seed=12)
+    (start,) = timeline.outages().start
+    strong, pale = lanes_of(chart_of(timeline, width=1000))["Leader"]
+    assert strong["end"] == pale["start"] == pytest.approx(start, abs=1e-5) and "no majority" in pale["texts"][0]

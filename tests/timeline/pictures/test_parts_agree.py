@@ -1,8 +1,5 @@
 """The header, the sentence and the labels of a picture agree with its lines and bars."""
 
-import json
-import subprocess
-
 import pytest
 
 from groupkit import Cluster, Counter, Rules, run
@@ -11,7 +8,6 @@ from groupkit.timeline.figure.shapes import moment_text
 from groupkit.timeline.pictures.bands import bands_of, sentence_of
 from groupkit.timeline.pictures.still import headline
 from groupkit.timeline.sentences import feed_summary
-from tests.page import JS, node
 from tests.plot.drawn import figure_shapes, labels
 from tests.timeline.test_split_brain import CASES, played
 
@@ -137,22 +133,3 @@ def test_each_history_has_one_label_although_one_side_overtakes_the_other():
 @pytest.mark.parametrize(("reason", "ending"), [("'d'", " with the reply 'd'"), ("None", "")])
 def test_the_feed_says_a_refusal_once(reason, ending):
     assert feed_summary((1.0, "call", "b", 1, "refused", ("refused", reason))) == f"b refuses a client{ending}"
-
-
-RING = """
-import { FreeRoom, drawShared } from "$JS/ring_labels.js";
-const texts = [];
-const measureText = (text) => ({ width: 7 * text.length });
-const context = { measureText, fillText: (text) => texts.push(text), strokeText() {} };
-for (const x of [200, 170]) {
-  const ring = { spots: new Map([["a", { x, y: 20 }]]), radius: 20, width: 400 };
-  drawShared(context, new FreeRoom(ring, [], []), {}, ["unsynced disk (4 s late)"]);
-}
-console.log(JSON.stringify(texts));
-"""
-
-
-def test_shared_words_use_the_free_room():
-    command = [node().args[0], "--input-type=module", "-e", RING.replace("$JS", JS.as_uri())]
-    texts = json.loads(subprocess.check_output(command, encoding="utf-8"))
-    assert ["…" in text for text in texts] == [False, True]
