@@ -89,6 +89,8 @@ class StormWarning(RuntimeWarning, GroupkitWarning):
     - Snapshots are checked only if ``machine=`` is a class, or a ``partial`` of one. So do not give a lambda.
     - An attribute that a snapshot forgets, or that all machines share, is not reported if no result depends on it,
       because it could be a cache. Check it with an invariant.
+    - An invariant that is an object, or a method of one, is copied for each run. So it does not see what apps do to the
+      original. Check that object in the function that ``setup`` returns.
     - A killed app runs its ``finally`` blocks, and may release a lock that a real crash would leave taken. Start it
       with ``cleanup=False``.
     - If only a library loops over a set of strings, the report has no hash seed. Set ``PYTHONHASHSEED`` yourself.

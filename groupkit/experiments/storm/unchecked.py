@@ -1,6 +1,6 @@
 """Warnings for a storm (a test with random faults) that has passed, but that a broken system would pass, too.
 
-There are three cases: an invariant cannot fail, requests are never answered, or no client reads what was written.
+The cases: an invariant cannot fail or sees no leader, requests are never answered, or no client reads what was written.
 ``storm`` calls these functions after a run without a failure, and issues their texts as ``StormWarning``. The *plan*
 has the faults and requests of that run, and ``cluster.history()`` has the clients' calls with their answers.
 """
@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from enum import Enum
 from math import inf
 from random import Random
 from typing import TYPE_CHECKING, Any, Final
@@ -17,9 +18,11 @@ from groupkit.check import Linearizable
 from groupkit.check.doubts import kind_of_call, name_of_call, unread_writes
 from groupkit.check.formats.reading import NAMES
 from groupkit.cluster.invariants import checked_invariants, name_of
+from groupkit.cluster.network import protocol_of
 from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.storm.actions import as_actions
 from groupkit.internal.warning_types import StormWarning as StormWarning
+from groupkit.invariants import acts_as_leader, one_leader_a_term
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
@@ -35,6 +38,24 @@ def cannot_fail(checks: Iterable[Any], subject: Any) -> list[str]:
     """Returns a warning for each invariant that seems always to hold. ``subject``: the classes under test."""
     idle = [check for check in checks if not can_fail(check, subject)]
     return [f"{name_of(check)} cannot fail: it must return False or raise" for check in idle]
+
+
+def unread_roles(plan: NodePlan, cluster: Cluster) -> str:
+    """Returns a warning if a peer leads at the end by all signs, but has a role that ``one_leader_a_term`` ignores."""
+    if not any(check is one_leader_a_term for check in plan.invariants):
+        return ""
+    nodes = [node for node in protocol_of(cluster).nodes() if isinstance(getattr(node, "role", None), str | Enum)]
+    if any(map(acts_as_leader, nodes)):
+        return ""
+    for node in nodes:
+        followers = [other for other in nodes if getattr(other, "leader", None) == node.id]
+        has_own_role = all(other is node or other.role != node.role for other in nodes)
+        if has_own_role and len(followers) > 1 and 2 * len(followers) > len(node.peers):
+            return (
+                f"one_leader_a_term saw no leader, though the peers follow {node.id}: call its role 'leader', or set "
+                f"the constant LEADER = {node.role!r} in the class"
+            )
+    return ""
 
 
 def needs_history(checks: Iterable[Any]) -> bool:

@@ -55,13 +55,13 @@ def check_effect(kind, subject, peers):
         faults = repr([row for row in rows if row[1] == "fault"])
         return all(repr(word) in faults for word in EFFECTS[kind].split()), kind in result.plan.kinds
 
-    if kind in LEFT_OUT[subject]:
+    if kind in LEFT_OUT[subject] or peers < FEWEST.get(kind, 2):
         with pytest.warns(StormWarning, match=f"this storm had no faults: '{kind}' cannot be used with"):
             assert effect_and_name(0) == (False, False)
     elif kind in BY_CHANCE:
         assert (True, True) in map(effect_and_name, range(20))
     else:
-        assert effect_and_name(peers) == (peers >= FEWEST.get(kind, 2),) * 2, peers
+        assert effect_and_name(peers) == (True, True), peers
 
 
 @pytest.mark.slow
@@ -80,7 +80,8 @@ def test_a_kind_that_cuts_nothing_is_not_named(kind):
 
 def test_a_storm_over_a_machine_warns_if_no_kind_is_left():
     check_effect("old entries", "machine", 3)
-    assert storm(0, peers=1, seconds=1, faults=["old entries", "partition"], **SUBJECTS["machine"])
+    result = storm(0, peers=2, seconds=1, faults=["old entries", "partition"], **SUBJECTS["machine"])
+    assert "some faults were left out: 'old entries' cannot be used with commands of your own" in str(result)
 
 
 def neighbours(kind, count):

@@ -12,8 +12,7 @@ from groupkit.experiments.storm.actions import StormAction
 from groupkit.experiments.storm.clocks import StormClocks
 from groupkit.experiments.storm.deep.director import Director
 from groupkit.experiments.storm.faults import ALL_KINDS
-from groupkit.experiments.storm.plan import MakeValue, NodePlan, _inspect_nodes, fitting_kinds
-from groupkit.runtime.event_loop.runner import run
+from groupkit.experiments.storm.plan import MakeValue, NodePlan, fitting_kinds, inspect_nodes
 from groupkit.sim.world import Seeds
 
 # None is constant. Messages would then arrive at the same time, and rounding errors would decide their order.
@@ -24,7 +23,7 @@ def deep_plan(
     usual: NodePlan, kinds: Sequence[str], seconds: float | None, requests: MakeValue | None, clocks: StormClocks
 ) -> NodePlan:
     """Returns the plan of a deep storm with the nodes and checks of ``usual``, an ordinary plan of the same seed."""
-    _, _, with_leader = run(lambda: _inspect_nodes(usual.peers, usual.node), seed=0)
+    with_leader = bool(inspect_nodes(usual.peers, usual.node).electing)
     latency = Seeds(usual.seed).stream("deep latency").choice(LATENCIES)
     model = next((check.model for check in usual.invariants if isinstance(check, Linearizable)), None)
     director = Director(
