@@ -54,7 +54,9 @@ def test_a_dashboard_is_used_on_the_full_screen_while_a_cell_awaits(notebook):
     page.wait_for_function(SHARP)
     assert nb.locator(".gk-health p").evaluate(TYPE_SIZE) >= 32
     assert nb.locator(".gk").evaluate(OVERFLOW) == [0, 0]
-    assert nb.locator(".gk-timeline").evaluate("e => e.getBoundingClientRect().bottom") > 1000, "the pane has the whole height"
+    assert nb.locator(".gk-timeline").evaluate("e => e.getBoundingClientRect().bottom") > 1000, (
+        "the pane has the whole height"
+    )
 
     x, y = middle(nb.locator("[data-peer=a]"))
     drag(page, (x - 90, y - 90), (x + 90, y - 90), (x + 90, y + 90), (x - 90, y + 90))

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from groupkit import Timeline, replay
+from groupkit import Cluster, Counter, QueryError, Timeline, replay
 from groupkit.timeline.pictures.json_data import whole_run
 from tests.data.write_corrected import SCRIPTS, facts_of, played
 from tests.helpers import virtual
@@ -35,3 +35,13 @@ async def test_the_same_script_has_another_run_now_and_a_new_format_only_if_it_n
     timeline.save(tmp_path / "run")
     header = json.loads(gzip.decompress((tmp_path / "run").read_bytes()).splitlines()[0])
     assert header["version"] == (10 if script.__name__ in ("late_query", "random_cuts") else 9)
+
+
+@virtual
+async def test_a_query_with_a_timeout_needs_the_new_format_also_at_a_peer_that_is_down(tmp_path):
+    cluster = Cluster(3, machine=Counter, seed=1)
+    cluster.kill("a")
+    with pytest.raises(QueryError):
+        await cluster["a"].group.query(Counter.Value(), timeout=1)
+    cluster.timeline.save(tmp_path / "run")
+    assert json.loads(gzip.decompress((tmp_path / "run").read_bytes()).splitlines()[0])["version"] == 10

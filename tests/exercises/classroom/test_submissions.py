@@ -182,3 +182,11 @@ def test_one_command_grades_a_class_and_nothing_stops_it(tmp_path, monkeypatch, 
     assert "Does your code end the process?" in rows["ends"]["first mistake"]
     assert rows["wrong"]["first mistake"].startswith("a vote: Election Safety does not hold")
     assert "is a PDF" in rows["paper"]["first mistake"]
+
+
+def test_of_two_numbered_uploads_neither_gets_the_plain_name(tmp_path):
+    (tmp_path / "in").mkdir()
+    for number in (1, 2):
+        (tmp_path / "in" / f"leeann_123_456{number}_helper-{number}.py").write_text(f"X = {number}\n", encoding="utf-8")
+    find(tmp_path / "in", tmp_path / "out", "vote", "canvas")
+    assert sorted(path.name for path in (tmp_path / "out").rglob("*.py")) == ["helper-1.py", "helper-2.py"]
