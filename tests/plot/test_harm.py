@@ -122,31 +122,8 @@ def test_a_client_has_a_bar_for_its_whole_wait_if_it_is_stuck_while_the_group_wo
             assert any(bar.start == row.start for bar in stuck)
 
 
-@pytest.mark.sampled(3)
-@pytest.mark.parametrize("seed", range(12))
 @virtual
-async def test_a_dead_peer_is_red_exactly_while_it_stops_the_service(seed):
-    """It does if no majority runs, or during the election that its death as the leader has begun."""
-    luck, size = random.Random(seed), (3, 5)[seed % 2]
-    cluster, _ = await led(size)
-    for _ in range(5):
-        await cluster.clock.advance(luck.choice([0.5, 6]))
-        for peer in luck.sample(list(cluster), 2):
-            (cluster.kill if peer.alive else cluster.restart)(peer.id)
-    await cluster.clock.advance(1)
-    timeline = cluster.timeline
-    down, outages, leaders = timeline.roles().query("role == 'down'"), timeline.outages(), timeline.leadership()
-    for bar in bars_of(timeline, "down"):
-        for time in (bar.start + (bar.end - bar.start) * (part + 0.37) / 20 for part in range(20)):
-            dead = down[(down["start"] < time) & (time < down["end"])]
-            began = outages["start"][(outages["start"] < time) & (time < outages["end"])].tolist()
-            fallen = set(leaders["leader"][leaders["end"] == bar.start]) & set(down["peer"][down["start"] == bar.start])
-            began_it = began == [bar.start] and (not fallen or bool(fallen & set(bar.members)))
-            assert any(start < time < end for start, end in bar.stops) == (2 * len(dead) > size or began_it), bar
-
-
-@virtual
-async def test_one_event_has_one_duration_and_a_harmless_follower_is_not_red():
+async def test_one_event_has_one_duration():
     cluster, leader = await led(5)
     harmless, *rest = others(cluster, leader)
     cluster.client(every=0.2)
@@ -162,10 +139,6 @@ async def test_one_event_has_one_duration_and_a_harmless_follower_is_not_red():
     long = [text for text in texts if re.search(r"\b2\d(\.\d)? s", text)]
     assert len(long) == 2 and long[0].startswith(f"outage {outage.duration:.1f} s")
     assert re.fullmatch(r"(network )?split (.+ \| ){2}.+ for 25 s", long[1])
-    assert [bar.stops for bar in bars_of(cluster.timeline, "down", "fault")] == [
-        (),
-        ((outage.start, outage.start + 25),),
-    ]
 
 
 @virtual
@@ -237,21 +210,3 @@ def test_peers_that_go_down_together_and_restart_apart_have_a_bar_each():
         "b down 3.0 s",
         "d down 8.0 s",
     ]
-
-
-@pytest.mark.parametrize(
-    ("silent", "red"), [("a", ["100 % packet loss at a"]), ("c", ["100 % packet loss at c", "b down"])]
-)
-def test_only_a_total_loss_is_red_like_a_cut(silent, red):
-    async def main():
-        cluster = Cluster(3)
-        await cluster.clock.advance(5)  # a leads
-        cluster.set_loss(0.1)
-        cluster.set_loss(1, peer=silent)
-        await cluster.clock.advance(0.5)
-        if silent == "c":
-            cluster.kill("b")
-        await cluster.clock.advance(1)
-        return content_of(cluster.timeline, 0, cluster.clock.now).faults
-
-    assert [bar.name for bar in run(main, seed=7) if bar.stops] == red

@@ -27,7 +27,6 @@ from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.analysis.faults import added_peers
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.links import Links
-from groupkit.timeline.analysis.majority import best_quorum
 from groupkit.timeline.analysis.past import Past
 from groupkit.timeline.analysis.state import RunState, shown_role
 from groupkit.timeline.analysis.timers import election_time
@@ -169,7 +168,6 @@ class Periods:
         self.leaders: set[str] = set()  # all that have led
         self.terms: set[int] = set()  # all that had a leader
         self.first_served: float | None = None  # when a leader first had a majority
-        self.no_majority: list[Finding] = []  # the periods in which no peer reached a majority
         self.past = past or Past(())
         self.reverts = Reverts(self, election_time(meta))
         self._changed_at: list[float] = []  # the time of each of ``changes``
@@ -190,7 +188,6 @@ class Periods:
         self._bonded = meta.get("quorum") == "bonded"
         self._bar_kinds = {"state", "fault", "voters", "changed", "leave", *(["bond"] if self._bonded else [])}
         self._leader_signs = {LEADERLESS: bars.NO_LEADER}
-        self._judged: tuple[bool, set[str]] | None = None  # (is_served, absent) at the last search for a majority
         self._fault_bars = FaultBars(start, self, meta.get("places", {}))
         self._discards = DiscardMarks(self, election_time(meta))
         self._voters: Sign | None = None  # the mark of the last change of the voters
@@ -214,7 +211,6 @@ class Periods:
         if kind in self._bar_kinds:
             self._state.take(row)
             self._change_leader_bars(row[TIME])
-            self._note_majority(row[TIME], by_role=kind == "state")
             self._fault_bars.change(self._state, self.past.removed, row[TIME], by_fault=kind in ("fault", "changed"))
         if kind in MARKED_KINDS and not is_later_violation:
             self._mark(row)
@@ -257,23 +253,8 @@ class Periods:
                 self._end(BAR, subject, time)
         for subject, sign in self._leader_signs.items():
             self._begin(BAR, subject, time, *sign)
-
-    def _note_majority(self, time: float, by_role: bool) -> None:
-        """Updates ``first_served`` and ``no_majority``. ``by_role``: the row has changed only a peer's role or term."""
-        is_served = any(sign.style == LEADS for sign in self._leader_signs.values())  # a leader has a majority
-        if is_served and self.first_served is None:
-            self.first_served = time
-        absent = {name for name, peer in self._state.peers.items() if peer.role in ("", "down", "observer")}
-        # ``best_quorum`` is slow. Skip it for the many role changes of an election, which cannot change its result.
-        if by_role and (is_served, absent) == self._judged:
-            return
-        self._judged = is_served, absent
-        is_lost = not is_served and not best_quorum(self._state, self._meta).is_majority
-        was_lost = bool(self.no_majority) and self.no_majority[-1].end is None
-        if is_lost and not was_lost:
-            self.no_majority.append(Finding(NO_LEADER, None, time))
-        elif was_lost and not is_lost:
-            self.no_majority[-1].end = time
+            if sign.style == LEADS and self.first_served is None:
+                self.first_served = time
 
     def _mark(self, row: Row) -> None:
         """Adds the mark of a row. The first peers get none, nor do voters that a new leader commits again."""

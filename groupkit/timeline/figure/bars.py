@@ -51,8 +51,8 @@ class Sign(NamedTuple):
 class Bar(NamedTuple):
     """A ``Sign`` from ``start`` to ``end`` (virtual seconds). Its ``subject`` is its kind.
 
-    ``stops`` are the parts of a fault in which it stops the service. It ``lasts`` if nothing has ended it up to the
-    end of the picture. Its ``end`` cannot show that, since a repair may come at that very moment.
+    It ``lasts`` if nothing has ended it up to the end of the picture. Its ``end`` cannot show that, since a repair may
+    come at that very moment.
     """
 
     subject: str
@@ -62,7 +62,6 @@ class Bar(NamedTuple):
     term: int | None
     labels: Sequence[str]
     members: Sequence[str] = ()
-    stops: Sequence[StartAndEnd] = ()
     lasts: bool = False
 
     @property

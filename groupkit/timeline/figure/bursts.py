@@ -61,10 +61,7 @@ def as_one(faults: Sequence[Bar], noun: str) -> Bar:
     """Returns one bar that counts these faults. Peers or links that share a bar have a fault each."""
     members = tuple(member for bar in faults for member in bar.members)
     start, end = min(bar.start for bar in faults), max(bar.end for bar in faults)
-    stops = sorted({stop for bar in faults for stop in bar.stops})
-    return Bar(
-        noun, start, end, FAULT, None, shared_labels(faults, noun), members, stops, any(bar.lasts for bar in faults)
-    )
+    return Bar(noun, start, end, FAULT, None, shared_labels(faults, noun), members, any(bar.lasts for bar in faults))
 
 
 def shared_labels(faults: Sequence[Bar], noun: str) -> list[str]:

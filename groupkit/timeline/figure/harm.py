@@ -1,31 +1,23 @@
-"""Decides which bars of a picture are red or amber, and which is the worst.
+"""Decides which outages and which waits of clients get a bar in pictures, and which harm is the worst.
 
-Red stops the service. Amber is broken, but the group survives it.
-
-- Lost writes and the first violation are red.
-- An outage of the group is red, unless it is a harmless transfer. Its bar is the only one that has its duration.
+- An outage of the group has a bar, unless it is a harmless transfer. No other bar has its duration.
 - A client is marked if it is stuck or its calls fail while the group works. Its bar has its whole *wait*, also the part
   in an outage. After an outage a client needs a moment to find the new leader, so a wait with a rest of less than an
   election timeout gets no bar. Nor does a call that is as slow as the links explain.
-- A fault is red where it stops the service: during the outage that it began by taking the leader or its majority away,
-  and while it is one of the faults that leave no majority at all. The rest of its bar is amber.
 """
 
 from __future__ import annotations
 
 import math
-from bisect import bisect_left, bisect_right
+from bisect import bisect_left
 from collections.abc import Iterator, Sequence
-from operator import attrgetter
 from typing import Final
 
-from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.outages import Outage, client_outages_since, outages_of
-from groupkit.timeline.analysis.periods import Finding, periods_of
+from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.figure.bars import (
     DURATION,
-    LEADS,
     OUTAGE,
     POINTED_END_MARGIN,
     REVERTED,
@@ -33,14 +25,10 @@ from groupkit.timeline.figure.bars import (
     VIOLATION,
     Bar,
     StartAndEnd,
-    leader_of,
 )
-from groupkit.timeline.figure.fault_bars import OF_LINKS
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
-from groupkit.timeline.verbs import DISABLING, word_of
 
-OF_PEERS: Final = frozenset(map(word_of, DISABLING))  # the subjects of the faults that take peers away
 TRIFLE: Final = 0.02  # of the time in a picture: waits that are shorter in all are not worth a lane
 
 
@@ -169,63 +157,3 @@ def _bar(style: str, outage: Outage) -> Bar:
     elif outage.reason in ("start", "earlier"):  # a time without a leader is not why a client stays stuck after it
         explained = []
     return bar._replace(labels=tuple(dict.fromkeys([*explained, *plain])))  # without repetitions
-
-
-def with_stops(run: Recording, faults: Sequence[Bar], leaders: Sequence[Bar]) -> list[Bar]:
-    """Returns the bars of these faults, each with its ``stops``: the periods in which it is red.
-
-    ``leaders`` are the bars of the leaders in that time. A fault is red only while it lasts, and only during an outage:
-
-    1. If it began the outage, it is red for all of that outage.
-    2. Otherwise it is red only while no peer reaches a majority.
-
-    Example: a leads a, b and c. The follower b is down from 10 to 30 s, and a from 20 to 40 s. c is elected at 31 s, so
-    the outage is from 20 to 31 s. By rule 1, the bar of a is red from 20 to 31 s. By rule 2, that of b is red from 20
-    to 30 s. With five peers, a majority would be left, and the bar of b would stay amber.
-    """
-    outages = outages_since(run, min((bar.start for bar in faults), default=run.end))
-    majority_losses = periods_of(run.recorder).no_majority
-    last_led = {bar.end: leader_of(bar) for bar in leaders if bar.style == LEADS}  # time -> who led until then
-    # The times at which a leader itself was killed, frozen or isolated. ``members`` are the peers that a fault hits.
-    leader_hit_at = {bar.start for bar in faults if bar.subject in OF_PEERS and last_led.get(bar.start) in bar.members}
-    found = []
-    for bar in faults:
-        stops: list[StartAndEnd] = []
-        # If a leader and a follower fail at the same moment, only the leader's fault has begun the outage.
-        other_fault_hit_leader = bar.start in leader_hit_at and last_led[bar.start] not in bar.members
-        # The outages that overlap the bar: from the first that ends in or after it, to the last that begins in it.
-        for number in range(bisect_left(outages, bar.start, key=attrgetter("end")), len(outages)):
-            outage = outages[number]
-            if outage.start > bar.end:
-                break
-            if _can_cause(bar):
-                began_outage = abs(bar.start - outage.start) <= SAME and not other_fault_hit_leader
-                red = [(outage.start, outage.end)] if began_outage else _losses_during(outage, majority_losses)
-                stops += _intersections(bar, outage, red)
-        found.append(bar._replace(stops=tuple(stops)))
-    return found
-
-
-def _can_cause(fault: Bar) -> bool:
-    """Whether a fault can be red: it takes peers away, cuts links, or loses all their messages."""
-    return fault.subject in (*OF_PEERS, *OF_LINKS) or (
-        fault.subject == "loss" and "100 % packet loss" in fault.labels[0]
-    )
-
-
-def _losses_during(outage: Outage, majority_losses: Sequence[Finding]) -> list[StartAndEnd]:
-    """Returns the losses of the majority that began during an outage."""
-    first = bisect_left(majority_losses, outage.start - SAME, key=attrgetter("start"))
-    last = bisect_right(majority_losses, outage.end, key=attrgetter("start"))
-    return [(loss.start, outage.end if loss.end is None else loss.end) for loss in majority_losses[first:last]]
-
-
-def _intersections(bar: Bar, outage: Outage, periods: Sequence[StartAndEnd]) -> Iterator[StartAndEnd]:
-    """Yields the parts of the ``periods`` that lie in the bar and in the outage."""
-    first, last = max(bar.start, outage.start), min(bar.end, outage.end)
-    for start, end in periods:
-        start, end = max(start, first), min(end, last)
-        has_just_begun = outage.open and start == end == outage.end  # at the last moment of the run: no length yet
-        is_instant = start == end == bar.start == bar.end == outage.start  # a leader that restarts at once
-        if start < end or has_just_begun or is_instant:
-            yield start, end

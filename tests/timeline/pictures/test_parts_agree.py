@@ -4,6 +4,7 @@ import pytest
 
 from groupkit import Cluster, Counter, Rules, run
 from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.figure.headline import headline_of
 from groupkit.timeline.figure.shapes import moment_text
 from groupkit.timeline.pictures.bands import bands_of, sentence_of
 from groupkit.timeline.pictures.still import headline
@@ -36,20 +37,7 @@ def test_the_sentence_has_one_time_at_which_a_bar_of_lost_writes_ends(kind, seed
     endings = [f" at {moment_text(bar.end)}" for bar in content.writes]
     endings += [f" by {bar.end:.1f} s" for bar in content.drawn_writes()]
     assert sorted(bar.end for bar in content.drawn_writes()) == sorted(fall.time for fall in content.commits.falls)
-    assert content.loss.lead.endswith(tuple(endings))
-
-
-@pytest.mark.parametrize("leads", [True, False])
-def test_a_restart_at_once_is_red_if_it_hits_the_leader(leads):
-    async def scenario(cluster):
-        await cluster.clock.advance(5)
-        peer = next(peer for peer in cluster if (peer.id == cluster.leader()) == leads)
-        cluster.kill(peer)
-        cluster.restart(peer)
-        await cluster.clock.advance(5)
-
-    (bar,) = content_of(recorded(scenario, 3, 1), 0, 10).faults
-    assert list(bar.stops) == [(5, 5)] * leads
+    assert headline_of(timeline).texts[0].endswith(tuple(endings))
 
 
 @pytest.mark.parametrize(("seconds", "bars"), [(0.02, 0), (0.5, 1)])
