@@ -78,7 +78,7 @@ class Ledger:
 
     def close(self):
         self.end, self.timeline = self.cluster.clock.now, self.cluster.timeline.until(self.cluster.clock.now)
-        self.answers = [(call.ret, call.client) for call in self.cluster.history() if call.ret is not None]
+        self.answers = [call for call in self.cluster.history() if call.ret is not None]
         return self
 
     def at(self, time):
@@ -97,7 +97,7 @@ class Ledger:
         """Returns (start, end) of each time from a client's call to its next success. An end may be inf."""
         waits = []
         for client, start in self.clients:
-            for time in sorted(time for time, name in self.answers if name == client):
+            for time in sorted(call.ret for call in self.answers if call.client == client):
                 waits.append((start, time))
                 start = time + PAUSE
             waits.append((start, float("inf")))
@@ -119,7 +119,7 @@ def make_fault(cluster, kind, random):
         faults = [
             lambda: cluster.kill(peer),
             lambda: cluster.kill(leader),
-            lambda: cluster.kill(*(next(own for own in PLACES.values() if leader in own))),
+            lambda: cluster.kill(*(name for own in PLACES.values() if leader in own for name in own if name in names)),
             lambda: cluster[peer].alive and cluster.freeze(peer),
             lambda: cluster.isolate(peer),
             lambda: cluster.partition({peer, other}),

@@ -12,6 +12,7 @@ from groupkit.timeline.figure import findings
 from groupkit.timeline.figure.content import content_of
 from groupkit.timeline.figure.headline import NUMBERS, SAFE, headline_of
 from tests.helpers import others, virtual
+from tests.timeline.conftest import Story
 from tests.timeline.headline_ledger import KINDS, PLACES, ledger_of
 from tests.timeline.lossy_runs import CAUSES, CommitsAlone, lossy_run
 
@@ -94,7 +95,7 @@ class Reader:
         return rounds_to(text, start) or (or_earlier and self.known_from and start < float(text.split()[0]))
 
     def is_idle(self, first, last):
-        return not any(first + self.election / 2 < time < last for time, _ in self.ledger.answers)
+        return not any(first < call.call and call.ret < last for call in self.ledger.answers)
 
     def out_since(self, text, or_earlier):
         first, last = self.outages[-1]
@@ -377,3 +378,25 @@ async def test_a_live_update_reads_only_the_newest_faults(monkeypatch):
         monkeypatch.setattr(findings, "_slowdown", lambda run, bar, *_: read.append(bar))
         assert headline_of(cluster.timeline) == before and before.texts[0] == "No outage, despite crashes"
         assert 0 < len(read) <= 3
+
+
+@virtual
+async def test_two_histories_are_a_split_brain_before_a_write_is_lost():
+    async with Cluster(5, machine=Counter, quorum="bonded", seed=17) as cluster:
+        await cluster.clock.advance(4)
+        cluster.client(every=1, peer="a")
+        cluster.client(every=1, peer="e")
+        cluster.partition({"a", "b"})
+        await cluster.clock.advance(12)
+        one, other = (name for name, peer in cluster.status().peers.items() if peer.role == "leader")
+        headline = headline_of(cluster.timeline)
+    assert headline.texts[0] == f"Split brain: {one} and {other} have committed different histories"
+    assert not headline.safe and headline.protocol == "Raft with bonded quorum, 5 peers"
+
+
+def test_a_violation_names_its_property_and_is_remembered_by_later_windows():
+    story = Story().everybody(1, "a").at(5)
+    timeline = story.row("violation", None, "Election Safety", "why", ("a", "b"), 0, 1).at(9).timeline
+    assert headline_of(timeline).texts[0] == "Election Safety was violated at 5.0 s"
+    assert headline_of(timeline, 6, 9).cause == "Before this: Election Safety was violated at 5.0 s."
+    assert headline_of(timeline, 0, 4)[:3] == ("none", ["No outage from 0.0 s to 4.0 s"], "")

@@ -95,6 +95,7 @@ class Attempts:
         self._open_periods: dict[_Client, StuckPeriod] = {}  # at most one for each client
         self.outages: list[StuckPeriod] = []  # a period is added at the moment at which it becomes an outage
         self.successes: list[float] = []  # the time of each
+        self._called: list[float] = []  # when the call of each of the ``successes`` began
         self._waited = [0.0]  # seconds: the sum of the periods that the first so many ``successes`` have ended
         self._longest_usual = 0.0  # seconds: the longest period that was no outage
         self._closed: list[tuple[float, StuckPeriod]] = []  # each outage that is over, with the time when that was seen
@@ -156,6 +157,11 @@ class Attempts:
             return now - period.start <= period.allowed
         return period.end - period.start <= max(period.allowed, min(self._longest_usual, self._pause))
 
+    def has_served(self, start: float, end: float) -> bool:
+        """Whether a call has begun after ``start``, and succeeded before ``end``."""
+        numbers = range(bisect_right(self.successes, start), bisect_left(self.successes, end))
+        return any(self._called[number] > start for number in numbers)
+
     def seconds_waited(self, start: float, end: float) -> float:
         """Returns how long clients have waited in all for their successes after ``start`` and up to ``end``."""
         return self._waited[bisect_right(self.successes, end)] - self._waited[bisect_right(self.successes, start)]
@@ -186,6 +192,7 @@ class Attempts:
         if client is None:  # such as an answer after the timeout
             return
         self.reach(time)
+        self._called.append(client.calls[call])
         while call in client.calls:  # rule 2: close this call and all older ones
             oldest, _ = client.calls.popitem(last=False)
             del self._owners[oldest]

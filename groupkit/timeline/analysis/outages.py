@@ -17,7 +17,7 @@ is to find the cause of each client's outage, in three steps:
 from __future__ import annotations
 
 import math
-from bisect import bisect_left, bisect_right
+from bisect import bisect_left
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -58,7 +58,7 @@ class Outage(NamedTuple):
     false if the calls of the client fail at once. ``idle_since`` is the time of its last failure, while it is open and
     no call waits. ``is_harmless``: it is a short transfer of the leadership during which no write has failed.
     ``splits`` has the sides of each partition that ``why`` may name. ``is_usual`` is as in ``Attempts``.
-    ``trigger`` is None if other faults share the blame. ``has_served``: calls have succeeded in the group's outage.
+    ``trigger`` is None if other faults share the blame. ``has_served``: a call began and succeeded within it.
     ``is_partial``: it may have begun before the first row that is left of the run.
     """
 
@@ -323,9 +323,7 @@ class Outages:
             hit = bisect_left(self._failures, outage.start)
             has_failed = hit < len(self._failures) and self._failures[hit] <= outage.end + self._election_time
             outage = outage._replace(is_harmless=not has_failed)
-        # Answers that were on their way when it began do not count.
-        successes, settled = self.attempts.successes, outage.start + self._election_time / 2
-        has_served = bisect_right(successes, settled) < bisect_left(successes, outage.end + outage.open)
+        has_served = self.attempts.has_served(outage.start, outage.end)
         is_partial = 0 < self._start == period.start
         outage = outage._replace(trigger=self._trigger(period), has_served=has_served, is_partial=is_partial)
         return self._with_cause(outage, period.cause, period.first_faults, period.last_faults)

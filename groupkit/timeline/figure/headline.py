@@ -2,7 +2,9 @@
 
 A headline is a claim, so it says only what the recorded rows show:
 
-- A fault "stopped" the cluster only if it alone began the outage, and no call succeeded in it. A slowdown is "during".
+- A fault "stopped" the cluster only if it alone began the outage. A slowdown is only "during" its fault.
+- A user's protocol may work without a majority. If it served a call in an outage, or has no commits that could stop,
+  the headline says only that no leader had a majority.
 - "No acknowledged write was lost" needs acknowledged writes whose loss would have been seen.
 - An outage or a wait that reaches into a window of time counts with its whole length, as in its label.
 - What is not over says since when it lasts. That stays true between two updates of a live picture.
@@ -23,7 +25,7 @@ from groupkit.timeline.analysis.periods import ABSENT, periods_of
 from groupkit.timeline.analysis.periods import DOWN as PEER_DOWN
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.figure.bars import DOWN, FAULT, LEADS, MINORITY, leader_of
+from groupkit.timeline.figure.bars import DOWN, FAULT, LEADS, MINORITY, Bar, leader_of
 from groupkit.timeline.figure.content import arrow_time, losses_between
 from groupkit.timeline.figure.findings import Findings, Rate, Slowdown, bars_between, findings_of
 from groupkit.timeline.figure.harm import client_word, outages_since
@@ -47,7 +49,7 @@ NOUNS: Final = {  # by the subject of a fault's bar: one of them, and several
     "unsynced disk": ("an unsynced disk", "unsynced disks"),
     "fail disk": ("a failing disk", "failing disks"),
     "loss": ("packet loss",) * 2,
-    "latency": ("changed latency",) * 2,
+    "latency": ("a change of latency",) * 2,
     "duplicate": ("duplication of messages",) * 2,
     "reorder": ("reordering of messages",) * 2,
     "drops": ("a rule that drops messages", "rules that drop messages"),
@@ -101,7 +103,7 @@ def headline_of(
     headline = (
         _harm(run, start if start > run.start else -math.inf, end)  # an excerpt knows the harm before its first row
         or _split_brain(run, end)
-        or _lasting_outage(outages, totals)
+        or _lasting_outage(run, outages, totals)
         or _past_outages(run, totals, found.wait)
         or _slowdown(run, found.slowdown)
         or _stuck(run, found.wait)
@@ -177,7 +179,7 @@ def _past_outages(run: Recording, totals: Totals, wait: Outage | None) -> Headli
     count = NUMBERS.get(totals.number, f"{totals.number:,}")
     texts = [f"An outage of {length}" if is_one else f"{count} outages, {length}"]
     cause = _beginning(longest, "It" if is_one else "The longest")
-    if totals.has_served:  # as under a protocol that needs no majority
+    if totals.has_served or not _has_commits(run):
         texts.insert(0, f"No leader had a majority for {length}")
     elif culprit := _culprit(run, totals.triggers, "" if is_one else count):
         texts.insert(0, f"{culprit} stopped the cluster for {length}")
@@ -193,19 +195,23 @@ def _past_outages(run: Recording, totals: Totals, wait: Outage | None) -> Headli
     return Headline("outage", texts, cause, longest.start)
 
 
-def _lasting_outage(outages: Sequence[Outage], earlier: Totals) -> Headline | None:
+def _lasting_outage(run: Recording, outages: Sequence[Outage], earlier: Totals) -> Headline | None:
     """The last of the ``outages``, if it is not over at the end of the run."""
     if not outages or not outages[-1].open or outages[-1].is_harmless:
         return None
     outage = outages[-1]
     since = f"since {moment_text(outage.start)}{' or earlier' * outage.is_partial}"
     texts = [f"The cluster has been out of service {since}", f"No service {since}"]
-    if outage.has_served:
+    if outage.has_served or not _has_commits(run):
         texts = [f"No leader has had a majority {since}", f"No majority {since}"]
     cause = _beginning(outage, "It")
     if earlier.number:
         cause = _sentences(cause, f"Before it: {counted(earlier.number, 'outage', ',')}, {_total_length(earlier)}")
     return Headline("outage", texts, cause, outage.start, lasts=True)
+
+
+def _has_commits(run: Recording) -> bool:
+    return "committed" in attributes_of(run.recorder)
 
 
 def _total_length(totals: Totals) -> str:
@@ -250,7 +256,7 @@ def _slowdown(run: Recording, slowdown: Slowdown | None) -> Headline | None:
     text = f"Commits fell from {usual.number} to {slow.text}"
     word = "during" if fault.subject in (DOWN, "split", "loss") else "with"
     texts = [f"{text} {word} {_noun(fault.subject, len(fault.members))}"]
-    if fault.subject in ("loss", "latency") and ":" not in fault.name:  # a list of links would not fit the sentence
+    if _is_setting(fault):
         texts.insert(0, f"{text} during {fault.name}")
         value, _, peer = fault.name.partition(" at ")
         if peer and peer == leader:
@@ -284,7 +290,7 @@ def _calm(run: Recording, start: float, end: float, found: Findings, is_live: bo
     if is_live:
         window = f" since {moment_text(start)}" if start else " so far"
     line = present_of(run.recorder).group
-    commits = line.at(end) - line.at(start) if "committed" in attributes_of(run.recorder) and not is_live else 0
+    commits = line.at(end) - line.at(start) if _has_commits(run) and not is_live else 0
     if not needs_leader(run):
         text = (counted(commits, "commit", ",") if commits > 0 else "The run") + (
             window or f" until {moment_text(end)}"
@@ -314,18 +320,17 @@ def _ending(run: Recording, end: float, peers: int, down: int) -> str:
         names = leaders or former
         leads = f"{named_peers(names)} {'lead' if len(names) > 1 else 'leads'}" if names else "nobody leads"
         parts.append(f"{leads} without a majority" if former and not leaders else leads)
-    if down in (0, peers):
-        parts.append(f"{'all are' if peers > 1 else 'its peer is'} {'down' if down else 'up'}")
+    if down in (0, peers) and peers > 1:
+        parts.append("all are down" if down else "all are up")
     else:
         parts.append(f"{peers - down} of {peers} {'is' if peers - down == 1 else 'are'} up")
     text = f"{'At the end' if end >= run.end else f'At {moment_text(end)}'}, {' and '.join(parts)}"
-    lasting: Counter[str] = Counter()
-    for bar in bars_between(run, end, end, FAULT):
-        if bar.lasts:
-            lasting[bar.subject] += len(bar.members)
-    if faults := _kinds(lasting):
-        is_one = faults == _noun(next(iter(lasting)), 1)
-        text += f", but {faults} {'remains' if is_one else 'remain'}"
+    lasting = [bar for bar in bars_between(run, end, end, FAULT) if bar.lasts]
+    counts = Counter(bar.subject for bar in lasting for _ in bar.members)
+    if len(lasting) == 1 and _is_setting(lasting[0]):
+        text += f", but {lasting[0].name} remains"
+    elif faults := _kinds(counts):
+        text += f", but {faults} {'remains' if faults == _noun(lasting[0].subject, 1) else 'remain'}"
     if diverged := _diverged(run, end):
         text += f"; {named_peers(diverged)} {'hold' if len(diverged) > 1 else 'holds'} another history"
     return text
@@ -339,6 +344,11 @@ def _diverged(run: Recording, time: float) -> set[str]:
     """Returns the peers that hold another history than the group at ``time``."""
     branches = present_of(run.recorder).branches.between(time, time) if has_diverged(run.recorder) else []
     return {peer for branch in branches for peer in branch.peers_at(time)}
+
+
+def _is_setting(fault: Bar) -> bool:
+    """Whether its name fits a sentence, as "40 % packet loss" does. That of single links begins with "a–b:"."""
+    return fault.subject in ("loss", "latency") and ":" not in fault.name
 
 
 def _kinds(counts: Mapping[str, int]) -> str:
