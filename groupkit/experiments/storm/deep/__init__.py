@@ -20,6 +20,7 @@ which is played, shrunk and printed like any other.
 - ``strikes.py``: the faults with which a round begins.
 - ``steps.py``: what the director sees of the run.
 - ``time_scale.py``: learns how long the protocol needs for a failover.
+- ``budget.py``: how many rounds there are.
 - ``workload.py``: picks reads and writes among the user's requests.
 - ``simpler.py``: fewer and simpler rounds, the first stage of shrinking.
 """

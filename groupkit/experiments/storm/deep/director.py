@@ -12,6 +12,7 @@ small shifts that shrinking causes.
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import AsyncGenerator, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
 from random import Random
@@ -19,6 +20,7 @@ from typing import TYPE_CHECKING, Final
 
 from groupkit.cluster.network import nodes_of, run_of
 from groupkit.experiments.storm.actions import Call, NewestMessage, RawAction, StormAction, in_time_order
+from groupkit.experiments.storm.deep.budget import is_spent
 from groupkit.experiments.storm.deep.rounds import Round, draw_rounds
 from groupkit.experiments.storm.deep.steps import Step, StepWatcher
 from groupkit.experiments.storm.deep.strikes import Strikes
@@ -32,15 +34,13 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.plan import MakeValue
     from groupkit.runtime.futures import Wait
 
-MOST_ROUNDS: Final = 25
-FEWEST_ROUNDS: Final = 8  # unless the protocol stops answering, or the history gets too hard to check
-MOST_EVENTS: Final = 6000  # after so many, no further round begins
 ROUND_SCALES: Final = 4  # a round waits for answers for so many times the time scale
 LEARNING_SECONDS: Final = 30.0  # it waits so long while the time scale is learned,
 LEARNING_EVENTS: Final = 1500  # unless that takes so many events
 MOST_SILENT_ROUNDS: Final = 3  # in a row without an answer; then the storm ends
-MOST_LATE_MESSAGES: Final = 15  # in a round: a copy may cause further messages, which are copied in turn
-READ_SHARE: Final = 0.25  # of the requests for which no tactic asks for a read
+MOST_LATE_MESSAGES: Final = 4  # of one kind in a round: a copy may cause further messages, which are copied in turn
+LITTLE_ROOM: Final = 10  # for writes without an answer, see ``Workload.room``
+READ_SHARE: Final = 0.3  # of the requests for which no tactic asks for a read
 FOLLOW_SHARE: Final = 0.6  # of the answers, see ``Round.follows``
 STEP_SHARE: Final = 0.2  # of the new steps end a round with ``end="step"``
 
@@ -83,6 +83,20 @@ class Director:
             watcher.stop()
 
 
+@dataclass
+class _Progress:
+    """How far one round has come. Times are virtual seconds."""
+
+    began: float
+    events_before: int  # of the run, when the round began
+    next_poll: float
+    deadline: float = 0.0
+    is_timed: bool = False  # it lasts until the deadline, however many answers come
+    has_ended: bool = False  # before the deadline, by a step
+    answers: int = 0  # from outside the victim's side
+    late: Counter[str] = field(default_factory=Counter)  # the messages that were made late, by kind
+
+
 class _Run:
     """The state of a ``Director`` in one run."""
 
@@ -101,6 +115,7 @@ class _Run:
             self._workload = Workload(director.requests, director.model, random, history, director.timestamps)
             self._takers = nodes.client_peers(None)
 
+        self._tactics, self._random, self._round = Round(0), Random(0), _Progress(0.0, 0, 0.0)  # see ``begin``
         self._planned: list[RawAction] = []  # faults, each with its time
         self._asked: list[tuple[str, bool]] = []  # requests that are due: the peer, and whether to read
         self._sleep: Wait[None] | None = None
@@ -110,30 +125,32 @@ class _Run:
         self._key: Hashable = None if self._workload is None else self._workload.written  # that the majority writes
         self._side_keys: dict[str, Hashable] = {}  # the key that each peer on the victim's side writes
         self._has_clients = bool(self._takers)  # also true once the protocol's own clients have got an answer
+        self._forwards = False  # whether a peer was seen to forward a request
         self._silent_rounds = 0
+        self._actions = self._timer_messages = 0  # for ``is_spent``
 
     # -- rounds
 
     def rounds(self) -> Iterator[Round]:
         """Yields the rounds, as long as another one is worth its time."""
-        director = self._director
+        director, is_full = self._director, False
         for count, tactics in enumerate(director.rounds or draw_rounds(Seeds(director.seed).stream("deep"))):
-            if self._next_time() >= self._last_time or self._room() <= 0:
+            # Writes that are on their way take room, too. So one round with only reads shows whether it is used up.
+            was_full, is_full = is_full, self._room() <= 0
+            if self._next_time() >= self._last_time or (was_full and is_full):
                 return
-            is_long = count >= MOST_ROUNDS or (count >= FEWEST_ROUNDS and self._world.events > MOST_EVENTS)
+            is_long = is_spent(count, self._world.now, self._world.events, self._actions, self._timer_messages)
             if director.seconds is None and (is_long or self._silent_rounds >= MOST_SILENT_ROUNDS):
                 return
             yield tactics
 
     def begin(self, tactics: Round, with_faults: bool) -> None:
         """Plans the faults and the burst with which a round with these ``tactics`` begins."""
-        self._round, self._random = tactics, Random(tactics.seed)
         if self.scale.learning:
             self.scale.note_timers(self._hosts.values())
         now, scale = self._next_time(), self.scale.seconds
-        self._began, self._events_before, self._next_poll = now, self._world.events, now
-        self._answers, self._has_ended = 0, False
-        self._late_left = MOST_LATE_MESSAGES if tactics.late_messages else 0
+        self._tactics, self._random = tactics, Random(tactics.seed)
+        self._round = _Progress(began=now, events_before=self._world.events, next_poll=now)
         if self._silent_rounds or not with_faults:  # without faults, a protocol that was stuck can go on
             self._planned += [(now, *call) for call in self.strikes.repair()]
         else:
@@ -142,22 +159,24 @@ class _Run:
         if self.strikes.side:
             burst = min(tactics.burst, self._room() // 4)
             self._asked += [(self.strikes.side[0], False)] * burst
-        self._is_timed = not self._silent_rounds and (tactics.end == "time" or not self._has_clients)
-        if self._is_timed:
-            self._deadline = now + scale * self._random.uniform(0, 3)
+        self._round.is_timed = not self._silent_rounds and (
+            tactics.end == "time" or self.strikes.is_partial or not self._has_clients
+        )
+        if self._round.is_timed:
+            self._round.deadline = now + scale * self._random.uniform(0, 3)
         else:
-            self._deadline = now + scale * ROUND_SCALES
+            self._round.deadline = now + scale * ROUND_SCALES
 
     def round_is_over(self) -> bool:
         """Whether the present round has ended. If so, notes whether it was silent."""
         now = self._world.now
         if self._next_time() >= self._last_time:
             return True
-        if self._planned or (self._asked and not self._has_ended):
+        if self._planned or (self._asked and not self._round.has_ended):
             return False
-        if not self._has_ended and (now < self._deadline or self._waits_to_learn()):
+        if not self._round.has_ended and (now < self._round.deadline or self._waits_to_learn()):
             return False
-        is_silent = not (self._has_ended or self._answers or self._is_timed)
+        is_silent = not (self._round.has_ended or self._round.answers or self._round.is_timed)
         if is_silent and self.scale.learning:
             self.scale.note_wait(None)
         self._silent_rounds = self._silent_rounds + 1 if is_silent else 0
@@ -165,10 +184,10 @@ class _Run:
 
     def _waits_to_learn(self) -> bool:
         """Whether the round goes on after its deadline, since a failover may take longer than it seemed."""
-        if not self.scale.learning or self._answers or self._is_timed:
+        if not self.scale.learning or self._round.answers or self._round.is_timed:
             return False
-        events = self._world.events - self._events_before
-        return self._world.now < self._began + LEARNING_SECONDS and events < LEARNING_EVENTS
+        events = self._world.events - self._round.events_before
+        return self._world.now < self._round.began + LEARNING_SECONDS and events < LEARNING_EVENTS
 
     def _separate_keys(self) -> None:
         """Lets the two sides write different keys.
@@ -185,9 +204,9 @@ class _Run:
 
     async def next_actions(self) -> Sequence[StormAction]:
         """Sleeps until something is due, and returns the actions of that moment."""
-        due = min([self._next_poll, self._last_time, *[time for time, *_ in self._planned]])
-        if self._deadline > self._world.now:
-            due = min(due, self._deadline)
+        due = min([self._round.next_poll, self._last_time, *[time for time, *_ in self._planned]])
+        if self._round.deadline > self._world.now:
+            due = min(due, self._round.deadline)
         if not self._asked and due > self._next_time():
             self._sleep = self._clock.sleep(due - self._world.now)
             await self._sleep
@@ -195,7 +214,7 @@ class _Run:
         now = self._next_time()
         if now >= self._last_time:
             return ()
-        if now >= self._next_poll:
+        if now >= self._round.next_poll:
             self._poll(now)
         actions = [(now, *call) for time, *call in in_time_order(self._planned) if time <= now]
         self._planned = [action for action in self._planned if action[0] > now]
@@ -203,8 +222,9 @@ class _Run:
         actions += [
             (now, "request", peer, self._request(peer, reads, now)) for peer, reads in asked if peer in self._takers
         ]
-        if not actions and not self._has_ended:
+        if not actions and not self._round.has_ended:
             await self._clock.advance(now - self._world.now)
+        self._actions += len(actions)
         return in_time_order(actions)
 
     def _next_time(self) -> float:
@@ -214,21 +234,25 @@ class _Run:
     def _poll(self, now: float) -> None:
         """Asks the peers now and then, since only a request shows that one of them serves again."""
         rest = [peer for peer in self._takers if peer not in self.strikes.side] or self._takers
-        if self.scale.learning and not self._answers:  # the wait is measured, so ask all peers, and often at first
-            self._next_poll = now + 4 * self._latency + (now - self._began) / 2
+        if (
+            self.scale.learning and not self._round.answers
+        ):  # the wait is measured, so ask all peers, and often at first
+            self._round.next_poll = now + 4 * self._latency + (now - self._round.began) / 2
             self._asked += [(peer, True) for peer in rest]
         else:
-            self._next_poll = now + self.scale.seconds * self._random.random()
+            self._round.next_poll = now + self.scale.seconds * self._random.random()
             if rest:
                 self._ask(self._random.choice(rest))
 
     def _ask(self, peer: str) -> None:
-        self._asked.append((peer, self._answers < self._round.reads or self._random.random() < READ_SHARE))
+        reads = self._round.answers < self._tactics.reads or self._random.random() < READ_SHARE
+        # Before the first answer, a write is likely to stay open.
+        self._asked.append((peer, reads or (not self._round.answers and self._room() < LITTLE_ROOM)))
 
     def _request(self, peer: str, reads: bool, now: float) -> object:
         """Returns a write of the key of this peer's side, or a read of what was written last or is written next."""
         assert self._workload is not None
-        if reads or self._room() <= 0:
+        if self._room() <= 0 or reads:
             key = self._random.choice((self._workload.written, self._workload.written, self._key))
             return self._workload.request(now, True, key)
         return self._workload.request(now, False, self._side_keys.get(peer, self._key))
@@ -244,16 +268,20 @@ class _Run:
 
     def on_step(self, step: Step) -> None:
         """Plans what the tactics of the round do after this step, and wakes the director for it."""
-        if self._has_ended:
+        if step.cause == "timer":
+            self._timer_messages += len(step.sent)
+        elif step.cause == "client_request":
+            self._forwards = True
+        if self._round.has_ended:
             return
         planned = len(self._planned)
         if step.answered:
             self._on_answer(step)
         elif self._is_new(step) and step.peer not in self.strikes.side:
             self._on_new_step(step)
-        if self._late_left and not self._has_ended:
+        if self._tactics.late_messages and not self._round.has_ended:
             self._make_late(step)
-        if self._sleep is not None and (self._has_ended or self._asked or len(self._planned) > planned):
+        if self._sleep is not None and (self._round.has_ended or self._asked or len(self._planned) > planned):
             self._sleep.resolve(None)
 
     def _is_new(self, step: Step) -> bool:
@@ -264,9 +292,8 @@ class _Run:
         return now - before > self.scale.seconds and step.cause not in ("", "client_request")
 
     def _on_answer(self, step: Step) -> None:
-        tactics, side = self._round, self.strikes.side
+        tactics, side = self._tactics, self.strikes.side
         self._has_clients = True
-        self._room()
         if tactics.follows and self._takers and self._random.random() < FOLLOW_SHARE:
             peer = self._random.choice([*side, *self._takers])
             if peer in side:
@@ -275,27 +302,29 @@ class _Run:
                 self._ask(peer)
         if step.peer in side:
             return
-        if self.scale.learning and not self._answers:
+        if self.scale.learning and not self._round.answers:
             self.scale.note_timers(self._hosts.values())
-            self.scale.note_wait(self._world.now - self._began)
-        self._answers, self._last = self._answers + 1, step
-        if self._is_timed:
+            self.scale.note_wait(self._world.now - self._round.began)
+        self._round.answers, self._last = self._round.answers + 1, step
+        if self._round.is_timed:
             return
-        if self._answers >= tactics.reads + tactics.more_answers:
-            self._has_ended = True
+        if self._round.answers >= tactics.reads + tactics.more_answers:
+            self._round.has_ended = True
+        elif self._forwards and not side and self._takers:  # a forwarded request can be late, too
+            self._ask(self._random.choice(self._takers))
         else:
             self._ask(step.peer)
 
     def _on_new_step(self, step: Step) -> None:
-        end = self._round.end
+        end = self._tactics.end
         if step.is_broadcast:
-            if not self._answers:
+            if not self._round.answers:
                 self._last = step
-            if self._round.greets:
+            if self._tactics.greets:
                 self._ask(step.peer)
         at_broadcast = end == "broadcast" and step.is_broadcast and step.cause != "timer"
         if at_broadcast or (end == "step" and self._random.random() < STEP_SHARE):
-            self._last, self._has_ended = step, True
+            self._last, self._round.has_ended = step, True
 
     def _make_late(self, step: Step) -> None:
         """Delays or repeats some of the messages of ``step``, by anything from one latency to several failovers.
@@ -308,8 +337,8 @@ class _Run:
                 self._late_kinds[kind] = self._draw_lateness(kind)
             share, verb = self._late_kinds[kind]
             is_cut = (step.peer in self.strikes.side) != (receiver in self.strikes.side)
-            if self._late_left and not is_cut and random.random() < share:
-                self._late_left -= 1
+            if self._round.late[kind] < MOST_LATE_MESSAGES and not is_cut and random.random() < share:
+                self._round.late[kind] += 1
                 longest = ROUND_SCALES * self.scale.seconds
                 seconds = self._latency * (longest / self._latency) ** (random.random() ** random.choice((1, 0.3)))
                 call: Call = verb, NewestMessage(step.peer, receiver, kind), round(seconds, 3)
@@ -319,6 +348,6 @@ class _Run:
     def _draw_lateness(self, kind: str) -> tuple[float, str]:
         """Returns which share of the messages of this kind is hit, and by which verb. A late copy is reordered, too."""
         random, allowed = Seeds(self._director.seed).stream(f"late {kind}"), self.strikes.kinds
-        share = random.choice((0, 0, 0.1, 0.3, 0.6)) if "reorder" in allowed else 0
+        share = random.choice((0, 0.1, 0.3, 0.8)) if "reorder" in allowed else 0
         repeats = "duplicate" in allowed and random.random() < 2 / 3
         return share, "duplicate_message" if repeats else "delay_message"

@@ -22,8 +22,10 @@ class Round:
     # -- The fault
 
     # How the victim is cut off. A "partition" also loses its messages that are on their way. With "silence" only some
-    # of these are lost or late, so that a decision can reach a part of the peers. Also "crash" and "freeze". "ordinary"
-    # is any fault of an ordinary storm, at any peer.
+    # of these are lost or late, so that a decision can reach a part of the peers. With "bridge" it still reaches some
+    # peers, which then hear two leaders. Also "crash" and "freeze". "ordinary" is any fault of an ordinary storm, at
+    # any peer. With "none", the last victim is back, and the leader stays for many requests. Only then can a late copy
+    # of a request undo a later one.
     fault: str = "partition"
     # The last victim is cut off again, so it falls behind by several leaderships.
     same_victim: bool = False
@@ -62,8 +64,8 @@ def draw_rounds(random: Random) -> Iterator[Round]:
     """Yields the rounds of one storm, without end."""
     # The mix of this storm. A share is the probability that a round uses the tactic.
     usual_fault = random.choice(("partition", "silence"))
-    other_fault = random.choice(("partition", "silence", "crash", "freeze", "ordinary", "ordinary"))
-    other_fault_share = random.choice((0, 0.3))
+    other_fault = random.choice(("bridge", "crash", "freeze", "ordinary", "ordinary", "none", "none"))
+    other_fault_share = random.choice((0, 0.3, 0.3, 0.7))
     same_victim_share = random.choice((0, 0.2, 0.5))
     company_share = random.choice((0.5, 1, 1))
     restart_share = random.choice((0, 0.3, 0.6))
@@ -84,9 +86,10 @@ def draw_rounds(random: Random) -> Iterator[Round]:
 
     while True:
         end = "time" if sometimes(timed_share) else "answers"
+        fault = other_fault if sometimes(other_fault_share) else usual_fault
         yield Round(
             seed=random.getrandbits(32),
-            fault=other_fault if sometimes(other_fault_share) else usual_fault,
+            fault=fault,
             same_victim=sometimes(same_victim_share),
             company=sometimes(company_share),
             restart=random.choice(restarted) if sometimes(restart_share) else "",
@@ -94,7 +97,7 @@ def draw_rounds(random: Random) -> Iterator[Round]:
             late_messages=late_messages,
             burst=random.randint(0, longest_burst),
             reads=random.randint(1, most_answers) if sometimes(read_share) else 0,
-            more_answers=random.choice((0, 1, 1, most_answers)),
+            more_answers=random.randint(8, 20) if fault == "none" else random.choice((0, 1, 1, most_answers)),
             greets=greets,
             follows=follows,
             end=early_end if sometimes(early_share) else end,

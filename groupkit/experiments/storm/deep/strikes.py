@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 NEEDED_KINDS: Final = {
     "partition": {"partition"},
     "silence": {"partition", "loss"},
+    "bridge": {"bridge"},
     "crash": {"crash"},
     "freeze": {"freeze"},
 }
@@ -38,11 +39,13 @@ class Strikes:
         self.kinds = [kind for kind in kinds if len(hosts) >= fewest.get(kind, 2)]
         self.used: set[str] = set()
         self.side: list[str] = []
+        self.is_partial = False  # whether the victim still reaches some peers
         self._repairs: list[Call] = []  # they end the faults of the present round
 
     def repair(self) -> list[Call]:
         """Returns the calls that end the faults of the last round."""
         repairs, self._repairs, self.side = self._repairs, [], []
+        self.is_partial = False
         return repairs
 
     def begin(self, tactics: Round, last: Step, random: Random, now: float, scale: float) -> list[RawAction]:
@@ -62,26 +65,27 @@ class Strikes:
             self.side += self._company(victim, former, random)
         if fault == "partition" and ("heal",) in calls:  # a partition takes the place of the last one
             calls.remove(("heal",))
-        calls += self._cut_off(fault)
+        calls += self._cut_off(fault, random)
         if fault == "silence" and victim == last.peer:
             calls += self._last_messages(last, tactics, random, scale)
         calls += self._restarts(tactics.restart, former, fault)
-        calls += self._drifts(tactics.drift)
+        if drifts := self._drifts(tactics.drift):  # they take the place of the last ones
+            calls = [call for call in calls if call[0] != "drift"] + drifts
         return [(now, *call) for call in calls]
 
     def _allowed_fault(self, wanted: str, random: Random) -> str:
-        """Returns a key of ``NEEDED_KINDS``: ``wanted``, if the kinds allow it. Or "ordinary", or "on request"."""
+        """Returns a key of ``NEEDED_KINDS``: ``wanted``, if the kinds allow it. Or another way of ``_ordinary``."""
         if set(self.kinds) & set(ON_REQUEST) and random.random() < ON_REQUEST_SHARE:
             return "on request"
         possible = [fault for fault, needed in NEEDED_KINDS.items() if needed <= set(self.kinds)]
-        if wanted in possible or wanted == "ordinary":
+        if wanted in possible or wanted in ("ordinary", "none"):
             return wanted
         return "partition" if "partition" in possible else random.choice([*possible, "ordinary"])
 
     def _ordinary(self, fault: str, random: Random, now: float, scale: float) -> list[RawAction]:
         """Returns a fault of an ordinary storm with its repairs. It lasts for up to three failovers."""
         kinds = [kind for kind in self.kinds if fault == "ordinary" or kind in ON_REQUEST]
-        if not kinds:
+        if not kinds or fault == "none":
             return []
         kind = random.choice(kinds)
         self.used.add(kind)
@@ -102,12 +106,12 @@ class Strikes:
             # The last round's minority has missed the latest writes, so it is wanted in the new majority.
             candidates = [name for name in names if name != victim and name not in former]
             company += random.sample(candidates, max(0, min(count, len(candidates))))
-        return company[: len(self._hosts) - 2]  # somebody stays on the other side
+        return company[: len(self._hosts) - 2]  # one peer stays on the other side
 
     def _rest(self) -> list[str]:
         return [name for name in self._hosts if name not in self.side]
 
-    def _cut_off(self, fault: str) -> list[Call]:
+    def _cut_off(self, fault: str, random: Random) -> list[Call]:
         victim, *company = self.side
         if fault == "crash":
             self._repairs.append(("restart", victim))
@@ -115,6 +119,10 @@ class Strikes:
         if fault == "freeze":
             self._repairs.append(("thaw", victim))
             return [("freeze", victim)]
+        if fault == "bridge":
+            self._repairs.append(("heal",))
+            self.is_partial, rest = True, self._rest()
+            return [("cut", victim, name) for name in random.sample(rest, random.randint(1, len(rest) - 1))]
         if fault == "partition":
             self._repairs.append(("heal",))
             return [("partition", tuple(sorted(self.side)))]
@@ -146,7 +154,7 @@ class Strikes:
         names = {"side": self.side, "rest": self._rest(), "all": list(self._hosts), "witnesses": witnesses}[who]
         calls: list[Call] = []
         for name in names:
-            if name not in self.side or fault in ("partition", "silence"):  # a restart would end a crash or a freeze
+            if name not in self.side or fault not in ("crash", "freeze"):  # a restart would end these
                 self.used.add(kind)
                 calls += [("kill", name), ("restart", name)]
         return calls

@@ -1,0 +1,26 @@
+"""How many rounds a deep storm has: as many as take about three times as long as an ordinary storm.
+
+Time is counted as *work*, in events, so that each computer plays the same rounds. An ordinary storm spends most of its
+work on heartbeats. So a protocol with many of them gets many rounds, and one without timers gets few.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+COST_IN_STORMS: Final = 3
+FEWEST_ROUNDS: Final = 10
+MOST_ROUNDS: Final = 60
+# Measured with the protocols of ``benchmarks/known_mistakes``:
+WORK_PER_ACTION: Final = 14
+WORK_PER_TIMER_MESSAGE: Final = 2.5  # its arrival, the reply, and a timer that is set again
+ORDINARY_SECONDS: Final = 25  # virtual seconds that an ordinary storm runs, on average
+ORDINARY_FIXED_WORK: Final = 2000  # its actions, and its short storm
+
+
+def is_spent(rounds: int, seconds: float, events: int, actions: int, timer_messages: int) -> bool:
+    """Whether a deep storm ends after a run with these counts. ``timer_messages`` are those that timers have sent."""
+    if not FEWEST_ROUNDS <= rounds < MOST_ROUNDS:
+        return rounds >= MOST_ROUNDS
+    ordinary = ORDINARY_FIXED_WORK + WORK_PER_TIMER_MESSAGE * timer_messages * ORDINARY_SECONDS / max(seconds, 1.0)
+    return events + WORK_PER_ACTION * actions >= COST_IN_STORMS * ordinary
