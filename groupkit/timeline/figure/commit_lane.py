@@ -17,7 +17,7 @@ from groupkit.timeline.analysis.branches import Branch
 from groupkit.timeline.figure.bars import LEADS, MINORITY, VIOLATION, Bar, leader_of
 from groupkit.timeline.figure.canvas import OFF, Box, Canvas, Place, names_of
 from groupkit.timeline.figure.content import Commits, Content, Fall
-from groupkit.timeline.figure.headline import Rate
+from groupkit.timeline.figure.findings import Rate
 from groupkit.timeline.figure.lags import lag_shapes
 from groupkit.timeline.figure.shapes import (
     BADGE_RADIUS,

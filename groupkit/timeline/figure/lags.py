@@ -52,7 +52,8 @@ def lag_shapes(canvas: Canvas, faults: Sequence[Bar], colours: Sequence[str]) ->
             continue
         above = canvas.curve(first, canvas.group[first : last + 1])
         yield Area([*points, *reversed(above)], colours[(first + last) // 2], 0.07)
-        yield from (line, *label)
+        yield line
+        yield from label
 
 
 def _label(canvas: Canvas, group: Sequence[Lag], lag: Lag, faults: Sequence[Bar]) -> list[Label]:
