@@ -109,8 +109,8 @@ async def test_tab_offers_the_keywords_of_a_plot_first_and_completes_after_a_cal
         with provisionalcompleter():
             return [completion.text.lstrip(".") for completion in completer.completions(text, len(text))]
 
-    keywords = {"start=", "end=", "around=", "figsize=", "ax=", "closeups=", "fold="}
-    assert set(tab("timeline.plot(")[:7]) == keywords
+    keywords = {"start=", "end=", "around=", "figsize=", "ax=", "closeups=", "fold=", "headline="}
+    assert set(tab("timeline.plot(")[:8]) == keywords
     assert "outages" in tab("timeline.last(3).")
     if jedi or sys.version_info < (3, 12):  # in later Pythons, IPython's plain completer knows no generic class
         assert "reaches" in tab("when.committed().")
