@@ -5,6 +5,8 @@ import json
 import pytest
 
 from groupkit import Stepping
+from tests.notebooks.definitions import definitions
+from tests.notebooks.student import says
 from tests.repository import tree
 
 A, C = "the election timeout runs out at a", "the election timeout runs out at c"
@@ -16,11 +18,16 @@ SOLUTIONS = {
         "twelve": [A, "ab", "ba", X, "ab", "ba", "ab", "ba", "ac", C, "cb", "bc"],
     },
     "17_paxos": {
+        "fourteen": [X, "ab", "ba", Z, "cb", "bc", "ab", "cb", "bc", Y, "ba", "ab", "ba", "ab"],
         "three": [X, Y, Z],
         "ten": [X, Y, *["ac", "bc", "ca", "cb"] * 2],
         "eleven": [X, *["ac", "ca"] * 2, "c crashes", Y, *["bc", "cb"] * 2],
     },
 }
+
+
+def moves(steps):
+    return [" -> ".join(step) if len(step) == 2 else step for step in steps]
 
 
 def puzzles(lesson):
@@ -43,5 +50,16 @@ def puzzles(lesson):
 def test_puzzles(lesson):
     for (text, play), (number, steps) in zip(puzzles(lesson), SOLUTIONS[lesson].items(), strict=True):
         assert f"in {number} moves" in text and len(play.hint().steps) == len(steps)
-        play.take(*[" -> ".join(step) if len(step) == 2 else step for step in steps])
+        play.take(*moves(steps))
         assert play.violation
+
+
+@pytest.mark.parametrize("proposer, chosen", [("Lowest", "x"), ("Paxos", "z")])
+def test_the_same_moves_choose_one_value_with_the_highest_ballot(proposer, chosen):
+    says(17, 'Only `a` accepts `"x"`', 'it adopts `"x"`', "So the highest report is safe")
+    names, steps = definitions(17), moves(SOLUTIONS["17_paxos"]["fourteen"])
+    play = Stepping(names[proposer], requests=names["clients"])
+    play.take(*steps[:9])
+    assert [play.nodes[peer].accepted for peer in "abc"] == [(1, "x"), (3, "z"), (3, "z")]
+    play.take(*steps[9:])
+    assert (play.nodes["c"].chosen, play.nodes["b"].chosen) == ("z", chosen)

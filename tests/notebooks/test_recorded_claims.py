@@ -126,7 +126,7 @@ async def test_05_the_forks_that_the_text_invites():
 @virtual
 async def test_12_the_log_has_the_retry_and_equal_logs_can_give_different_copies():
     reader, lesson = SlowReader(12), definitions(12)
-    reader.reads("The logs have the order twice", "the entry without a command that the new leader has written")
+    reader.reads("The logs have the order twice", "the new leader's entry without a command")
     entries = (await lesson["order_with_a_crash"](lesson["Office"])).entries()
     assert entries["command"].tolist() == ["('ann', 1)", "BLANK", "('ann', 1)"]
 
