@@ -219,7 +219,7 @@ def test_the_size_of_the_finished_raft():
 
 @pytest.mark.slow
 def test_the_second_row_shows_two_votes_of_c():
-    says(11, "`c` sends a vote to each of them. So `a` becomes the leader. At the red line `b` becomes a leader")
+    says(11, "`c` votes for both `a` and `b`. So at the red line `b` becomes a second leader")
     timeline = exercises.vote.check(lesson(11)["AlwaysYes"]).parts[1].timeline
     assert [*timeline.messages().query("src == 'c' and kind == 'vote'")["dst"]] == ["a", "b"]
     assert timeline.leadership()[["leader", "term"]].to_numpy().tolist() == [["a", 1], ["b", 1]]

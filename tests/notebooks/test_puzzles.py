@@ -5,6 +5,7 @@ import json
 import pytest
 
 from groupkit import Stepping
+from groupkit.textbook import Raft
 from tests.notebooks.definitions import definitions
 from tests.notebooks.student import says
 from tests.repository import tree
@@ -33,7 +34,7 @@ def moves(steps):
 def puzzles(lesson):
     """The text and the stepper of each. Only the cells that define something run."""
     cells = json.loads((tree.ROOT / "notebooks" / f"{lesson}.ipynb").read_text(encoding="utf-8"))["cells"]
-    names, text = {"Stepping": Stepping}, ""
+    names, text = {"Stepping": Stepping, "Raft": Raft}, ""
     for cell in cells:
         source = "".join(cell["source"])
         if cell["cell_type"] == "markdown":
