@@ -37,6 +37,7 @@ class Rows:
     """A middle lane of named rows of bars, the first one at y = 0; see ``Middle``."""
 
     beside = ""
+    names = ()
     line = None
 
     def __init__(self, rows: Sequence[tuple[str, Sequence[Bar]]]) -> None:
@@ -64,7 +65,7 @@ class Rows:
     def tick_text(self, value: float) -> str:
         return self._order[round(value)] if 0 <= round(value) < len(self._order) else ""
 
-    def shapes(self, layout: Layout, y: Scale, pane: Pane, is_named: bool) -> Iterator[Shape]:
+    def shapes(self, layout: Layout, y: Scale, pane: Pane) -> Iterator[Shape]:
         time, half = layout.time, min(0.45 / y.unit, ROW_HEIGHT * 0.42)
         for name, bars in self._rows:
             number = self._order.index(name)

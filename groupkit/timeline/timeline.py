@@ -157,14 +157,15 @@ class Timeline(Recording):
         The headline has the worst finding. Below it: who led in which term. A leader without a majority is pale. In the
         middle: the committed index of the group, in the colour of its leader. A peer that is far behind has a thin
         line. Where writes are lost, a red arrow has their count. Of two histories, the one that is lost is dashed.
-        Rings on the line mark the first violation, and peers that discard entries which were never committed.
+        A ring on the line marks the first violation.
 
         - Grey bands are the rows of ``outages()``, except for a short transfer in which no write failed.
         - *faults* (amber): peers share a bar if they share its times. One that lasts has an arrowhead. If labels lack
           room, four or more short faults in a row are one bar.
         - *client* (slate): a client is stuck or failing although the group works, with its whole wait. Many waits in a
           row are one bar.
-        - Further rows have wipes, transfers, changes of the members, and the original of a fork.
+        - Further rows have discarded entries that were never committed, wipes, transfers, changes of the members, and
+          the original of a fork.
 
         All axes are linear. What is too narrow to read gets a numbered close-up below the whole run, the worst first:
         lost writes or a violation, then what lasts, then the longest outages. One that would show only a flat line

@@ -1,5 +1,7 @@
 """What programs do with the figure: count its axes, read and restyle its line, and give it a title."""
 
+from itertools import pairwise
+
 import numpy as np
 import pytest
 from matplotlib import pyplot as plt
@@ -7,7 +9,9 @@ from matplotlib.colors import to_hex, to_rgb
 from matplotlib.text import Text
 
 from groupkit import Cluster, Counter, plot
+from groupkit.timeline.figure.commit_lane import GroupLine
 from groupkit.timeline.figure.headline import headline_of
+from groupkit.timeline.figure.shapes import Area, Line
 from groupkit.timeline.pictures.colours import LIGHT
 from tests.helpers import virtual
 from tests.plot.drawn import figure_shapes, labels, spans
@@ -122,3 +126,49 @@ async def test_many_waits_in_a_row_are_one_bar_that_counts_them():
     shapes, waits = figure_shapes(cluster.timeline, width=300), cluster.timeline.outages(clients=True)
     (text,) = (text for text in labels(shapes) if " times" in text)
     assert text.startswith(f"held up {len(waits)} times") and len(spans(shapes, "slate")) == 1
+
+
+@virtual
+async def test_a_history_is_named_after_all_its_peers_also_if_one_changes_sides_at_the_end():
+    async with Cluster(5, machine=Counter, seed=31, quorum="bonded") as cluster:
+        cluster.client(every=0.25, peer="b")
+        cluster.client(every=0.5, peer="e")
+        await cluster.clock.advance(10)
+        cluster.partition({"a", "b", "c"}, {"d", "e"})
+        await cluster.clock.advance(18)
+        cluster.heal()
+        await cluster.clock.advance(2)
+    texts = labels(figure_shapes(cluster.timeline))
+    assert {text for text in texts if "history" in text} == {"lost history of a, b, c", "history of d, e"}
+
+
+def test_a_stall_stays_level_in_a_long_slope():
+    story = Story("abc").everybody(1, "a")
+    for index in range(1, 296):
+        story.at(index + 4.0 * (index > 80)).committed(index)
+    (line,) = (one for one in figure_shapes(story.timeline, width=600, height=250) if isinstance(one, GroupLine))
+    levels = [(x, next_x) for (x, y), (next_x, next_y) in pairwise(line.points) if y == next_y and next_x > x + 3]
+    assert levels == [pytest.approx((160, 170), abs=2)]
+
+
+def test_a_leadership_keeps_its_row():
+    story = Story("abc").everybody(1, "a").at(2.0).fault("isolate", "a").at(3.0).everybody(2, "b", but="a")
+    story.at(5.0).fault("heal").everybody(2, "b").at(7.0).fault("isolate", "b").at(8.0).everybody(3, "c", but="b")
+    bars = [one for one in figure_shapes(story.at(10.0).timeline) if isinstance(one, Area) and len(one.points) == 14]
+    rows = {(bar.colour, round(bar.points[0][1])) for bar in bars if bar.colour.startswith("leader")}
+    assert len(rows) == 3 and len({y for _, y in rows}) == 2
+
+
+@virtual
+async def test_a_peer_that_stays_down_after_a_loss_does_not_keep_the_lost_entries():
+    async with Cluster(3, machine=Counter, seed=77, strict=False) as cluster:
+        cluster.client(rate=5)
+        for peer in cluster:
+            cluster.unsynced_disk(peer, 2)
+        await cluster.clock.advance(8)
+        cluster.kill(*cluster)
+        cluster.restart("a", "b")
+        await cluster.clock.advance(8)
+    lines = [one for one in figure_shapes(cluster.timeline) if isinstance(one, Line)]
+    (lag,), (arrow,) = [one for one in lines if one.width == 1.1], [one for one in lines if one.colour == "red"]
+    assert lag.points[-1][1] == pytest.approx(arrow.points[-1][1] + 5), "it is at the tip of the arrow"

@@ -133,13 +133,15 @@ class Drawing:
         for label in (shape for shape in self.bars + self.middle if isinstance(shape, Label) and 0 <= shape.x <= WIDTH):
             width = text_width(label.text, label.size)
             left = label.x - width * {"left": 0, "right": 1}.get(label.align, 0.5)
-            if label.colour == "soft":  # it stands above a bar, and may be wider
+            if (
+                label.colour == "soft" or (re.search("majority|frozen", label.text) and label in self.bars)
+            ):  # it stands above a bar, and may be wider
                 areas = [one for one in self.bars if isinstance(one, Area) and 0 < one.points[0][1] - label.y < 12]
                 below = [(max(0, first), min(WIDTH, last)) for first, last in spans(areas, "")]
                 first, last = max(below, key=lambda ends: min(ends[1], left + width) - max(ends[0], left))
                 assert first < left + width + 9 and left - 9 < last, label
                 yield label.text, (first + last) / 2 - 1, (first + last) / 2 + 1
-            elif label.colour == "ink" or "majority" in label.text:  # at the middle of a band, or of a pale bar
+            elif label.colour == "ink":  # at the middle of a band
                 yield label.text, label.x - 1, label.x + 1
             else:
                 yield label.text, left, left + width
@@ -239,6 +241,14 @@ class Facts:
             count = re.fullmatch(r"(\d+) peers", names)
             assert len(lagging) >= int(count[1]) if count else set(names.split(", ")) <= lagging
 
+    def frozen_leader(self, under, near, name):
+        self.leads(under, near, name)
+        self.is_frozen(under, near, name)
+
+    def is_frozen(self, under, near, names):
+        for time in under:
+            assert set(names.split(", ")) <= set(self.during(self.faults.query("verb == 'freeze'"), time)["peer"])
+
     def is_down(self, under, near, names):
         for time in under:
             assert set(names.split(", ")) <= set(self.during(self.roles.query("role == 'down'"), time)["peer"])
@@ -263,7 +273,9 @@ CLAIMS = {
     r"outage ([\d.]+ m?s).*|([\d.]+ m?s): .*": "outage",
     r"(?:stuck|failing) .*": "stuck",
     r"(\w(?:,? \w)*) down ([\d.]+ m?s)": "down",
-    r"(\w(?:,? \w)*) frozen(?: ([\d.]+ m?s)| since .*)?": "frozen",
+    r"(\w(?:,? \w)*) frozen ([\d.]+ m?s)": "frozen",
+    r"(\w) frozen in office": "frozen_leader",
+    r"(\w(?:, \w)*) frozen(?:, at \d+| since .*)?": "is_frozen",
     r"(\w(?:, \w)*) down(?:, at \d+| since .*)?": "is_down",
     r"(?:network )?(split).*|.*(cut).*": "links",
     r"(.+?) behind, at (\d+)|(.+?)(?: far)? behind": "behind",

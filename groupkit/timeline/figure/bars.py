@@ -27,6 +27,7 @@ REVERTED: Final = "reverted"  # writes were acknowledged, and are lost
 MARK: Final = "mark"  # a moment, such as that of a join
 VIOLATION: Final = "violation"  # the moment at which a safety property did not hold
 
+FROZEN: Final = "frozen"  # the subject of the bars of that fault
 DISCARD: Final = "discard"  # the subject of the marks of discarded entries
 WIPE: Final = "fault"  # that of a restart with an empty disk. Other faults have a length, and are no marks
 

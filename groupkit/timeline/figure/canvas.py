@@ -19,10 +19,11 @@ from groupkit.timeline.figure.shapes import BOLD, TEXT, Label, Line, Measure, Po
 # Pixels
 STEP: Final = 4.0  # if one commit is lower, the steps of a line become a slope
 JUMP: Final = 8.0  # but a higher rise stays a step
-PAUSE: Final = 9.0  # and a longer pause stays level, unless the line pauses so long all the time
+PAUSE: Final = 7.0  # and a longer pause stays level, unless the line pauses so long all the time
 TOLERANCE: Final = 1.5  # a slope is straight where it stays so near to the truth
 HALF_LABEL: Final = 7.0  # half the height of a label
 OFF: Final = 11.0  # from a line to the middle of its label
+NO_LEADER: Final = "idle"  # the colour of a history without one
 
 Place = tuple[float, float, str]  # x, y, and the alignment of a label
 
@@ -86,12 +87,14 @@ class Canvas:
             return [(x, y) for left, right, y in levels for x in (left, right)]
         usual = median(right - left for left, right, _ in levels) if len(levels) > 8 else 0.0
         is_step = [True, *(not 0 < one[2] - following[2] <= JUMP for one, following in pairwise(levels)), True]
-        points = []
+        points: list[Point] = []
+        fixed = set()  # the corners of pauses, which no straight line may cut
         for (left, right, y), (before, after) in zip(levels, pairwise(is_step)):
-            is_pause = right - left > max(PAUSE, min(2.5 * usual, 4 * PAUSE))
+            is_pause = right - left > max(PAUSE, min(2.5 * usual, 5 * PAUSE))
             xs = [left] * (before or is_pause) + [right] * (after or is_pause)
+            fixed |= {len(points), len(points) + 1} if is_pause else set()
             points += [(x, y) for x in xs or [(left + right) / 2]]
-        return _simplified(points)
+        return _simplified(points, fixed)
 
     def line(self, points: Sequence[Point], colour: str, width: float, dashed: bool = False) -> Line:
         """Returns a line, and reserves its room."""
@@ -135,9 +138,10 @@ class Canvas:
                 x = max(x, right)
 
 
-def _simplified(points: Sequence[Point]) -> list[Point]:
-    """Returns the corners that a line needs to stay within ``TOLERANCE`` of these, after Douglas and Peucker."""
-    kept, parts = {0, len(points) - 1}, [(0, len(points) - 1)]
+def _simplified(points: Sequence[Point], fixed: set[int]) -> list[Point]:
+    """Returns the ``fixed`` corners, and those that the line needs to stay within ``TOLERANCE`` (Douglas, Peucker)."""
+    kept = {0, len(points) - 1, *fixed}
+    parts = list(pairwise(sorted(kept)))
     while parts:
         first, last = parts.pop()
         (x, y), (end_x, end_y) = points[first], points[last]

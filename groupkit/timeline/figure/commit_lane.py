@@ -14,11 +14,12 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 from groupkit.timeline.analysis.branches import Branch
-from groupkit.timeline.figure.bars import LEADS, MINORITY, VIOLATION, Bar, leader_of
-from groupkit.timeline.figure.canvas import OFF, Box, Canvas, Place, names_of
+from groupkit.timeline.figure.bars import LEADS, MINORITY, Bar, leader_of
+from groupkit.timeline.figure.canvas import NO_LEADER, OFF, Box, Canvas, Place, names_of
 from groupkit.timeline.figure.content import Commits, Content, Fall
 from groupkit.timeline.figure.findings import Rate
 from groupkit.timeline.figure.lags import lag_shapes
+from groupkit.timeline.figure.rows import ends, shown
 from groupkit.timeline.figure.shapes import (
     BADGE_RADIUS,
     TEXT,
@@ -41,8 +42,6 @@ LEAST_NAMED: Final = 70  # a shorter piece of the line of the group gets no name
 ARROW_HEAD: Final = 7.0
 RING: Final = 3.2  # the radius of a mark on the line
 NEAR_FALLS: Final = 18.0  # equal falls that are nearer share a label
-
-NO_LEADER: Final = "idle"  # the colour of a history without one
 
 
 class GroupLine(Line):
@@ -105,7 +104,7 @@ class CommitLane:
     def shapes(
         self, marks: Sequence[Bar], total: bool, rates: Sequence[Rate], badges: Sequence[tuple[int, float]]
     ) -> list[Shape]:
-        """Returns all shapes, from the back to the front. See ``Layout.commits``. ``marks`` stand on the line."""
+        """Returns all shapes, from the back to the front. See ``Layout.commits``. ``marks`` are violations."""
         canvas, original = self.canvas, self._original()
         back: list[Shape] = [*self._wedges()]
         for slow in rates[1:]:
@@ -119,9 +118,11 @@ class CommitLane:
         front += self._total(lines[-1].colour) if total else ()
         front += [shape for number, x in badges for shape in self._badge(number, x)]
         front += self._fall_labels()
-        front += [shape for mark in marks for shape in self._mark(mark)]
+        front += [shape for mark in marks for shape in self._violation(mark)]
         front += [label for rate in rates for label in self._rate_label(rate)]
         front += [*self._history_labels(), *self._original_label(original)]
+        for outage in shown(self.content.outages, canvas.time):  # no further label crosses the edge of a band
+            canvas.segments += [((x, canvas.index.last), (x, canvas.index.first)) for x in ends(outage, canvas.time)]
         for shape in lag_shapes(canvas, self.content.faults, list(self.group.colours.values())):
             (front if isinstance(shape, Label) else back).append(shape)
         return [*canvas.grid(), *back, *lines, *front]
@@ -179,12 +180,18 @@ class CommitLane:
             branch = history.branch
             assert branch is not None
             beyond = [column for column in history.columns if history.indexes[column] > branch.shared]
-            is_lost = any(own is history for _, own, _ in self.losses)
-            word = "lost history" if is_lost else "history" if history.rises else "old history"
+            word = (
+                "lost history"
+                if self._is_lost(history, history.columns)
+                else "history"
+                if history.rises
+                else "old history"
+            )
             yield from self._name(history, beyond, word, branch.peers_at, self.group)
             if history.rises and named.isdisjoint(beyond):
                 named.update(beyond)
-                yield from self._name(self.group, beyond, "history", self._side_beyond(branch.shared), history)
+                word = "lost history" if self._is_lost(self.group, beyond) else "history"
+                yield from self._name(self.group, beyond, word, self._side_beyond(branch.shared), history)
         for fall, history, columns in self.losses:
             if history is self.group and named.isdisjoint(columns) and len(columns) >= LEAST_NAMED:
                 yield from self._name(history, columns, "history", self._side_beyond(fall.after), history)
@@ -194,7 +201,12 @@ class CommitLane:
 
         def peers_at(time: float) -> set[str]:
             commits = self.commits
-            present = commits.peers.keys() - {name for name, start, end in commits.absences if start <= time < end}
+            # The ``absences`` also have the peers of each branch, but from its start on, and not from when they join it.
+            parted = {(name, one.start) for one in commits.branches for name in one.peers}
+            gone = {
+                name for name, start, end in commits.absences if start <= time < end and (name, start) not in parted
+            }
+            present = {name for name in commits.peers.keys() - gone if self._branch_of(name, time) is None}
             side = {name for name in present if commits.peers[name].at(time) > index}
             has_others = side != present or any(one.start <= time < one.end for one in commits.branches)
             return side if has_others else set()
@@ -238,11 +250,20 @@ class CommitLane:
         return fall, history, range(first, last)
 
     def _wedges(self) -> Iterator[Area]:
-        for fall, history, columns in self.losses:
-            if columns:
-                points = self.canvas.curve(columns.start, [history.indexes[column] for column in columns])
-                (left, _), (right, top), floor = points[0], points[-1], self.canvas.index.clipped(fall.after)
-                yield Area([(left, floor), *points, (right, floor)], "red", 0.12 if floor - top > 2 * OFF else 0.3)
+        """Yields the area under each lost history. It ends above a history that survives below it."""
+        canvas = self.canvas
+        for fall, history, columns in (loss for loss in self.losses if loss[2]):
+            top, floor = [history.indexes[column] for column in columns], [fall.after] * len(columns)
+            for other in self.group, *self.branches:
+                if not self._is_lost(other, columns) and other.indexes.get(columns[-1], math.inf) < top[-1]:
+                    below = (other.indexes.get(column, 0) for column in columns)
+                    floor = [min(high, max(low, index)) for high, low, index in zip(top, floor, below)]
+            corners = [*canvas.curve(columns.start, top), *reversed(canvas.curve(columns.start, floor))]
+            yield Area(corners, "red", 0.12 if canvas.index.apart(fall.after, top[-1]) > 2 * OFF else 0.3)
+
+    def _is_lost(self, history: History, columns: Sequence[int]) -> bool:
+        """Whether a history has lost entries in one of these columns."""
+        return any(own is history and not set(lost).isdisjoint(columns) for _, own, lost in self.losses)
 
     def _arrow(self, fall: Fall) -> Iterator[Shape]:
         """Yields the red arrow of an index that falls. It is at least as long as its head."""
@@ -289,17 +310,16 @@ class CommitLane:
         room = canvas.label(["00"], [(x + dx, y + dy, "center") for dx, dy in nearby], "soft")
         return badge(number, room[0].x, room[0].y) if room else badge(number, x, y)
 
-    def _mark(self, mark: Bar) -> list[Shape]:
-        """Returns a ring on the line, with its label. Only a violation is drawn without one: the heading names it."""
-        canvas, colour = self.canvas, "red" if mark.style == VIOLATION else "quiet"
+    def _violation(self, mark: Bar) -> list[Shape]:
+        """Returns a ring on the line, and its label if that has room. The heading names the property, too."""
+        canvas = self.canvas
         x, y = canvas.time.clipped(mark.start), canvas.index.clipped(self.commits.group.at(mark.start))
         places: list[Place] = []
         for distance in OFF, 2 * OFF:
             places += [(x + 7, y + distance, "left"), (x - 7, y - distance, "right")]
             places += [(x + 7, y - distance, "left"), (x - 7, y + distance, "right")]
         places += [(x + 3 * OFF, y, "left"), (x - 3 * OFF, y, "right")]
-        label = canvas.label(mark.labels[-2:] if mark.style == VIOLATION else mark.labels, places, colour)
-        return [Ring(x, y, RING, colour), *label] if label or mark.style == VIOLATION else []
+        return [Ring(x, y, RING, "red"), *canvas.label(mark.labels[-2:], places, "red")]
 
     def _rate_label(self, rate: Rate) -> list[Label]:
         canvas, last = self.canvas, len(self.canvas.times) - 1

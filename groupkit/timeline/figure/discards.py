@@ -43,7 +43,7 @@ class DiscardMarks:
         discard = f"{who} {'discards' if len(peers) == 1 else 'discard'} {entries}"
         labels = (
             f"{discard}, never committed",
-            f"{entries} discarded, never committed",
+            f"{who} {'drops' if len(peers) == 1 else 'drop'} {len(self._entries):,} uncommitted",
             f"{len(self._entries):,} never committed",
         )
         self._number = self._board.put(self._number, DISCARD, self._time, self._time, Sign(MARK, None, labels))

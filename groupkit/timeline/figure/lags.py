@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import Final, NamedTuple
 
-from groupkit.timeline.figure.bars import DOWN, Bar
-from groupkit.timeline.figure.canvas import OFF, Canvas, Place, names_of
+from groupkit.timeline.figure.bars import DOWN, FROZEN, Bar
+from groupkit.timeline.figure.canvas import NO_LEADER, OFF, Canvas, Place, names_of
 from groupkit.timeline.figure.shapes import Area, Label, Shape
 
 # Pixels
@@ -50,8 +50,10 @@ def lag_shapes(canvas: Canvas, faults: Sequence[Bar], colours: Sequence[str]) ->
         if not (label := _label(canvas, group, lag, faults)):
             del canvas.segments[reserved:]
             continue
-        above = canvas.curve(first, canvas.group[first : last + 1])
-        yield Area([*points, *reversed(above)], colours[(first + last) // 2], 0.07)
+        is_alone = not any(other is not group and other[0].indexes.keys() & lag.indexes.keys() for other in groups)
+        if is_alone and colours[first:last].count(NO_LEADER) < LEAST_LENGTH / 2:  # two tints in one place look muddy
+            above = canvas.curve(first, canvas.group[first : last + 1])
+            yield Area([*points, *reversed(above)], colours[(first + last) // 2], 0.07)
         yield line
         yield from label
 
@@ -60,15 +62,18 @@ def _label(canvas: Canvas, group: Sequence[Lag], lag: Lag, faults: Sequence[Bar]
     """Returns a label such as "b, c behind" at the line of ``lag``, for all peers of its ``group``."""
     first, last = max(min(one.indexes) for one in group), min(max(one.indexes) for one in group)
     peers = {one.peer for one in group}
-    for tenth in (5, 6, 4, 7, 3, 8, 2) if first < last else ():
+    for tenth in (5, 4, 3, 6, 2, 7, 8, 1, 9) if first < last else ():
         column = first + (last - first) * tenth // 10
         index, time = lag.indexes[column], canvas.times[column]
         (x, y), left, right = canvas.point(column, index), canvas.xs[first], canvas.xs[last]
-        down = [bar for bar in faults if bar.style == DOWN and bar.start <= time < bar.end and peers & {*bar.members}]
         word = "behind"
-        if peers <= {peer for bar in down for peer in bar.members}:
-            word, left = "down", max(left, *(canvas.time.clipped(bar.start) for bar in down))
-            right = min(right, *(canvas.time.clipped(bar.end) for bar in down))
+        for kind in DOWN, FROZEN:
+            own = [
+                bar for bar in faults if bar.subject == kind and bar.start <= time < bar.end and peers & {*bar.members}
+            ]
+            if word == "behind" and peers <= {peer for bar in own for peer in bar.members}:
+                word, left = kind, max(left, *(canvas.time.clipped(bar.start) for bar in own))
+                right = min(right, *(canvas.time.clipped(bar.end) for bar in own))
         if index < canvas.index.low:  # below the axis: the label has the index, which is true only in some columns
             level = [n for n in range(first, last + 1) if all(one.indexes[n] == index for one in group)]
             word = f"{word}, at {index}" if level else f"far {word}"
@@ -96,6 +101,10 @@ def _lags(canvas: Canvas, peer: str) -> Iterator[Lag]:
         soon = indexes[first : first + SOON]
         if restart.peer == peer and first and soon and soon[-1] >= indexes[first - 1]:
             indexes[first : first + SOON] = [max(index, indexes[first - 1]) for index in soon]
+    for fall in (fall for fall in commits.falls if fall.lost):  # a peer that is down may never learn of a loss
+        column, stale = canvas.column(fall.time), commits.peers[peer].at(fall.time)
+        while column < len(indexes) and indexes[column] == stale > fall.after:
+            indexes[column], column = fall.after, column + 1
     for name, start, end in commits.absences:
         if name == peer:
             first, last = canvas.column(start), canvas.column(end)

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from groupkit.timeline.figure.bars import (
+    DISCARD,
     DOWN,
     DURATION,
     FAULT,
@@ -46,6 +47,7 @@ BAR: Final = 3.5  # the height of a bar
 APART: Final = 8.0  # between two labels
 LEAST_WIDTH: Final = 2.0  # of a bar
 DOT_WIDTH: Final = 6.0  # a shorter bar is a dot
+SHORT_LABEL: Final = 90.0
 WAITS_APART: Final = 36.0  # waits of clients that are closer become one bar
 
 MOST_SINGLE_FAULTS: Final = 12  # of more, each burst gets one bar
@@ -56,7 +58,7 @@ MOST_LABELLED: Final = 60  # bars of a row that try to get a label
 NOTE: Final = "note"  # the style of a bar that is only its label
 WAITS: Final = "waits"  # that of many waits of clients
 CENTRED: Final = (LEADS, MINORITY, LEADERLESS, OUTAGE)  # the labels of other bars begin where the bar does
-WORDY: Final = ("split", STUCK, *LINK_SETTINGS)  # the subjects of bars with a long first label
+WORDY: Final = ("split", STUCK, DISCARD, *LINK_SETTINGS)  # the subjects of bars with a long first label
 
 Span = tuple[float, float]  # the left and the right edge
 
@@ -160,6 +162,15 @@ def packed(bars: Iterable[Bar], time: Scale, measure: Measure | None = None) -> 
         rows[number].append(bar)
         reached[number] = right
     return rows
+
+
+def leader_rows(leaders: Iterable[Bar], time: Scale) -> list[list[Bar]]:
+    """Packs the bars of leaders into few rows. One leadership stays in its row, also where it is pale."""
+    parts: dict[str, list[Bar]] = {}
+    for bar in shown(leaders, time):
+        parts.setdefault(f"{bar.start}" if bar.style == LEADERLESS else bar.subject, []).append(bar)
+    whole = [bars[0]._replace(subject=key, end=bars[-1].end) for key, bars in parts.items()]
+    return [[bar for one in row for bar in parts[one.subject]] for row in packed(whole, time)]
 
 
 def chains(bars: Iterable[Bar], time: Scale, apart: float) -> list[list[Bar]]:
@@ -287,10 +298,11 @@ def _room(bar: Bar, width: float, time: Scale, taken: Sequence[Span]) -> Span | 
     if bar.style == OUTAGE:  # it may stand beside the number of a close-up
         slack += 3 * APART
     elif bar.style in CENTRED:
-        # The label of a leader stays above its bar. That of a pale bar may be wider, but then stands at its middle.
-        if width > (right - left) * {MINORITY: 3, LEADERLESS: 0.5}.get(bar.style, 1) + 2:
+        # The label of a leader stays above its bar. A short one of a pale bar may be wider, and then covers it.
+        most = min(SHORT_LABEL, 4 * (right - left)) if bar.style == MINORITY else 0.0
+        if width > max(most, (right - left) * (0.5 if bar.style == LEADERLESS else 1) + 2):
             return None
-        slack = max(0.0, right - left - width) / 2 + 1
+        slack = abs(right - left - width) / 2 + 1
     best = middle if bar.style in CENTRED else left
     beside = [x for first, last in taken for x in (last + APART, first - APART - width)]
     for x in sorted([best, time.first, time.last - width, *beside], key=lambda x: abs(x - best - 1)):  # or else right

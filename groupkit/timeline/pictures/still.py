@@ -183,7 +183,7 @@ def _figure(
     index = Scale(*index_range(commits, start, end), layout.bottom, layout.top)
     shapes += layout.commits(index, rates=finding.rates if start == timeline.start else ())
     shapes += [Label(f"{n:.0f}", time.first - 10, index.pixel(n), "quiet", "right", TEXT) for n in index_ticks(index)]
-    return [*shapes, *layout.axis_name("commits")], layout.height
+    return [*shapes, Label("index", time.first - 10, layout.top - 8, "quiet", "right", TEXT)], layout.height
 
 
 def _time_axis(time: Scale, y: float) -> Iterator[Shape]:
