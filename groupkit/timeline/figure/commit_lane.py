@@ -201,7 +201,7 @@ class CommitLane:
 
         def peers_at(time: float) -> set[str]:
             commits = self.commits
-            # The ``absences`` also have the peers of each branch, but from its start on, and not from when they join it.
+            # The ``absences`` also have the peers of each branch, but from its start, not from when they join it.
             parted = {(name, one.start) for one in commits.branches for name in one.peers}
             gone = {
                 name for name, start, end in commits.absences if start <= time < end and (name, start) not in parted

@@ -103,7 +103,8 @@ def _lags(canvas: Canvas, peer: str) -> Iterator[Lag]:
             indexes[first : first + SOON] = [max(index, indexes[first - 1]) for index in soon]
     for fall in (fall for fall in commits.falls if fall.lost):  # a peer that is down may never learn of a loss
         column, stale = canvas.column(fall.time), commits.peers[peer].at(fall.time)
-        while column < len(indexes) and indexes[column] == stale > fall.after:
+        is_lost = stale > max(fall.after, commits.group.at(fall.time))
+        while is_lost and column < len(indexes) and indexes[column] == stale:
             indexes[column], column = fall.after, column + 1
     for name, start, end in commits.absences:
         if name == peer:
