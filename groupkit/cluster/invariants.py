@@ -285,7 +285,7 @@ def _is_raft_safety(check: Any) -> bool:
 def _resolve_if_true(ref: weakref.ref[Wait[None]], condition: Callable[[Any], Any], nodes: Nodes) -> bool:
     """Call ``condition`` once, and resolve its future if it is true. Returns whether the wait has ended."""
     wait = ref()
-    if wait is None or wait.has_ended():
+    if wait is None or wait._has_ended():
         return True
     try:
         result = condition(nodes)
@@ -297,7 +297,7 @@ def _resolve_if_true(ref: weakref.ref[Wait[None]], condition: Callable[[Any], An
         pass
     except Exception as error:  # raised where the condition is awaited
         wait.fail(error)
-    return wait.has_ended()
+    return wait._has_ended()
 
 
 @dataclass(slots=True, eq=False, repr=False)

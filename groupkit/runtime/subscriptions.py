@@ -47,7 +47,7 @@ class Topic:
         still_waiting = []
         for ref, check in self.waits:
             wait = ref()
-            if wait is None or wait.has_ended():
+            if wait is None or wait._has_ended():
                 continue
             result = check(*change)
             if result is NOT_YET:
@@ -125,7 +125,7 @@ def _fail_all(refs: list[weakref.ref[Any]], error: BaseException) -> None:
 
 def _is_pending(ref: weakref.ref[Wait[Any]]) -> bool:
     wait = ref()
-    return wait is not None and not wait.has_ended()
+    return wait is not None and not wait._has_ended()
 
 
 class Stream:

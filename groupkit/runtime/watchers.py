@@ -66,7 +66,7 @@ class _Subscription:
         source = self._source
         # None if the subscriber was garbage collected. Otherwise ``ended.__self__`` is the subscriber.
         ended: Any = self._ended()
-        if ended is None or (isinstance(ended.__self__, Wait) and ended.__self__.has_ended()):
+        if ended is None or (isinstance(ended.__self__, Wait) and ended.__self__._has_ended()):
             source.pump.world.watchers.pop(self, None)
         elif (error := source.gone()) is not None:
             self.end(error)

@@ -63,7 +63,6 @@ async def test_there_is_a_violation_exactly_if_a_poll_shows_different_machines(s
 async def test_a_strict_cluster_raises_it_without_being_asked(then):
     cluster, group = await led(10, strict=True)
     await group.execute_many(["right"] * 301)  # from now on, all commits end at odd indexes
-    await group.execute("right")
     await group.execute_many(["wrong", "right"])
     await cluster.when().converged()
     with pytest.raises(SafetyViolated, match=r"Shop\.ticket"):

@@ -18,7 +18,7 @@ from groupkit.check import Linearizable
 from groupkit.check.doubts import kind_of_call, name_of_call, unread_writes
 from groupkit.check.formats.reading import NAMES
 from groupkit.cluster.invariants import checked_invariants, name_of
-from groupkit.cluster.network import protocol_of
+from groupkit.cluster.network import nodes_of
 from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.storm.actions import as_actions
 from groupkit.internal.warning_types import StormWarning as StormWarning
@@ -44,7 +44,7 @@ def unread_roles(plan: NodePlan, cluster: Cluster) -> str:
     """Returns a warning if a peer leads at the end by all signs, but has a role that ``one_leader_a_term`` ignores."""
     if not any(check is one_leader_a_term for check in plan.invariants):
         return ""
-    nodes = [node for node in protocol_of(cluster).nodes() if isinstance(getattr(node, "role", None), str | Enum)]
+    nodes = [node for node in nodes_of(cluster).nodes() if isinstance(getattr(node, "role", None), str | Enum)]
     if any(map(acts_as_leader, nodes)):
         return ""
     for node in nodes:
