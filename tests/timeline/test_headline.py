@@ -63,15 +63,20 @@ class Reader:
     def read(self, text):
         rest = text
         for pattern, check in (
-            (rf"(?:(?:A|a) client was (?:stuck|failing)|, one client) for (at least )?{TIME}", self.waited),
+            (
+                rf"(?:(?:A|a) client was (?:stuck|failing)|, one client) for (at least )?{TIME}(?: at a stretch)?",
+                self.waited,
+            ),
             (rf"(?:A|a) client has been (?:stuck|failing) since {TIME}( or earlier)?", self.waits_since),
+            (r"a client is still (?:stuck|failing)", lambda: any(last == math.inf for _, last in self.waits)),
+            (r"The leader (\w) was one of (\d) peers that failed; a majority was left", self.failed_together),
             (rf"(?:The cluster has been out of|No) service since {TIME}( or earlier)?", self.out_since),
-            (rf"Before it: (\d+) outages?, (at least )?{TIME}(?: in all)?", self.total),
+            (rf"(An|\d+) earlier outages? lasted (at least )?{TIME}(?: in all)?", self.total),
             (rf"(\w+) outages, (at least )?{TIME} in all", self.total),
             (rf"(An|The) (?:outage of|cluster was out of service for) (at least )?{TIME}", self.total),
             (rf"^(.*) stopped the cluster for {TIME}(?: in all)?", self.stopped),
-            (r"(It|The longest) began (when|at the start:|before this recording)([^.]*)", self.began),
-            (r"Its peer (\w) ([^.]*)", self.peer_was),
+            (r"(It|The outage|The longest outage) began (when|at the start:|before this recording)([^.]*)", self.began),
+            (r"(?:Its|The client's) peer (\w) ([^.]*)", self.peer_was),
             (r"(\d+) commits and ", self.committed),
             (rf"[Nn]o outage(?: from {TIME} to {TIME})?(?:, but )?", self.no_outage),
             (r", despite (.*)", lambda faults: self.had(faults, self.ledger.between(self.start, self.end))),
@@ -80,7 +85,7 @@ class Reader:
             if found := re.search(pattern, rest):
                 assert check(*found.groups()), (found[0], text, self.start, self.end, self.outages)
                 rest = rest.replace(found[0], "")
-        assert not rest.strip(". "), text
+        assert not rest.strip(".; "), text
 
     def waited(self, at_least, text):
         if at_least:
@@ -114,7 +119,7 @@ class Reader:
             if "leader" in culprit:
                 isolated = {name for name in before.serving if sum(name in pair for pair in after.cut - before.cut)}
                 hit = killed if "crash" in culprit else isolated if "solat" in culprit else after.frozen - before.frozen
-                assert hit == before.serving
+                assert before.serving and hit >= before.serving
             elif "split" in culprit:
                 assert after.cut - before.cut and not killed
             else:
@@ -122,6 +127,13 @@ class Reader:
             assert all(look.down <= after.down and look.cut <= after.cut for look in self.ledger.between(first, last))
             assert self.is_idle(first, last)
         return self.total(culprit.split()[0], None, text)
+
+    def failed_together(self, leader, count):
+        ((first, _),) = self.over
+        before, after = self.ledger.at(first - 1e-9), self.ledger.at(first)
+        failed = after.down - before.down
+        is_majority_left = 2 * len(after.down) < len(self.ledger.names)
+        return before.serving == {leader} <= failed and len(failed) == int(count) and is_majority_left
 
     def began(self, which, how, why):
         is_open = self.outages[-1][1] == math.inf
@@ -140,7 +152,7 @@ class Reader:
         looks = [
             look
             for first, last in self.waits
-            if last - first >= self.election
+            if last - first >= self.election / 4
             for look in self.ledger.between(first, last)
         ]
         if what.startswith("could not reach the leader"):
@@ -215,6 +227,13 @@ def check(ledger, kind, timeline, start, end):
     reader.read_ending(headline.ending)
     assert headline.protocol == f"Raft, {len(ledger.names)} peers"
     assert (headline.kind == "outage") == bool(reader.outages)
+    if headline.kind == "outage" and not headline.lasts and not timeline.start and kind != "slow":
+        back = ledger.outages()[-1][1]  # a wait that goes on after the last outage is said
+        if any(
+            last == math.inf and max(first + reader.election, back + reader.election / 2) < ledger.end
+            for first, last in reader.waits
+        ):
+            assert "since" in headline.texts[0]
     if headline.kind == "none":  # no long wait is kept quiet
         first_calm = max(reader.first_served, timeline.start, *(last for _, last in ledger.outages() if last < start))
         assert all(min(last, ledger.end) - max(first, first_calm) < 3 * reader.election for first, last in reader.waits)
@@ -398,5 +417,8 @@ def test_a_violation_names_its_property_and_is_remembered_by_later_windows():
     story = Story().everybody(1, "a").at(5)
     timeline = story.row("violation", None, "Election Safety", "why", ("a", "b"), 0, 1).at(9).timeline
     assert headline_of(timeline).texts[0] == "Election Safety was violated at 5.0 s"
+    both = story.row("violation", None, "Log Matching", "why", ("a", "b"), 0, 1).timeline
+    assert headline_of(both).cause.endswith("Also violated: Log Matching.")
+    assert "Log Matching" not in headline_of(both, 0, 8).cause
     assert headline_of(timeline, 6, 9).cause == "Before this: Election Safety was violated at 5.0 s."
     assert headline_of(timeline, 0, 4)[:3] == ("none", ["No outage from 0.0 s to 4.0 s"], "")

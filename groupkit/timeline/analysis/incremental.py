@@ -57,7 +57,7 @@ class ReaderCache(Generic[ReaderT]):
 class Seen:
     """A reader for the ``peers`` (and None) and ``roles`` in the rows, and for the highest ``committed`` index.
 
-    ``first_write`` is when groupkit's Raft first acknowledged a write.
+    ``first_write`` is when groupkit's Raft first acknowledged a write. ``violated``: when each property first was.
     """
 
     def __init__(self) -> None:
@@ -65,6 +65,7 @@ class Seen:
         self.roles: set[str] = set()
         self.committed = 0
         self.first_write: float | None = None
+        self.violated: dict[str, float] = {}
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
@@ -77,6 +78,9 @@ class Seen:
         elif kind == "state":
             _, _, _, role, _, _ = row
             self.roles.add(role)
+        elif kind == "violation":
+            time, _, _, property, *_ = row
+            self.violated.setdefault(str(property), time)
         elif kind == "command" and self.first_write is None:
             time, _, _, _, event, _ = row
             if event == "committed":

@@ -44,7 +44,7 @@ class Trigger(NamedTuple):
 
     verb: str
     peers: frozenset[str] = frozenset()
-    is_leader: bool = False  # they hit the leader, and no other peer
+    leader: str = ""  # if its fault alone was enough: the others have left a majority
 
 
 class Outage(NamedTuple):
@@ -338,7 +338,8 @@ class Outages:
         if any((fault.verb, fault.start) != (verb, period.start) for fault in faults):
             return None
         peers = frozenset(fault.peer for fault in faults if fault.peer)
-        return Trigger(verb, peers, peers == {period.leader.name})
+        is_enough = all(fault.peer == period.leader.name for fault in cause.fatal_faults)
+        return Trigger(verb, peers, period.leader.name if is_enough else "")
 
     def _with_cause(self, outage: Outage, cause: Cause, first: FaultMark, last: FaultMark | None) -> Outage:
         numbers = {fault.number for fault in (*self._group.faults.between(first, last), *cause.faults)}

@@ -52,12 +52,16 @@ class Rate(NamedTuple):
 
 
 class Slowdown(NamedTuple):
-    """The rate before a ``fault``, and during it. ``leader`` has led all through it; "" if no peer has."""
+    """The rate before a ``fault``, and during it. ``leader`` has led all through it; "" if no peer has.
+
+    ``is_part``: the fault began together with another of its kind that lasts longer, so its own name says too little.
+    """
 
     usual: Rate
     slow: Rate
     fault: Bar
     leader: str = ""
+    is_part: bool = False
 
     @property
     def share(self) -> float:
@@ -66,9 +70,13 @@ class Slowdown(NamedTuple):
 
 
 class Findings(NamedTuple):
-    """``faults`` has, for the subject of each kind of fault, (start, peer or link) of one, or of two if it has more."""
+    """``wait`` is the longest that is not over, or else the longest of all. ``has_several``: it is not the only one.
+
+    ``faults`` has, for the subject of each kind of fault, (start, peer or link) of one, or of two if it has more.
+    """
 
     wait: Outage | None = None
+    has_several: bool = False
     slowdown: Slowdown | None = None
     faults: Mapping[str, frozenset[tuple[float, str]]] = {}
 
@@ -106,11 +114,16 @@ def _added(
     found: Findings, run: Recording, start: float, end: float, since: float, ended_before: float = float("inf")
 ) -> Findings:
     """Returns ``found`` with the waits and faults of the window that end from ``since`` to ``ended_before``."""
-    longest, worst, faults = found.wait, found.slowdown, dict(found.faults)
+    longest, has_several, worst, faults = found.wait, found.has_several, found.slowdown, dict(found.faults)
+
+    def rank(wait: Outage) -> tuple[bool, float]:
+        duration = wait.end - wait.start
+        return wait.open and duration >= election_time(run.meta), duration
+
     for wait in waits(run, client_outages_since(run, since)):
-        is_due = wait.start <= end and since <= wait.end < ended_before
-        if is_due and (longest is None or wait.end - wait.start > longest.end - longest.start):
-            longest = wait
+        if wait.start <= end and since <= wait.end < ended_before:
+            has_several = has_several or (longest is not None and longest.start != wait.start)
+            longest = wait if longest is None else max(longest, wait, key=rank)
     for bar in bars_between(run, since, end, DOWN, FAULT):
         if bar.end >= ended_before or not (bar.end > bar.start or bar.style == DOWN or bar.lasts):
             continue
@@ -118,9 +131,11 @@ def _added(
         faults[bar.subject] = frozenset(sorted(known)[:2])
         slowdown = _slowdown(run, bar, start, end)
         if slowdown and (worst is None or slowdown.share < worst.share):
-            leaders = bars_between(run, slowdown.slow.end, slowdown.slow.end, LEADS)
-            worst = slowdown._replace(leader=next((leader_of(one) for one in leaders if one.start <= bar.start), ""))
-    return Findings(longest, worst, faults)
+            at_end = bars_between(run, slowdown.slow.end, slowdown.slow.end, LEADS, FAULT)
+            leaders = [leader_of(one) for one in at_end if one.style == LEADS and one.start <= bar.start]
+            alike = [one for one in at_end if (one.subject, one.start) == (bar.subject, bar.start)]
+            worst = slowdown._replace(leader=leaders[0] if leaders else "", is_part=len(alike) > 1)
+    return Findings(longest, has_several, worst, faults)
 
 
 def _slowdown(run: Recording, fault: Bar, start: float, end: float) -> Slowdown | None:

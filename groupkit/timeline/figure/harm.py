@@ -29,6 +29,7 @@ from groupkit.timeline.figure.bars import (
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 
+STILL_STUCK: Final = 0.25  # election timeouts after an outage, from which a wait that goes on is marked
 TRIFLE: Final = 0.02  # of the time in a picture: waits that are shorter in all are not worth a lane
 
 
@@ -67,7 +68,8 @@ def wait_bars(run: Recording, start: float, end: float) -> list[Bar]:
 
 def waits(run: Recording, outages: Sequence[Outage]) -> list[Outage]:
     """Returns those of these outages of clients that pictures mark, each with its whole length."""
-    return [outage for outage, parts in _with_parts(run, outages) if parts and not outage.is_usual]
+    outages = [outage for outage in outages if not outage.is_usual]
+    return [outage for outage, parts in _with_parts(run, outages, STILL_STUCK) if parts]
 
 
 def stuck_bars(run: Recording, start: float, end: float) -> list[Bar]:
@@ -82,8 +84,13 @@ def stuck_bars(run: Recording, start: float, end: float) -> list[Bar]:
     return bars
 
 
-def _with_parts(run: Recording, outages: Sequence[Outage]) -> Iterator[tuple[Outage, list[StartAndEnd]]]:
-    """Yields each of these outages of clients, which are in order, with its parts in which the group works."""
+def _with_parts(
+    run: Recording, outages: Sequence[Outage], open_share: float = 1.0
+) -> Iterator[tuple[Outage, list[StartAndEnd]]]:
+    """Yields each of these outages of clients, which are in order, with its parts in which the group works.
+
+    A part of an open one needs only the ``open_share`` of the shortest length.
+    """
     if not outages:
         return
     # The periods in which the group does not work: its outages, and the first election, which usually is no outage.
@@ -100,7 +107,8 @@ def _with_parts(run: Recording, outages: Sequence[Outage]) -> Iterator[tuple[Out
         parts = []
         for start, end in _outside(outage, unserved, bisect_left(ends, outage.start)):
             is_whole = (start, end) == (outage.start, outage.end)
-            if is_whole or end - start >= shortest:  # a short rest is the client's search for the new leader
+            share = open_share if outage.open and end == outage.end else 1.0
+            if is_whole or end - start >= share * shortest:  # a short rest is the client's search for the new leader
                 parts.append((start, end))
         yield outage, parts
 
@@ -154,6 +162,8 @@ def _bar(style: str, outage: Outage) -> Bar:
     explained = [f"{plain[0]}: {whose}{outage.why}", f"{plain[0]}: {whose}{outage.brief}"]
     if style == OUTAGE:
         explained.append(f"{plain[-1]}: {outage.brief}")
+    elif outage.reason == "unknown" and outage.waits:  # "a call waited" explains nothing; the faults after it may
+        explained = [plain[0] + outage.why.removeprefix(outage.brief)]
     elif outage.reason in ("start", "earlier"):  # a time without a leader is not why a client stays stuck after it
         explained = []
     return bar._replace(labels=tuple(dict.fromkeys([*explained, *plain])))  # without repetitions

@@ -19,6 +19,7 @@ from functools import reduce
 from typing import Any, Final, NamedTuple
 
 from groupkit.timeline.analysis.derived_rows import has_diverged, would_show_losses
+from groupkit.timeline.analysis.incremental import seen_in
 from groupkit.timeline.analysis.outage_causes import listed, named_peers
 from groupkit.timeline.analysis.outages import Outage, Totals, Trigger, needs_leader, totals_of
 from groupkit.timeline.analysis.periods import ABSENT, periods_of
@@ -104,14 +105,20 @@ def headline_of(
         _harm(run, start if start > run.start else -math.inf, end)  # an excerpt knows the harm before its first row
         or _split_brain(run, end)
         or _lasting_outage(run, outages, totals)
-        or _past_outages(run, totals, found.wait)
+        or _past_outages(run, totals, found)
         or _slowdown(run, found.slowdown)
-        or _stuck(run, found.wait)
+        or _stuck(run, found)
         or _calm(run, start, end, found, is_live)
     )
     notes = [headline.cause]
     if totals.harmless and not totals.number and not headline.red:
         notes.append(f"No write failed in {counted(totals.harmless, 'planned transfer')}")
+    first = periods.past.violation
+    later = [
+        name for name, time in seen_in(run.recorder).violated.items() if first and name != first[1] and time <= end
+    ]
+    if later and headline.kind in ("loss", "violation"):
+        notes.append(f"Also violated: {listed(later) if len(later) <= 3 else counted(len(later), 'other property')}")
     if not is_whole and (worst := _harm(run, -math.inf, end)) and worst.kind != headline.kind:
         notes.append(f"Before this: {worst.texts[0]}")
     is_harmed = periods.reverts.bars or periods.past.violation or _diverged(run, run.end)
@@ -170,29 +177,35 @@ def _split_brain(run: Recording, end: float) -> Headline | None:
     return Headline("split brain", texts, lasts=True, red="Split brain")
 
 
-def _past_outages(run: Recording, totals: Totals, wait: Outage | None) -> Headline | None:
-    """The outages that are over, and a client's ``wait`` if it is clearly longer."""
-    longest, is_one = totals.longest, totals.number == 1
+def _past_outages(run: Recording, totals: Totals, found: Findings) -> Headline | None:
+    """The outages that are over, and a client's wait if it goes on or is clearly longer."""
+    longest, is_one, wait = totals.longest, totals.number == 1, found.wait
     if longest is None:
         return None
-    length = _total_length(totals)
-    count = NUMBERS.get(totals.number, f"{totals.number:,}")
-    texts = [f"An outage of {length}" if is_one else f"{count} outages, {length}"]
-    cause = _beginning(longest, "It" if is_one else "The longest")
+    length, count = _total_length(totals), NUMBERS.get(totals.number, f"{totals.number:,}")
+    short = f"An outage of {length}" if is_one else f"{count} outages, {length}"
+    text, culprit = short, ""
+    cause = _beginning(longest, "The outage" if is_one else "The longest outage")
     if totals.has_served or not _has_commits(run):
-        texts.insert(0, f"No leader had a majority for {length}")
+        text = f"No leader had a majority for {length}"
     elif culprit := _culprit(run, totals.triggers, "" if is_one else count):
-        texts.insert(0, f"{culprit} stopped the cluster for {length}")
-        cause = ""
+        text, cause = f"{culprit} stopped the cluster for {length}", ""
+        if is_one and (trigger := longest.trigger) and trigger.leader and len(trigger.peers) > 1:
+            cause = (
+                f"The leader {trigger.leader} was one of {len(trigger.peers)} peers that failed; a majority was left"
+            )
     elif is_one:
-        texts.insert(0, f"The cluster was out of service for {length}")
-    if wait and wait.end - wait.start > longest.end - longest.start + 2 * election_time(run.meta):
-        is_whole = wait.client and not wait.open and not wait.is_partial
-        if is_one and not cause and is_whole and wait.faults == longest.faults:  # the same faults have held up both
-            texts.insert(0, f"{texts[0]}, one client for {length_text(wait.end - wait.start)}")
-        else:
-            cause = _sentences(cause, f"A {_wait_text(wait)}")
-    return Headline("outage", texts, cause, longest.start)
+        text = f"The cluster was out of service for {length}"
+    texts = [text]
+    if wait and (wait.open or wait.end - wait.start > longest.end - longest.start + election_time(run.meta) / 2):
+        texts = [f"{first}; a {_wait_text(wait, found.has_several)}" for first in (text, short)]
+        if wait.open:
+            texts.append(f"{short}; a {_caller(wait)} is still {client_word(wait)}")
+        elif is_one and culprit and wait.client and not wait.is_partial and wait.faults == longest.faults:
+            texts[0] = f"{text}, one client for {length_text(wait.end - wait.start)}"  # the same faults held up both
+        if wait.reason.startswith("peer_"):
+            cause = _sentences(cause, f"The {_caller(wait)}'s peer {wait.brief}")
+    return Headline("outage", list(dict.fromkeys([*texts, short])), cause, longest.start)
 
 
 def _lasting_outage(run: Recording, outages: Sequence[Outage], earlier: Totals) -> Headline | None:
@@ -206,7 +219,8 @@ def _lasting_outage(run: Recording, outages: Sequence[Outage], earlier: Totals) 
         texts = [f"No leader has had a majority {since}", f"No majority {since}"]
     cause = _beginning(outage, "It")
     if earlier.number:
-        cause = _sentences(cause, f"Before it: {counted(earlier.number, 'outage', ',')}, {_total_length(earlier)}")
+        subject = "An earlier outage" if earlier.number == 1 else f"{earlier.number:,} earlier outages"
+        cause = _sentences(cause, f"{subject} lasted {_total_length(earlier)}")
     return Headline("outage", texts, cause, outage.start, lasts=True)
 
 
@@ -242,7 +256,7 @@ def _culprit(run: Recording, triggers: frozenset[Trigger | None], count: str) ->
         for place, own in run.meta.get("places", {}).items():
             if set(own) == peers:
                 return f"Losing {place}"
-    if verb in OF_LEADER and all(trigger.is_leader for trigger in known):
+    if verb in OF_LEADER and all(trigger.leader for trigger in known):
         one, several = OF_LEADER[verb]
         return f"{count} {several}" if count else one
     return f"The crash of {named_peers(peers)}" if verb == "kill" and not count else ""
@@ -252,11 +266,11 @@ def _slowdown(run: Recording, slowdown: Slowdown | None) -> Headline | None:
     """The worst slowdown, which names its fault and does not blame it."""
     if slowdown is None:
         return None
-    usual, slow, fault, leader = slowdown
+    usual, slow, fault, leader, is_part = slowdown
     text = f"Commits fell from {usual.number} to {slow.text}"
     word = "during" if fault.subject in (DOWN, "split", "loss") else "with"
     texts = [f"{text} {word} {_noun(fault.subject, len(fault.members))}"]
-    if _is_setting(fault):
+    if _is_setting(fault) and not is_part:
         texts.insert(0, f"{text} during {fault.name}")
         value, _, peer = fault.name.partition(" at ")
         if peer and peer == leader:
@@ -265,22 +279,28 @@ def _slowdown(run: Recording, slowdown: Slowdown | None) -> Headline | None:
     return Headline("slowdown", [*texts, text, "Commits slowed down"], "", slow.start, lasts, rates=(usual, slow))
 
 
-def _stuck(run: Recording, wait: Outage | None) -> Headline | None:
-    """The longest wait of a client, unless it is shorter than an election."""
+def _stuck(run: Recording, found: Findings) -> Headline | None:
+    """The worst wait of a client, unless it is shorter than an election."""
+    wait = found.wait
     if wait is None or wait.end - wait.start < election_time(run.meta):
         return None
-    text = _wait_text(wait)
+    text = _wait_text(wait, found.has_several)
     texts = [f"No outage, but a {text}", f"A {text}"] if needs_leader(run) else [f"A {text}"]
     cause = f"Its peer {wait.why}." if wait.reason.startswith("peer_") else ""
     return Headline("stuck", texts, cause, wait.start, wait.open)
 
 
-def _wait_text(wait: Outage) -> str:
-    """Returns a text such as "client was stuck for 15 s"."""
-    noun, is_partial = "client" if wait.client else "caller", wait.is_partial
+def _wait_text(wait: Outage, has_several: bool) -> str:
+    """Returns a text such as "client was stuck for 15 s". One of several waits must not read as their total."""
+    noun, word = _caller(wait), client_word(wait)
     if wait.open:
-        return f"{noun} has been {client_word(wait)} since {moment_text(wait.start)}{' or earlier' * is_partial}"
-    return f"{noun} was {client_word(wait)} for {'at least ' * is_partial}{length_text(wait.end - wait.start)}"
+        return f"{noun} has been {word} since {moment_text(wait.start)}{' or earlier' * wait.is_partial}"
+    length = f"{'at least ' * wait.is_partial}{length_text(wait.end - wait.start)}"
+    return f"{noun} was {word} for {length}{' at a stretch' * has_several}"
+
+
+def _caller(wait: Outage) -> str:
+    return "client" if wait.client else "caller"
 
 
 def _calm(run: Recording, start: float, end: float, found: Findings, is_live: bool) -> Headline:
