@@ -9,9 +9,11 @@ from matplotlib.colors import to_hex, to_rgb
 from matplotlib.text import Text
 
 from groupkit import Cluster, Counter, plot
+from groupkit.timeline.figure.bars import STUCK, Bar
 from groupkit.timeline.figure.commit_lane import GroupLine
 from groupkit.timeline.figure.headline import headline_of
-from groupkit.timeline.figure.shapes import Area, Line
+from groupkit.timeline.figure.rows import merged_waits
+from groupkit.timeline.figure.shapes import Area, Line, Scale
 from groupkit.timeline.pictures.colours import LIGHT
 from tests.helpers import virtual
 from tests.plot.drawn import figure_shapes, labels, spans
@@ -172,3 +174,12 @@ async def test_a_peer_that_stays_down_after_a_loss_does_not_keep_the_lost_entrie
     lines = [one for one in figure_shapes(cluster.timeline) if isinstance(one, Line)]
     (lag,), (arrow,) = [one for one in lines if one.width == 1.1], [one for one in lines if one.colour == "red"]
     assert lag.points[-1][1] == pytest.approx(arrow.points[-1][1] + 5), "it is at the tip of the arrow"
+
+
+@pytest.mark.parametrize("lasting", [0, 1, 2, None])
+def test_merged_waits_last_while_any_of_their_clients_is_stuck(lasting):
+    waits = [Bar(STUCK, start, start + 2, STUCK, None, ["stuck"]) for start in (1, 2, 3)]
+    if lasting is not None:
+        waits[lasting] = waits[lasting]._replace(end=10, lasts=True)
+    (bar,) = merged_waits(waits, Scale(0, 10, 0, 500))
+    assert (bar.start, bar.end, bar.lasts) == ((1, 5, False) if lasting is None else (1, 10, True))

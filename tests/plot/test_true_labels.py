@@ -133,16 +133,18 @@ class Drawing:
         for label in (shape for shape in self.bars + self.middle if isinstance(shape, Label) and 0 <= shape.x <= WIDTH):
             width = text_width(label.text, label.size)
             left = label.x - width * {"left": 0, "right": 1}.get(label.align, 0.5)
-            if (
-                label.colour == "soft" or (re.search("majority|frozen", label.text) and label in self.bars)
+            if label.colour == "soft" or (
+                re.search("majority|frozen", label.text) and label in self.bars
             ):  # it stands above a bar, and may be wider
                 areas = [one for one in self.bars if isinstance(one, Area) and 0 < one.points[0][1] - label.y < 12]
                 below = [(max(0, first), min(WIDTH, last)) for first, last in spans(areas, "")]
                 first, last = max(below, key=lambda ends: min(ends[1], left + width) - max(ends[0], left))
                 assert first < left + width + 9 and left - 9 < last, label
                 yield label.text, (first + last) / 2 - 1, (first + last) / 2 + 1
-            elif label.colour == "ink":  # at the middle of a band
-                yield label.text, label.x - 1, label.x + 1
+            elif label.colour == "ink":  # above the band that is nearest to its middle
+                first, last = min(spans(self.bars, "band"), key=lambda ends: max(ends[0] - label.x, label.x - ends[1]))
+                assert first <= left + width + 1 and left - 1 <= last, label
+                yield label.text, (first + last) / 2 - 1, (first + last) / 2 + 1
             else:
                 yield label.text, left, left + width
 

@@ -282,7 +282,7 @@ def place_labels(
                 taken += [(left + APART, right - APART) for other, (left, right) in enumerate(edges) if other != number]
             if is_first_pass:
                 texts = [] if bar.style in (MINORITY, LEADERLESS) else [min(texts, key=len)]
-            rooms = [(text, _room(bar, measure(text, TEXT), time, [*taken, *avoided])) for text in texts]
+            rooms = [(text, _room(bar, measure(text, TEXT), time, [*taken, *avoided], avoided)) for text in texts]
             free = [(text, span) for text, span in rooms if span]
             # The second text of some bars is almost as good, so it is taken if only that can begin where its bar does.
             flush = [(text, span) for text, span in free if text in texts[:2] and span[0] == edges[number][0]]
@@ -291,12 +291,12 @@ def place_labels(
     return [(order[number], text, span) for number, (text, span) in placed.items()]
 
 
-def _room(bar: Bar, width: float, time: Scale, taken: Sequence[Span]) -> Span | None:
+def _room(bar: Bar, width: float, time: Scale, taken: Sequence[Span], avoided: Sequence[Span]) -> Span | None:
     """Returns the room for a label of this ``width``, as near to its usual place as what is ``taken`` allows."""
     left, right = ends(bar, time)
     middle, slack = (left + right - width) / 2, abs(right - left - width) / 2 + APART
-    if bar.style == OUTAGE:  # it may stand beside the number of a close-up
-        slack += 3 * APART
+    if bar.style == OUTAGE:  # it covers its band, or stands beside the number of its close-up
+        slack += 3 * APART if any(first <= (left + right) / 2 <= last for first, last in avoided) else 1 - APART
     elif bar.style in CENTRED:
         # The label of a leader stays above its bar. A short one of a pale bar may be wider, and then covers it.
         most = min(SHORT_LABEL, 4 * (right - left)) if bar.style == MINORITY else 0.0
