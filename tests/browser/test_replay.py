@@ -65,8 +65,9 @@ class Shown:
 
     def at(self, part):
         """Press on the time axis at this part of the run."""
-        box = self.page.locator(f"{ROOT} .gk-timeline").bounding_box()
-        self.page.mouse.click(x_of(box, part), box["y"] + box["height"] - 8)
+        chart = self.page.locator(f"{ROOT} .gk-timeline")
+        box, zoom = chart.bounding_box(), chart.evaluate("e => e.currentCSSZoom")
+        self.page.mouse.click(x_of(box, part, zoom), box["y"] + box["height"] - 8)
         end = float(self.fact("end"))
         self.until(f"Math.abs(r.now - {end * part}) < {end / 50}")
 
@@ -182,7 +183,7 @@ def test_what_the_pointer_is_on_is_explained(show):
     shown.page.locator(".gk-hint", has_text=f"{first.leader}: leader, term 1").wait_for()
     shown.page.locator(f"{ROOT} [data-peer={first.leader}]").click()  # nothing can be broken any more
     assert shown.peers("role")[first.leader] == "leader"
-    shown.page.locator(".gk-timeline").hover(position={"x": 500, "y": 5})
+    shown.page.locator(".gk-timeline").hover(position={"x": 600, "y": 5})
     shown.page.locator(".gk-timeline .gk-tip", has_text="committed at").wait_for()
     shown.page.locator(".gk-logs").hover(position={"x": 45, "y": 30})
     shown.page.locator(".gk-logs .gk-tip", has_text="index 1, term 1").wait_for()

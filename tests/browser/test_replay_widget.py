@@ -2,12 +2,13 @@
 
 import pytest
 
+from tests.browser.dashboards import x_of
+
 pytestmark = pytest.mark.browser
 
 BUILD = """
 from groupkit import Cluster, Counter
 from groupkit_widgets import Replay
-from tests.browser.dashboards import x_of
 
 async def a_run(peers):
     async with Cluster(peers, machine=Counter, seed=7, pace=float("inf")) as cluster:

@@ -149,7 +149,7 @@ def test_every_live_plot_shows_a_fault_that_has_lasted(page):
             assert messages & {faulty, cut, down} == bars, verb
         assert not label or f"a: {label}" in messages, verb
         for plot, painted in drawn.items():
-            assert (LIGHT.amber in painted) == bool(bars), (verb, plot)  # the bar of the fault
+            assert (f"area {LIGHT.amber}" in painted) == bool(bars), (verb, plot)  # the bar of the fault
 
 
 def test_the_edge_of_the_ring_cuts_no_word(page):

@@ -70,22 +70,28 @@ export class HealthLine {
 
   /** @param {Phrase[]} phrases */
   fill(phrases) {
-    const first = fillWith(this.rest, this.text, phrases.filter(([, kind]) => kind !== "warning"), 0);
+    const news = phrases.filter(([, kind]) => kind !== "warning");
+    const first = fillWith(this.rest, this.text, news, news, 0);
     const { settings } = this.store.meta;
     const others = phrases.slice(first).filter(([, kind]) => kind !== "fine");
-    fillWith(this.second, this.second, others, 1);
+    // The ring shows the faults too, but not the warnings. So all faults but one go first.
+    const further = others.filter(([, kind]) => kind === "fault").slice(1);
+    fillWith(this.second, this.second, others, [...others.filter((phrase) => !further.includes(phrase)), ...further], 1);
     if (settings) this.second.append(h("span", { class: "gk-off" }, settings));
     setAttribute(this.second, "title", [...others.map(([text]) => text), settings].filter(Boolean).join(", "));
   }
 }
 
 /**
- * Writes as many phrases into `element` as fit into its `line`, but at least `fewest`. Returns how many.
- * @type {(element: HTMLElement, line: HTMLElement, phrases: Phrase[], fewest: number) => number}
+ * Writes as many phrases into `element` as fit into one row of its `line`, but at least `fewest`. Those at the end of
+ * `byImportance` go first. Returns how many are left.
+ * @type {(element: HTMLElement, line: HTMLElement, phrases: Phrase[], byImportance: Phrase[], fewest: number) => number}
  */
-function fillWith(element, line, phrases, fewest) {
+function fillWith(element, line, phrases, byImportance, fewest) {
   for (let count = phrases.length; ; count--) {
-    element.replaceChildren(...phrases.slice(0, count).map(([text, kind], place) => h("span", { "data-kind": kind }, place < count - 1 ? `${text}, ` : text)));
-    if (count <= fewest || (line.scrollWidth <= line.clientWidth && line.scrollHeight <= line.clientHeight + 2)) return count;
+    const kept = phrases.filter((phrase) => byImportance.indexOf(phrase) < count);
+    element.replaceChildren(...kept.map(([text, kind], place) => h("span", { "data-kind": kind }, place < count - 1 ? `${text}, ` : text)));
+    const isOneRow = line.scrollHeight < 1.5 * parseFloat(getComputedStyle(line).lineHeight);
+    if (count <= fewest || (isOneRow && line.scrollWidth <= line.clientWidth)) return count;
   }
 }

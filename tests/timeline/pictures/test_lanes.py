@@ -67,7 +67,7 @@ def test_the_lanes_have_each_outage_and_each_peer_that_is_down_and_no_labels_tou
 def test_kinds_of_faults_share_a_lane_only_if_room_is_short():
     timeline = story(10, lambda c: c.freeze("c"), 12, lambda c: c.isolate("c"), 40, lambda c: c.recover(), end=60)
     high, low = (lanes_of(chart_of(timeline, height=height)) for height in (200, 130))
-    assert [[piece["texts"] for piece in high[name]] for name in ("Frozen", "Isolated")] == [[["c"]], [["c"]]]
+    assert [[piece["texts"][0] for piece in high[name]] for name in ("Frozen", "Isolated")] == [["c"], ["c"]]
     assert [piece["texts"][0] for piece in low["Faults"]] == ["c frozen", "c frozen; c isolated"]
 
 
@@ -112,7 +112,9 @@ def test_a_second_peer_that_believes_it_leads_has_a_lane_and_a_warning():
     old, new, timeline = run(main, seed=1)
     page = chart_of(timeline)
     names = {name: [piece["texts"][0] for piece in pieces] for name, pieces in lanes_of(page).items()}
-    assert names["Leader"] == [f"{old} · term 1", f"{new} · term 2"] and names["Old leader"] == [f"{old}: no majority"]
+    assert names["Leader"] == [f"{old} · term 1", f"{new} · term 2"] and names["Stale leader"] == [
+        f"{old}: no majority"
+    ]
     assert page.health["phrases"] == [[f"{old} is cut off", "fault"], [f"{old} still believes it leads", "warning"]]
 
 
@@ -177,5 +179,6 @@ def test_the_bar_of_a_silent_leader_is_pale_from_the_start_of_the_outage():
 
     timeline = run(main, seed=12)
     (start,) = timeline.outages().start
-    strong, pale = lanes_of(chart_of(timeline, width=1000))["Leader"]
+    lanes = lanes_of(chart_of(timeline))
+    (strong,), (pale,) = lanes["Leader"], lanes["Stale leader"]
     assert strong["end"] == pale["start"] == pytest.approx(start, abs=1e-5) and "no majority" in pale["texts"][0]

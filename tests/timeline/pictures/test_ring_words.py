@@ -27,8 +27,8 @@ def words(cluster):
     [
         (None, 0.01, {"below": ["State: value = 2"]}),
         (9.9, 1, {"below": ["State: value = 2"]}),
-        (9.9, 0.01, {"below": ["State: value = 2, not yet at c"]}),
-        (5, 1, {"below": ["State of a, b: value = 2"], "c": ["VALUE = 1", "behind"]}),
+        (9.9, 0.01, {"below": ["State at a: value = 2"], "c": ["value = 1"]}),
+        (5, 1, {"below": ["State at a: value = 2"], "c": ["VALUE = 1", "behind"]}),
     ],
 )
 def test_a_shared_value_stands_once_and_only_a_peer_that_stays_behind_is_bold(since, pace, expected):

@@ -81,7 +81,7 @@ async def test_the_ring_calls_a_value_shared_only_if_it_is(first, second):
     for value in (first, second):
         await cluster[leader].group.execute(Register.Write(value))
         await cluster.clock.advance(2)
-        assert Page(frame_of(cluster)).shared[0].startswith("State:" if value is first else "State of ")
+        assert Page(frame_of(cluster)).shared[0].startswith("State:" if value is first else "State at ")
         times.append(cluster.clock.now - 0.1)
         cluster.isolate(next(peer for peer in cluster if peer.id != leader))
     page = Page({**frame_of(cluster), "pasts": [[time, machines_around(cluster.recorder, time)] for time in times]})
@@ -130,8 +130,7 @@ async def test_three_of_nine_peers_that_are_cut_off_do_not_repeat_their_lines():
         await cluster[leader].group.execute_many([KeyValue.Put(key, value) for key in "xy"])
         await cluster.clock.advance(5)
         cluster.partition(set(side))
-    others = ", ".join(str(peer.id) for peer in cluster if peer.id not in side)
-    assert words(cluster) == {"below": [f"{', '.join(side)}: 3 pre-votes, needs 5", f"State of {others}: x = 2, y = 2"]}
+    assert words(cluster) == {"below": [f"{', '.join(side)}: 3 pre-votes, needs 5", f"State at {leader}: x = 2, y = 2"]}
 
 
 @virtual
