@@ -361,7 +361,7 @@ async def test_commits_that_fall_because_the_client_has_stopped_are_no_slowdown(
 
 
 @pytest.mark.parametrize(
-    "seed", [seed if seed < 2 else pytest.param(seed, marks=pytest.mark.long) for seed in range(30)]
+    "seed", [seed if seed in (1, 5) else pytest.param(seed, marks=pytest.mark.long) for seed in range(30)]
 )
 @virtual
 async def test_no_write_is_marked_while_a_slower_one_is_not(seed):
@@ -372,15 +372,15 @@ async def test_no_write_is_marked_while_a_slower_one_is_not(seed):
         cluster.client(every=0.01, peer=random.choice([leader, *others(cluster, cluster.leader())]), timeout=20)
         await cluster.clock.advance(random.uniform(0.2, 0.4))
         if seed % 2:  # a hiccup before the slow time
-            cluster.freeze(leader)
+            cluster.slow_disk(leader, 0.18)
             await cluster.clock.advance(0.15)
-            cluster.thaw(leader)
+            cluster.mend_disk(leader)
             await cluster.clock.advance(0.2)
         cluster.set_latency(random.choice([0.1, 0.3, 0.5]), peer=random.choice([leader, None]))
         await cluster.clock.advance(6)
     timeline = cluster.timeline
-    marked = {bar.start for bar in content_of(timeline, 2, timeline.end).stuck if not bar.lasts}
-    calls = sorted((call.ret - call.call, call.call in marked) for call in cluster.history() if call.ret)
+    marked = {round(bar.start, 6) for bar in content_of(timeline, 2, timeline.end).stuck if not bar.lasts}
+    calls = sorted((call.ret - call.call, round(call.call, 6) in marked) for call in cluster.history() if call.ret)
     assert [is_marked for _, is_marked in calls] == sorted(is_marked for _, is_marked in calls)
 
 

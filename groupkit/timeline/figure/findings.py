@@ -140,12 +140,12 @@ def _added(
 
 def _slowdown(run: Recording, fault: Bar, start: float, end: float) -> Slowdown | None:
     election, attempts = election_time(run.meta), attempts_of(run)
-    last = min(fault.end, end)
-    duration = last - fault.start
-    if duration < SHORTEST_RATE * election or attempts.seconds_waited(fault.start, last) < BUSY * duration:
+    slow_until = min(fault.end, end)
+    duration = slow_until - fault.start
+    if duration < SHORTEST_RATE * election or attempts.seconds_waited(fault.start, slow_until) < BUSY * duration:
         return None
     line, successes = present_of(run.recorder).group, attempts.successes
-    slow = Rate(fault.start, last, (line.at(last) - line.at(fault.start)) / duration)
+    slow = Rate(fault.start, slow_until, (line.at(slow_until) - line.at(fault.start)) / duration)
     # Compare with the last time without a fault, or if that was too idle, with the time just before this fault.
     for first, last in fault_history_of(run).calm_before(fault.start) or (start, start), (start, fault.start):
         success = bisect_left(successes, max(first, start, last - LONGEST_USUAL_RATE * election))
