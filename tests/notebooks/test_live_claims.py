@@ -97,7 +97,7 @@ async def test_01_the_leader_fails_and_comes_back(pause):
         await cluster.clock.advance(3)
         assert len(counters(cluster)) == 4 and min(counters(cluster)) > value
         assert len(cluster.timeline.outages().query(f"start >= {crash}")) == 1
-        reader.reads("The health line is amber now")
+        reader.reads("The health line names the peer that is down")
         assert health_of(cluster.timeline).level == HURT
 
     reader.reads("It stays a follower", "The five counters agree again", "It stays flat while this peer is down")
@@ -117,7 +117,7 @@ async def test_01_the_leader_fails_and_comes_back(pause):
 @virtual
 async def test_01_three_of_five_accept_a_write_and_the_health_line_warns(pause):
     reader, cluster = await begin(1, pause)
-    reader.reads("Any two peers may fail now", "It also warns when one more failure would stop the group")
+    reader.reads("Any two peers may fail now", "A second line warns when one more failure would stop the group")
     await reader.run("leader_elected()")
     for name, is_last in [("a", False), ("e", True)]:
         cluster.kill(name)
@@ -242,7 +242,7 @@ async def test_02_a_split_vote(pause):
 @virtual
 async def test_02_faults_cost_only_liveness(pause):
     reader, cluster = await begin(2, pause)
-    reader.reads("**Look for** a red band", "The write times out, but there is no violation")
+    reader.reads("**Look at** an outage", "The write times out, but there is no violation")
     for _ in TWICE:
         start = cluster.clock.now
         await reader.run("random_faults(")
