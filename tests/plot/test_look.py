@@ -148,7 +148,7 @@ def test_a_stall_stays_level_in_a_long_slope():
     story = Story("abc").everybody(1, "a")
     for index in range(1, 296):
         story.at(index + 4.0 * (index > 80)).committed(index)
-    (line,) = (one for one in figure_shapes(story.timeline, width=600, height=250) if isinstance(one, GroupLine))
+    (line,) = (one for one in figure_shapes(story.timeline, width=600, height=150) if isinstance(one, GroupLine))
     levels = [(x, next_x) for (x, y), (next_x, next_y) in pairwise(line.points) if y == next_y and next_x > x + 3]
     assert levels == [pytest.approx((160, 170), abs=2)]
 
