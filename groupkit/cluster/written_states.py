@@ -19,7 +19,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from groupkit.cluster.protocols.node_views import RaftNode, raft_host
 from groupkit.nodes.copies import copied_attributes
 from groupkit.nodes.node import Nodes
-from groupkit.plain import opened
+from groupkit.nodes.requests import Request
+from groupkit.plain import PLAIN, opened, plain_copy
 from groupkit.plain.objects import attributes, replace_state
 from groupkit.raft.protocol import INSTALL
 
@@ -50,7 +51,8 @@ class WrittenStates:
             if host.process.write_time and host.process.alive and host.id not in self._world.writing:
                 copy = self._copies.get(host.id)
                 if copy is None or copy.handled != host.handled:
-                    self._copies[host.id] = _Copy(host.node, host.handled, copied_attributes(host))
+                    earlier = {} if copy is None else copy.attributes
+                    self._copies[host.id] = _Copy(host.node, host.handled, _copied(host, earlier))
 
     @contextmanager
     def shown(self, nodes: Nodes) -> Iterator[Nodes]:
@@ -75,6 +77,34 @@ class WrittenStates:
                     replace_state(node, copy.attributes)
                     shown.append(node)
             yield Nodes(shown, self._world.processes.keys() - {node.id for node in shown})
+
+
+def _copied(host: NodeHost, earlier: dict[str, Any]) -> dict[str, Any]:
+    """Returns copies of a node's attributes. For speed it takes those on the disk, and equal ``earlier`` ones."""
+    copies = attributes(host.node)
+    try:
+        for name, value in copies.items():
+            if name in host.disk:
+                copies[name] = host.disk[name]
+            elif type(value) in (list, dict, set) and earlier.get(name) == value:
+                copies[name] = earlier[name]
+            else:
+                copies[name] = _copy_with_requests(value)
+    except Exception:  # it holds other objects
+        return copied_attributes(host)
+    return copies
+
+
+def _copy_with_requests(value: Any) -> Any:
+    """Does ``plain_copy``, but also takes the requests of clients, which most nodes keep until they answer."""
+    kind = type(value)
+    if kind in PLAIN or kind is Request:
+        return value
+    if kind is dict:
+        return {key: _copy_with_requests(part) for key, part in value.items()}
+    if kind in (list, tuple, set):
+        return kind(map(_copy_with_requests, value))
+    return plain_copy(value)
 
 
 class _WrittenRaftNode(RaftNode):

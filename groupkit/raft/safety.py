@@ -5,8 +5,9 @@ One ``Watchdog`` sees all peers of a group. Each host calls it after a change: `
 committed at an index, the state of the machine there) and reports a violation if a later one differs.
 
 To compare the machines at every index would be slow. So a host calls ``applied`` only at some indexes. What comes after
-the last of them, and what a query changes, is covered by ``compare_machines``: when the group has been idle for a
-while, when the user reads the violations, and when the cluster is closed.
+the last of them is covered by ``compare_machines``: when the group has been idle for a while, when the user reads the
+violations, and when the cluster is closed. That leaves out a machine which has answered a query since its last entry,
+since programs that end with queries may fill a cache in them. So it also runs before the first queries.
 
 A *host* runs the protocol (``node``) and the state machine (``replica``) of one peer. An entry is ``(term, command,
 identity)``. The entry of index i is ``_committed[i - 1]`` here, and ``log.entries[i - 1 - log.base]`` in a peer's log,
@@ -39,6 +40,7 @@ UNSEEN_ENTRY: Final[Entry] = (-1, None, None)  # committed by an earlier run on 
 CHARS_PER_INDEX: Final = 128  # characters of fingerprint text for each index; larger machines are compared less often
 COMPARE_ALL_UP_TO: Final = 256  # up to this index every one is compared, after that one in STRIDE
 STRIDE: Final = 16
+COMPARED_QUERIES: Final = 32  # so many queries that follow a write may cause a comparison
 MAX_FINGERPRINTS: Final = 4096  # the most indexes whose fingerprint is remembered
 HardState = tuple[int, str | None]  # term and vote
 Appended = tuple[int, list[Entry]]  # by the leader of a term: the first index, and all entries from there
@@ -69,8 +71,8 @@ class Watchdog:
 
     __slots__ = (
         "_by_term", "_committed", "_fingerprints", "_hard", "_highest", "_hosts", "_idents", "_idle", "_idle_at",
-        "_idle_limit", "_leaders", "_led", "_samples_only", "_stride", "_terms", "every", "every_in_batch", "report",
-        "uncompared",
+        "_idle_limit", "_leaders", "_led", "_queried_at", "_queries_left", "_samples_only", "_stride", "_terms",
+        "every", "every_in_batch", "report", "uncompared",
     )  # fmt: skip
 
     def __init__(self, report: Callable[[BrokenProperty], None], samples_only: bool = False) -> None:
@@ -78,8 +80,10 @@ class Watchdog:
         self._samples_only = samples_only
         self.every = 1  # a host calls ``applied`` only at indexes that are multiples of this
         self.every_in_batch = NEVER  # it stops at a multiple of this, if a commit of many entries would pass over it
-        self.uncompared = False  # whether a machine has applied an entry or answered a query since it was compared
+        self.uncompared = False  # whether a machine has applied an entry since it was compared
         self._hosts: dict[str, Watched] = {}  # by peer
+        self._queried_at: dict[str, int] = {}  # by peer: its applied index at its last query
+        self._queries_left = COMPARED_QUERIES
         self._idle_at, self._idle = 0, 0  # the leader's applied index, and how many heartbeats it has sent there
         self._idle_limit = 2  # so many heartbeats make the group idle
         self._stride = 1  # grows with the size of the machine, since large ones are compared less often
@@ -227,6 +231,13 @@ class Watchdog:
             self._idle_limit *= 2  # or a slow client would cause a comparison of large machines after each write
             self.compare_machines()
 
+    def before_query(self, host: Watched) -> None:
+        """Note that the machine of ``host`` is about to answer a query."""
+        if self.uncompared and self._queries_left:
+            self._queries_left -= 1
+            self.compare_machines()
+        self._queried_at[host.id] = host.replica.applied
+
     def compare_machines(self) -> None:
         """Check that the live peers which have applied the same entries have equal machines now."""
         if not self.uncompared or self._samples_only or self.every == NEVER:
@@ -234,7 +245,7 @@ class Watchdog:
         self.uncompared = False
         by_index: dict[int, list[Watched]] = {}
         for host in self._hosts.values():
-            if host.process.alive and not host.left:
+            if host.process.alive and not host.left and self._queried_at.get(host.id) != host.replica.applied:
                 by_index.setdefault(host.replica.applied, []).append(host)
         with suppress(ApplyError):  # ``snapshot()`` fails. That stops a peer only when it needs one
             for first, *others in by_index.values():

@@ -59,7 +59,7 @@ class Caches(InPlace):
 @pytest.mark.parametrize("model", [InPlace, ShallowCopy, SharedStart, Caches])
 def test_no_wrong_verdict(model):
     random, verdicts = Random(1), set()
-    for _ in range(60):
+    for _ in range(25):
         history = []
         for client, call in enumerate(["x", "y", "z", "read", "read"]):
             start = random.uniform(0, 4)

@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from groupkit import Cluster, SafetyViolated, StateMachine
+from groupkit import Cluster, SafetyViolated, StateMachine, Timeline, fork, replay
 from tests.helpers import virtual
 
 
@@ -49,12 +49,11 @@ async def test_there_is_a_violation_exactly_if_a_poll_shows_different_machines(s
             assert list(answer.results) == list(range(total + 1, total + size + 1))
             total += size
         await cluster.when().converged()
-        if seed % 3 == 2:
-            assert not cluster.violations
-            await group.query("wrong")
         differ = len({peer.node.machine.ticket for peer in cluster}) > 1
+        for peer in cluster if seed % 2 else ():  # what the last queries change does not count
+            await peer.group.query("wrong", "weak")
         assert [violation.property for violation in cluster.violations] == ["Machines Equal"] * differ, seed
-        assert differ == bool(seed % 3)
+        assert differ == (seed % 3 == 1)
         cluster.close()
 
 
@@ -71,3 +70,17 @@ async def test_a_strict_cluster_raises_it_without_being_asked(then):
                 await group.execute_many(["right"] * 100)
         else:
             await (cluster.clock.advance(5) if then == "idle" else cluster.close())
+
+
+@virtual
+async def test_a_run_whose_violation_a_look_has_found_is_saved_and_repeated(tmp_path):
+    cluster, group = await led(100)
+    await group.execute_many(["right", "wrong", "right"])
+    await cluster.when().converged()
+    assert len(cluster.violations) == 1
+    await group.execute("right")
+    cluster.timeline.save(tmp_path / "run")
+    loaded = Timeline.load(tmp_path / "run")
+    assert loaded.digest() == cluster.timeline.digest()
+    assert len(replay(loaded, machine=shop(100)).violations) == 1
+    assert fork(loaded, at=loaded.end, machine=shop(100)).clock.now == loaded.end
