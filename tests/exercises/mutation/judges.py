@@ -1,4 +1,4 @@
-"""Tries to break a solution for much longer than a grader can: with storms, searches, and turns of other seeds."""
+"""Tries to break a solution for much longer than a grader can: with ordinary and deep storms, searches, and turns of other seeds."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ class OneLog:
 def storms(seeds: int, invariants: list, **options) -> Iterator[str]:
     for seed in range(seeds):
         result = storm(seed, shrink=False, invariants=[*invariants, Limit()], **{"peers": 3 + seed % 3, **options})
-        yield "" if result else f"storm {seed}: {result.harm.splitlines()[0]}"
+        yield "" if result else f"{'deep ' * result.plan.deep}storm {seed}: {result.harm.splitlines()[0]}"
 
 
 def search(states: int, **options) -> str:
@@ -108,6 +108,7 @@ def _two_phase_commit(coordinator: type, worker: type, effort: int) -> Iterator[
 def _paxos(node: type, effort: int) -> Iterator[str]:
     task = {"node": node, "invariants": [OneOutcome("chosen", range(3))]}
     yield from storms(20 * effort, **task, seconds=2, requests=lambda random: random.randrange(3))
+    yield from storms(4 * effort, **task, deep=True, requests=lambda random: random.randrange(3))
     yield from _turns("paxos", node, effort)
     requests = [("a", 0), ("a", 1), ("b", 2)]
     yield search(2000 * effort, **task, requests=requests, timers=1, crashes=1, duplicates=1, ordered=False)
@@ -122,4 +123,5 @@ def _raft(node: type, effort: int) -> Iterator[str]:
     task = {"node": node, "invariants": [OneLog()]}
     yield from _turns("raft", node, effort)
     yield from storms(4 * effort, **task, requests=lambda random: next(commands), settled=settled)
+    yield from storms(2 * effort, **task, requests=lambda random: next(commands), settled=settled, deep=True)
     yield search(1000 * effort, **task, requests={"a": 1, "b": 2}, timers=5, crashes=1, duplicates=1, ordered=False)
