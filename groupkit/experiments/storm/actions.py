@@ -84,24 +84,26 @@ class StormAction(tuple[Any, ...]):
                 return (value,)
         return ()
 
-    def do(self, cluster: Cluster) -> Any:
-        """Does the action now, and returns the result of its call."""
-        match self.call:
-            case (verb, NewestMessage() as message, *more):
-                number = newest_in_flight(run_of(cluster).world, *message)
-                return do(cluster, verb, number, *more) if number else None
-        return do(cluster, *self.call)
-
-    def as_python(self) -> str:
-        """Returns the line of Python that does the action with the cluster ``c``."""
-        match self.call:
-            case (verb, NewestMessage() as message, *more):
-                numbers = f"[m.number for m in c.in_flight() if (m.src, m.dst, m.kind) == {tuple(message)!r}]"
-                return f"if sent := {numbers}: c.{verb}({', '.join(['max(sent)', *map(repr, more)])})"
-        return as_python(*self.call, cluster="c")
-
     def __reduce__(self) -> tuple[Any, ...]:
         return tuple, (tuple(self),)
+
+
+def do_action(cluster: Cluster, action: StormAction) -> Any:
+    """Does the action now, and returns the result of its call."""
+    match action.call:
+        case (verb, NewestMessage() as message, *more):
+            number = newest_in_flight(run_of(cluster).world, *message)
+            return do(cluster, verb, number, *more) if number else None
+    return do(cluster, *action.call)
+
+
+def action_as_python(action: StormAction) -> str:
+    """Returns the line of Python that does the action with the cluster ``c``."""
+    match action.call:
+        case (verb, NewestMessage() as message, *more):
+            numbers = f"[m.number for m in c.in_flight() if (m.src, m.dst, m.kind) == {tuple(message)!r}]"
+            return f"if sent := {numbers}: c.{verb}({', '.join(['max(sent)', *map(repr, more)])})"
+    return as_python(*action.call, cluster="c")
 
 
 def as_actions(actions: Iterable[RawAction]) -> tuple[StormAction, ...]:

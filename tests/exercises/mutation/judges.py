@@ -1,4 +1,4 @@
-"""Tries to break a solution for much longer than a grader can: with ordinary and deep storms, searches, and turns of other seeds."""
+"""Tries to break a solution for longer than a grader can: with storms, deep storms, searches, and other turns."""
 
 from __future__ import annotations
 

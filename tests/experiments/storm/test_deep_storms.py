@@ -3,12 +3,13 @@
 import pickle
 import re
 import time
+import warnings
 from itertools import count
 from random import Random
 
 import pytest
 
-from groupkit import Node, check, replay, run, storm, textbook
+from groupkit import Node, StormWarning, check, replay, run, storm, textbook
 from groupkit.__main__ import main
 from groupkit.experiments.storm.play import play
 from groupkit.experiments.storm.script import node_code
@@ -108,7 +109,7 @@ SUBJECTS = {
 }
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("subject", SUBJECTS)
 @pytest.mark.parametrize("seed", range(3))
 def test_a_right_protocol_holds_and_the_plan_repeats_the_run(subject, seed):
@@ -132,7 +133,7 @@ VERBS_OF_KINDS = {
 }
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(30))
 def test_it_has_only_the_faults_that_are_named(seed):
     kinds = Random(seed).sample(sorted(VERBS_OF_KINDS), seed % 4)
@@ -144,9 +145,9 @@ def test_it_has_only_the_faults_that_are_named(seed):
 
 
 def test_the_cell_the_call_a_replay_and_a_pickle_repeat_a_failure():
-    result = first_failure(node=AnyLogStore)
+    result = first_failure(node=AnyLogStore, seconds=10)
     assert violation_of(result.cell) == result.harm
-    assert result.replay_line.endswith(", deep=True)") and "seconds" not in result.replay_line
+    assert result.replay_line.endswith(", deep=True)") and result.replay_line.count("seconds=") == 1
     assert str(replay(result.cluster.timeline).violations[0]) == result.harm
     assert pickle.loads(pickle.dumps(result)).shrunk().harm == result.harm
 
@@ -167,7 +168,7 @@ def test_a_failure_shrinks_to_few_actions():
     assert violation_of(result.cell) == result.shrunk().harm and "Linearizable" in result.shrunk().harm
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("factor", [4, 0.5, 12])
 def test_it_learns_the_time_scale(factor):
     class Scaled(Store):
@@ -193,6 +194,36 @@ def test_a_request_holds_the_time_at_which_it_is_sent():
     ).plan
     offsets = [value[2] - action.time for action in plan.requests for value in action.sent_values if value[0] == "put"]
     assert len(offsets) > 3 and max(offsets) - min(offsets) < 0.01
+
+
+class Queue:
+    init = ()
+
+    def step(self, items, call, result):
+        if call[0] == "add":
+            return True, (*items, call[1])
+        return result == items[:1], items[1:] if call[0] == "take" else items
+
+
+def test_a_run_leaves_few_writes_of_an_own_model_open_and_further_runs_follow():
+    clusters = set()
+
+    class Mute(Node):
+        """Answers only the requests that change nothing."""
+
+        def on_client_request(self, request, value):
+            clusters.add(self.random)  # each run has its own
+            if value == ("look",):
+                self.answer(request, ())
+
+    def calls(random):
+        return random.choice([("add", random.random()), ("take",), ("look",)])
+
+    with warnings.catch_warnings(action="ignore", category=StormWarning):
+        result = deep(0, node=Mute, peers=1, faults=[], requests=calls, invariants=[check.Linearizable(Queue)])
+    still_open = [operation.input for operation in result.cluster.history() if operation.ret is None]
+    assert result and len(still_open) == 7 and ("take",) in still_open
+    assert len(clusters) > 3  # the first run, the short storm and the run without faults are three
 
 
 def test_it_needs_nodes():

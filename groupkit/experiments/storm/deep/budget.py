@@ -11,6 +11,7 @@ from typing import Final
 COST_IN_STORMS: Final = 3
 FEWEST_ROUNDS: Final = 10
 MOST_ROUNDS: Final = 60
+SHARE_PER_RUN: Final = 0.1  # for a further run: its new cluster, and the seconds after its faults
 # Measured with the protocols of ``benchmarks/known_mistakes``:
 WORK_PER_ACTION: Final = 14
 WORK_PER_TIMER_MESSAGE: Final = 2.5  # its arrival, the reply, and a timer that is set again
@@ -18,9 +19,11 @@ ORDINARY_SECONDS: Final = 25  # virtual seconds that an ordinary storm runs, on 
 ORDINARY_FIXED_WORK: Final = 2000  # its actions, and its short storm
 
 
-def is_spent(rounds: int, seconds: float, events: int, actions: int, timer_messages: int) -> bool:
-    """Whether a deep storm ends after a run with these counts. ``timer_messages`` are those that timers have sent."""
-    if not FEWEST_ROUNDS <= rounds < MOST_ROUNDS:
-        return rounds >= MOST_ROUNDS
+def share_spent(rounds: int, seconds: float, events: int, actions: int, timer_messages: int) -> float:
+    """Returns the share of a deep storm's budget that a run with these counts has used; 1 or more is all of it.
+
+    ``timer_messages`` are the messages that timers have sent.
+    """
     ordinary = ORDINARY_FIXED_WORK + WORK_PER_TIMER_MESSAGE * timer_messages * ORDINARY_SECONDS / max(seconds, 1.0)
-    return events + WORK_PER_ACTION * actions >= COST_IN_STORMS * ordinary
+    by_work = (events + WORK_PER_ACTION * actions) / (COST_IN_STORMS * ordinary)
+    return min(max(by_work, rounds / MOST_ROUNDS), rounds / FEWEST_ROUNDS)

@@ -1,7 +1,7 @@
 """Turns the rounds of a deep storm into actions, while the cluster runs.
 
 ``Director.actions`` is an asynchronous generator: ``play`` takes one action from it, does it at its time, and asks for
-the next. In between, the director sleeps. ``_Run._on_step`` sees each step of the nodes. If a tactic has a use for a
+the next. In between, the director sleeps. ``_Run.on_step`` sees each step of the nodes. If a tactic has a use for a
 step, it plans an action and wakes the director.
 
 The director never touches the cluster itself, and to sleep or to watch changes no run. So its actions alone repeat the
@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Final
 
 from groupkit.cluster.network import nodes_of, run_of
 from groupkit.experiments.storm.actions import Call, NewestMessage, RawAction, StormAction, in_time_order
-from groupkit.experiments.storm.deep.budget import is_spent
+from groupkit.experiments.storm.deep.budget import SHARE_PER_RUN, share_spent
 from groupkit.experiments.storm.deep.rounds import Round, draw_rounds
 from groupkit.experiments.storm.deep.steps import Step, StepWatcher
 from groupkit.experiments.storm.deep.strikes import Strikes
@@ -62,6 +62,9 @@ class Director:
     timestamps: bool  # whether the requests hold the time at which they were made
     rounds: Sequence[Round] | None = None
     scale: float | None = None
+    runs_before: int = 0  # see ``prepare_next_run``
+    spent_before: float = 0.0  # the share of the budget that these runs have used
+    spent: float = field(default=0.0, init=False)  # the same with the last run
     played: list[Round] = field(default_factory=list, init=False)
     learned: float = field(default=0.0, init=False)
     used: set[str] = field(default_factory=set, init=False)
@@ -79,8 +82,22 @@ class Director:
                     for action in await run.next_actions():
                         yield action
         finally:
-            self.learned = run.scale.seconds
+            self.learned, self.spent = run.scale.seconds, run.spent()
             watcher.stop()
+
+    def prepare_next_run(self) -> bool:
+        """Moves on to other rounds if the last run has left enough of the budget. Returns whether it has.
+
+        A run ends early if the protocol no longer answers, or if its history gets too hard to check.
+        """
+        if self.spent + 2 * SHARE_PER_RUN >= 1:
+            return False
+        self.runs_before, self.spent_before = self.runs_before + 1, self.spent + SHARE_PER_RUN
+        return True
+
+    def stream(self, purpose: str) -> Random:
+        """Returns new random numbers for one purpose in the present run."""
+        return Seeds(self.seed).stream(f"{purpose} {self.runs_before}" if self.runs_before else purpose)
 
 
 @dataclass
@@ -107,11 +124,11 @@ class _Run:
         _, self._latency = director.latency
         self._last_time = director.seconds or math.inf
         self.strikes = Strikes(self._hosts, director.kinds, director.latency)
-        self.scale = TimeScale(self._latency, director.scale)
+        self.scale = TimeScale(self._latency, director.scale, director.stream("deep scale"))
         self._workload: Workload | None = None
         self._takers: list[str] = []  # the peers that get requests
         if director.requests is not None:
-            random, history = Seeds(director.seed).stream("deep requests"), nodes.growing_history()
+            random, history = director.stream("deep requests"), nodes.growing_history()
             self._workload = Workload(director.requests, director.model, random, history, director.timestamps)
             self._takers = nodes.client_peers(None)
 
@@ -127,22 +144,27 @@ class _Run:
         self._has_clients = bool(self._takers)  # also true once the protocol's own clients have got an answer
         self._forwards = False  # whether a peer was seen to forward a request
         self._silent_rounds = 0
-        self._actions = self._timer_messages = 0  # for ``is_spent``
+        self._actions = self._timer_messages = 0  # for ``share_spent``
 
     # -- rounds
 
     def rounds(self) -> Iterator[Round]:
         """Yields the rounds, as long as another one is worth its time."""
         director, is_full = self._director, False
-        for count, tactics in enumerate(director.rounds or draw_rounds(Seeds(director.seed).stream("deep"))):
+        for tactics in director.rounds or draw_rounds(director.stream("deep")):
             # Writes that are on their way take room, too. So one round with only reads shows whether it is used up.
             was_full, is_full = is_full, self._room() <= 0
             if self._next_time() >= self._last_time or (was_full and is_full):
                 return
-            is_long = is_spent(count, self._world.now, self._world.events, self._actions, self._timer_messages)
-            if director.seconds is None and (is_long or self._silent_rounds >= MOST_SILENT_ROUNDS):
+            if director.seconds is None and (self.spent() >= 1 or self._silent_rounds >= MOST_SILENT_ROUNDS):
                 return
             yield tactics
+
+    def spent(self) -> float:
+        """Returns the share of the storm's budget that is used."""
+        rounds, world = len(self._director.played), self._world
+        share = share_spent(rounds, world.now, world.events, self._actions, self._timer_messages)
+        return self._director.spent_before + share
 
     def begin(self, tactics: Round, with_faults: bool) -> None:
         """Plans the faults and the burst with which a round with these ``tactics`` begins."""
@@ -157,7 +179,7 @@ class _Run:
             self._planned += self.strikes.begin(tactics, self._last, self._random, now, scale)
         self._separate_keys()
         if self.strikes.side:
-            burst = min(tactics.burst, self._room() // 4)
+            burst = min(tactics.burst, self._room() // 2)
             self._asked += [(self.strikes.side[0], False)] * burst
         self._round.is_timed = not self._silent_rounds and (
             tactics.end == "time" or self.strikes.is_partial or not self._has_clients
@@ -219,9 +241,7 @@ class _Run:
         actions = [(now, *call) for time, *call in in_time_order(self._planned) if time <= now]
         self._planned = [action for action in self._planned if action[0] > now]
         asked, self._asked = self._asked, []
-        actions += [
-            (now, "request", peer, self._request(peer, reads, now)) for peer, reads in asked if peer in self._takers
-        ]
+        actions += self._requests(asked, now)
         if not actions and not self._round.has_ended:
             await self._clock.advance(now - self._world.now)
         self._actions += len(actions)
@@ -234,9 +254,8 @@ class _Run:
     def _poll(self, now: float) -> None:
         """Asks the peers now and then, since only a request shows that one of them serves again."""
         rest = [peer for peer in self._takers if peer not in self.strikes.side] or self._takers
-        if (
-            self.scale.learning and not self._round.answers
-        ):  # the wait is measured, so ask all peers, and often at first
+        if self.scale.learning and not self._round.answers:
+            # The wait is measured, so ask all peers, and often at first.
             self._round.next_poll = now + 4 * self._latency + (now - self._round.began) / 2
             self._asked += [(peer, True) for peer in rest]
         else:
@@ -249,13 +268,18 @@ class _Run:
         # Before the first answer, a write is likely to stay open.
         self._asked.append((peer, reads or (not self._round.answers and self._room() < LITTLE_ROOM)))
 
-    def _request(self, peer: str, reads: bool, now: float) -> object:
-        """Returns a write of the key of this peer's side, or a read of what was written last or is written next."""
-        assert self._workload is not None
-        if self._room() <= 0 or reads:
-            key = self._random.choice((self._workload.written, self._workload.written, self._key))
-            return self._workload.request(now, True, key)
-        return self._workload.request(now, False, self._side_keys.get(peer, self._key))
+    def _requests(self, asked: list[tuple[str, bool]], now: float) -> Iterator[RawAction]:
+        """Yields writes of the key of each peer's side, and reads of what was written last or is written next."""
+        workload, room = self._workload, self._room()
+        for peer, reads in asked:
+            if workload is None or peer not in self._takers:
+                continue
+            if workload.can_read and (reads or room <= 0):
+                key = self._random.choice((workload.written, workload.written, self._key))
+                yield now, "request", peer, workload.request(now, True, key)
+            elif room > 0:
+                room -= 1
+                yield now, "request", peer, workload.request(now, False, self._side_keys.get(peer, self._key))
 
     def _room(self) -> int:
         """Returns how many more writes may stay without an answer."""
@@ -347,7 +371,7 @@ class _Run:
 
     def _draw_lateness(self, kind: str) -> tuple[float, str]:
         """Returns which share of the messages of this kind is hit, and by which verb. A late copy is reordered, too."""
-        random, allowed = Seeds(self._director.seed).stream(f"late {kind}"), self.strikes.kinds
+        random, allowed = self._director.stream(f"late {kind}"), self.strikes.kinds
         share = random.choice((0, 0.1, 0.3, 0.8)) if "reorder" in allowed else 0
         repeats = "duplicate" in allowed and random.random() < 2 / 3
         return share, "duplicate_message" if repeats else "delay_message"

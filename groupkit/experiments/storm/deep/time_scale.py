@@ -7,6 +7,7 @@ long, and measure the time from the fault to the next answer. Until then, and wi
 from __future__ import annotations
 
 from collections.abc import Iterable
+from random import Random
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
@@ -14,13 +15,16 @@ if TYPE_CHECKING:
 
 MEASURED_WAITS: Final = 3  # the one at the start, and two failovers
 LEAST_LATENCIES: Final = 10  # the time scale of a protocol that needs no failover
+# A timer that is longer than a failover may be a lease, or only a client's timeout. So it counts in some of the storms.
+TIMERS_SHARE: Final = 1 / 3
 MAX_TIMER_SECONDS: Final = 10.0  # a longer timer is taken for housekeeping
 
 
 class TimeScale:
     """The time scale of one run, in ``seconds``. With ``known`` it is given, and nothing is learned."""
 
-    def __init__(self, latency: float, known: float | None = None) -> None:
+    def __init__(self, latency: float, known: float | None, random: Random) -> None:
+        self._keeps_timers = random.random() < TIMERS_SHARE
         self._least = LEAST_LATENCIES * latency
         self._longest_timer = 0.0
         self._waits: list[float] = []
@@ -43,4 +47,5 @@ class TimeScale:
         self.learning = seconds is not None and len(self._waits) < MEASURED_WAITS
 
     def _update(self) -> None:
-        self.seconds = max(self._least, self._longest_timer, *self._waits)
+        is_measured = len(self._waits) == MEASURED_WAITS and not self._keeps_timers
+        self.seconds = max(self._least, 0.0 if is_measured else self._longest_timer, *self._waits)

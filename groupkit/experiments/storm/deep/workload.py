@@ -21,10 +21,11 @@ if TYPE_CHECKING:
 
 SAMPLE_SIZE: Final = 30  # requests that are drawn to find the keys
 MOST_KEYS: Final = 3
+MOST_STATES: Final = 5  # in which a request must change nothing to count as a read, for a model without ``is_read``
 MOST_DRAWS: Final = 20  # for one request; then another one has to do
 # A write without an answer may take effect at any later time, or never. With a user's model, each such write can double
 # the orders that the check has to try. The ready-made models of registers and stores rule most of these out.
-MOST_OPEN_WRITES: Final = 8
+MOST_OPEN_WRITES: Final = 7
 MOST_OPEN_WRITES_WITH_HINTS: Final = 150
 
 
@@ -44,9 +45,14 @@ class Workload:
         self._open: Counter[Hashable] = Counter()  # the writes without an answer, by key
         self._most_open = MOST_OPEN_WRITES_WITH_HINTS if model and hints_of(model) else MOST_OPEN_WRITES
         self.keys: list[Hashable] = [None]
+        self.can_read = False  # whether some requests are known to change nothing
+        self._states: list[Any] = []
         if model is not None:
-            counts = Counter(key for _, key in [self._draw(0.0) for _ in range(SAMPLE_SIZE)])
-            self.keys = [key for key, _ in counts.most_common(MOST_KEYS)]
+            sample = [make(random, 0.0) for _ in range(SAMPLE_SIZE)]
+            self._states = _some_states(model, sample)
+            sorts = [self._keep(value) for value in sample]
+            self.keys = [key for key, _ in Counter(key for _, key in sorts).most_common(MOST_KEYS)]
+            self.can_read = any(reads for reads, _ in sorts)
         self.written = self.keys[0]
 
     def request(self, time: float, reads: bool, key: Hashable) -> Any:
@@ -59,7 +65,7 @@ class Workload:
         for _ in range(MOST_DRAWS):
             if wanted:
                 return wanted.pop(0)
-            self._draw(time)
+            self._keep(self._make(self._random, time))
         same_kind = [values for (is_read, _), values in self._unused.items() if values and is_read == reads]
         return max(same_kind or self._unused.values(), key=len).pop(0)
 
@@ -79,11 +85,12 @@ class Workload:
     @property
     def room(self) -> int:
         """How many more writes may stay without an answer before the history gets too hard to check."""
+        if self._model is None:
+            return MOST_OPEN_WRITES_WITH_HINTS
         return self._most_open - max(self._open.values(), default=0)
 
-    def _draw(self, time: float) -> tuple[bool, Hashable]:
-        """Makes one more unused request, and returns whether it reads, and its key."""
-        value = self._make(self._random, time)
+    def _keep(self, value: Any) -> tuple[bool, Hashable]:
+        """Keeps a request for later. Returns whether it reads, and its key."""
         sort = self._sort_of(value)
         self._unused[sort].append(value)
         return sort
@@ -94,6 +101,16 @@ class Workload:
         with suppress(Exception):  # a model may fail without the real output; then the request counts as a write
             if hasattr(model, "is_read"):
                 return bool(model.is_read(value, None)), key
-            _, state = model.step(start_of(model), value, None)
-            return frozen(state) == frozen(start_of(model)), key
+            return all(frozen(model.step(state, value, None)[1]) == frozen(state) for state in self._states), key
         return False, key
+
+
+def _some_states(model: Model, requests: list[Any]) -> list[Any]:
+    """Returns the first states through which these requests lead. A "dequeue" looks like a read in the very first."""
+    state = start_of(model)
+    states = {frozen(state): state}
+    for value in requests:
+        with suppress(Exception):  # the request is impossible in this state, or the model needs its output
+            _, state = model.step(state, value, None)
+            states[frozen(state)] = state
+    return list(states.values())[:MOST_STATES]
