@@ -98,7 +98,8 @@ async def test_01_the_leader_fails_and_comes_back(pause):
         assert len(counters(cluster)) == 4 and min(counters(cluster)) > value
         assert len(cluster.timeline.outages().query(f"start >= {crash}")) == 1
         reader.reads("The health line names the peer that is down")
-        assert health_of(cluster.timeline).level == HURT
+        health = health_of(cluster.timeline)
+        assert health.level == HURT and f"{reader['leader']} is down" in health.rests[0]
 
     reader.reads("It stays a follower", "The five counters agree again", "It stays flat while this peer is down")
     restart = cluster.clock.now
@@ -256,6 +257,20 @@ async def test_02_faults_cost_only_liveness(pause):
         for _ in TWICE:
             await reader.run("restart(stopped")
             assert reader.printed == f"counter: {before + 1000}\n"
+
+
+@virtual
+async def test_02_a_write_that_timed_out_is_discarded_if_a_peer_without_it_wins():
+    reader, cluster = await begin(2, 0)
+    reader.reads("If all three come back at once, they may also elect a leader that discards it")
+    await reader.run("cluster.violations")
+    cluster.recover()
+    await cluster.clock.advance(0.3)
+    cluster.timeout_now(reader["stopped"][0])
+    await cluster.when().converged()
+    await cluster[cluster.leader()].group.execute(ONE)
+    await cluster.clock.advance(2)
+    assert cluster.leader() in reader["stopped"] and counters(cluster) == [1] * 5
 
 
 async def commits_with(cluster, kept):

@@ -114,6 +114,21 @@ async def test_a_restarted_coordinator_may_ask_again_unless_it_had_decided():
     assert "after its timeout had aborted" in await verdict_of_lesson_16(lesson, ASKS_ALWAYS)
 
 
+@pytest.mark.parametrize(
+    "at_no, is_right",
+    [('self.decide("abort")', True), ('self.after(0.01, self.decide, "abort")', True), ("pass", False)],
+)
+@virtual
+async def test_a_coordinator_must_not_wait_for_its_timeout_after_a_no(at_no, is_right):
+    lesson = Lesson("16_two_phase_commit")
+    source = f"""
+    def on_vote(self, sender, vote):
+        if vote == "yes":
+            return super().on_vote(sender, vote)
+        {at_no}"""
+    assert await lesson.names["aborts_at_once"](lesson.solved("Coordinator", source)) == is_right
+
+
 def changed(source):
     """Yields the mutants of some methods, each with its change."""
     tree = ast.parse(dedent(source))
