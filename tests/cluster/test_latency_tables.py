@@ -148,3 +148,19 @@ async def test_quick_links_are_not_blamed_for_a_lost_majority(fault):
         with pytest.raises(CommandError) as failure:
             await write
         assert "latenc" not in str(failure.value) + why_no_progress(cluster)
+
+
+@pytest.mark.parametrize("way", ["dict", "frame", "frame without labels", "places"])
+def test_latencies_name_the_peers_of_named_groups(way):
+    groups = {"servers": {"east": textbook.Raft, "west": textbook.Raft}, "others": {"asia": textbook.Raft}}
+    arguments = {
+        "dict": {"latency": {("east", "asia"): 0.11}},
+        "frame": {"latency": pd.DataFrame(SECONDS, NAMES, NAMES)},
+        "frame without labels": {"latency": pd.DataFrame(SECONDS)},
+        "places": {"places": {"here": ["east", "west"], "there": ["asia"]}, "latency": {("here", "there"): 0.11}},
+    }
+
+    async def main():
+        return Cluster(groups, **arguments[way]).link("east", "asia").latency
+
+    assert run(main, seed=1) == (0.11, 0.11)
