@@ -52,7 +52,7 @@ def test_a_dashboard_is_used_on_the_full_screen_while_a_cell_awaits(notebook):
     page.set_viewport_size(HALL)
     page.wait_for_function(ZOOMED, arg=2.5)
     page.wait_for_function(SHARP)
-    assert nb.locator(".gk-health p").evaluate(TYPE_SIZE) >= 32
+    assert nb.locator(".gk-health p").evaluate(TYPE_SIZE) >= 50
     assert nb.locator(".gk").evaluate(OVERFLOW) == [0, 0]
     assert nb.locator(".gk-timeline").evaluate("e => e.getBoundingClientRect().bottom") > 1000, (
         "the pane has the whole height"
@@ -85,7 +85,7 @@ def test_a_dashboard_is_used_on_the_full_screen_while_a_cell_awaits(notebook):
     page.wait_for_function(ZOOMED, arg=2.5)
     page.keyboard.press("Escape")
     page.wait_for_function("() => !document.fullscreenElement")
-    assert nb.locator(".gk-health p").evaluate(TYPE_SIZE) < 16
+    assert nb.locator(".gk-health p").evaluate(TYPE_SIZE) <= 20
     nb.click_on("[data-peer=c]")
     nb.wait_done()
     assert nb.outputs()[1] == "['b', 'c', 'd', 'e'] False"
