@@ -183,7 +183,9 @@ def _named_groups(nodes: Sequence[Any], choices: Sequence[Sequence[str]]) -> Ite
         live = {node.id for node in nodes}
         if any(live.isdisjoint(group) for group in nodes[0].groups.values()):
             return []  # the group that is missing may be the one that runs Raft
-    if all(live.issuperset(group) for group in nodes[0].groups.values()):
+    has_leaders = any(hasattr(node, "role") and hasattr(node, "term") for node in nodes)
+    only_elects = has_leaders and not any(hasattr(node, "log") or hasattr(node, "committed") for node in nodes)
+    if not only_elects and all(live.issuperset(group) for group in nodes[0].groups.values()):
         _warn(f"finds no group whose nodes have the attributes {', '.join(choices[-1])}: add them, also as properties")
     return []
 

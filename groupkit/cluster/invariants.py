@@ -241,14 +241,25 @@ class InvariantMonitor:
         - "No term goes down" remembers the terms of its last call. It fails for 3 -> 2, and then holds for 2 -> 2. The
           violation is real, and a further call would miss it. So the first reason is returned.
         - "The token is at a node or in a message" fails both times if a node has taken it in an unfinished write. So a
-          third call, with the nodes as they are, decides. It also decides after an exception.
+          last call, with the nodes as they are, decides. It also decides after an exception.
+
+        An invariant that compares a node with the outside world fails even for one earlier state alone. It gets only
+        the nodes that do not write, so that it need not see an unfinished write.
         """
+        world = self._run.world
+
+        def why_not(some: Sequence[Any]) -> str:
+            down = world.processes.keys() - {node.id for node in some}
+            return why_violated(check, Nodes(some, down), more, asserts) if some else ""
+
         with self._written.shown(nodes) as written, suppress(Exception):
-            why = why_violated(check, written, more, asserts) if written else ""
-            if not why:
+            if not (why := why_not(written)):
                 return "" if len(written) == len(nodes) else None
-            if not why_violated(check, written, more, asserts):
+            if not why_not(written):
                 return why
+            fails_alone = any(why_not([node]) for node in written if node.id in world.writing)
+            if fails_alone and not why_not([node for node in written if node.id not in world.writing]):
+                return None
         if "messages" in more:
             held = [message for host in self._node_hosts for message in host.held_messages()]
             more = {**more, "messages": [*more["messages"], *[UnderWay(*message) for message in held]]}

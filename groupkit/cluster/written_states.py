@@ -6,35 +6,43 @@ out is not enough: under load all peers write nearly all the time, and an invari
 A peer sends nothing during a write. So to the others it is as if the events that it has handled since were still on
 their way, and the earlier states of the writing peers fit the present states of the others.
 
-Users' nodes change in place, so their attributes are copied after each event while their disks are slow. groupkit's own
-Raft needs no copies: it reports a change only after the write.
+Users' nodes change in place. So while their disks are slow, their lists, dicts and sets are copied after each event.
+These copies are shallow, which is quick, and keeps the objects that an invariant may know by their identity. If a write
+has changed something deeper in a durable attribute, that attribute is read from the earlier disk instead. groupkit's
+own Raft needs no copies: it reports a change only after the write.
 """
 
 from __future__ import annotations
 
+import copy
+from collections import deque
 from collections.abc import Collection, Iterator
-from contextlib import ExitStack, contextmanager
-from typing import TYPE_CHECKING, Any, NamedTuple
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.protocols.node_views import RaftNode, raft_host
-from groupkit.nodes.copies import copied_attributes
-from groupkit.nodes.node import Nodes
-from groupkit.nodes.requests import Request
-from groupkit.plain import PLAIN, opened, plain_copy
+from groupkit.nodes.durable import PICKLE
+from groupkit.nodes.requests import equal_values
+from groupkit.plain import opened
 from groupkit.plain.objects import attributes, replace_state
 from groupkit.raft.protocol import INSTALL
 
 if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
+    from groupkit.nodes.node import Nodes
     from groupkit.sim.world import World
 
 
-class _Copy(NamedTuple):
-    """The attributes of ``node`` at the moment that ``NodeHost.handled`` names."""
+@dataclass(slots=True)
+class _Copy:
+    """The attributes and the disk of ``node`` at the moment that ``handled`` names (see ``NodeHost.handled``)."""
 
     node: Any
     handled: object
     attributes: dict[str, Any]
+    disk: dict[str, Any]
+    fits_disk_at: object = None  # the last ``NodeHost.handled`` at which ``attributes`` were found to be as on ``disk``
 
 
 class WrittenStates:
@@ -42,21 +50,20 @@ class WrittenStates:
 
     def __init__(self, world: World, hosts: Collection[NodeHost]) -> None:
         self._world = world
-        self._hosts = hosts
+        self._hosts = {host.id: host for host in hosts}
         self._copies: dict[str, _Copy] = {}  # by peer
 
     def note(self) -> None:
         """Copies each node whose next event may begin a slow write. Call it after every event."""
-        for host in self._hosts:
+        for host in self._hosts.values():
             if host.process.write_time and host.process.alive and host.id not in self._world.writing:
-                copy = self._copies.get(host.id)
-                if copy is None or copy.handled != host.handled:
-                    earlier = {} if copy is None else copy.attributes
-                    self._copies[host.id] = _Copy(host.node, host.handled, _copied(host, earlier))
+                earlier = self._copies.get(host.id)
+                if earlier is None or earlier.handled != host.handled:
+                    self._copies[host.id] = _Copy(host.node, host.handled, _shallow_copies(host.node), dict(host.disk))
 
     @contextmanager
-    def shown(self, nodes: Nodes) -> Iterator[Nodes]:
-        """Gives ``nodes`` without their unfinished writes. A peer with no such state counts as down.
+    def shown(self, nodes: Nodes) -> Iterator[list[Any]]:
+        """Gives ``nodes`` without their unfinished writes. A peer with no such state is left out.
 
         A user's node stays the same object, since an invariant may know it by its identity. It has its earlier
         attributes until the block ends.
@@ -72,39 +79,42 @@ class WrittenStates:
                     raft = raft_host(node).node
                     if not (raft.cut_log or raft.news & INSTALL):  # then it no longer has its earlier log
                         shown.append(_WrittenRaftNode(raft_host(node)))
-                elif (copy := self._copies.get(node.id)) is not None and copy.node is node:  # else it has restarted
+                elif (earlier := self._copies.get(node.id)) and earlier.node is node:  # else it has restarted
                     undo.callback(replace_state, node, attributes(node))
-                    replace_state(node, copy.attributes)
-                    shown.append(node)
-            yield Nodes(shown, self._world.processes.keys() - {node.id for node in shown})
+                    if _go_back(self._hosts[node.id], earlier):
+                        shown.append(node)
+            yield shown
 
 
-def _copied(host: NodeHost, earlier: dict[str, Any]) -> dict[str, Any]:
-    """Returns copies of a node's attributes. For speed it takes those on the disk, and equal ``earlier`` ones."""
-    copies = attributes(host.node)
-    try:
-        for name, value in copies.items():
-            if name in host.disk:
-                copies[name] = host.disk[name]
-            elif type(value) in (list, dict, set) and earlier.get(name) == value:
-                copies[name] = earlier[name]
-            else:
-                copies[name] = _copy_with_requests(value)
-    except Exception:  # it holds other objects
-        return copied_attributes(host)
+def _shallow_copies(node: Any) -> dict[str, Any]:
+    copies = attributes(node)
+    for name, value in copies.items():
+        if isinstance(value, list | dict | set | deque):
+            copies[name] = copy.copy(value)
     return copies
 
 
-def _copy_with_requests(value: Any) -> Any:
-    """Does ``plain_copy``, but also takes the requests of clients, which most nodes keep until they answer."""
-    kind = type(value)
-    if kind in PLAIN or kind is Request:
-        return value
-    if kind is dict:
-        return {key: _copy_with_requests(part) for key, part in value.items()}
-    if kind in (list, tuple, set):
-        return kind(map(_copy_with_requests, value))
-    return plain_copy(value)
+def _go_back(host: NodeHost, earlier: _Copy) -> bool:
+    """Gives the node of ``host`` its ``earlier`` attributes. Returns False if they cannot be had any more."""
+    node = host.node
+    replace_state(node, earlier.attributes)
+    if earlier.fits_disk_at == host.handled:
+        return True
+    if PICKLE not in earlier.disk:
+        for name, value in earlier.disk.items():
+            if not equal_values(earlier.attributes[name], value):
+                earlier.attributes[name] = value
+        replace_state(node, earlier.attributes)
+    elif host.disk_of(node) != earlier.disk:
+        first, second = [host.read_disk(earlier.disk) for _ in range(2)]
+        with suppress(Exception):  # ``==`` gives no bool
+            if first == second:  # else an invariant could take the copies of objects without ``==`` for other objects
+                earlier.attributes, earlier.fits_disk_at = earlier.attributes | first, host.handled
+                replace_state(node, earlier.attributes)
+                return True
+        return False
+    earlier.fits_disk_at = host.handled
+    return True
 
 
 class _WrittenRaftNode(RaftNode):

@@ -4,9 +4,14 @@ A client is a node (``send_request``), or code outside the simulation (``peer.re
 asks: a ``Request`` is what a node gets; an ``Attempt`` is one call from outside that waits for its reply; and a
 ``RequestOperation`` combines all tries with one key, as the linearizability checker needs them.
 
-A try with a known key and the same value is a retry. With another value it is a new operation, or the checker would
-never see it. If the earlier one was answered, the client has begun its keys anew, as one does that forgets them in a
-crash. So all its answered keys are free again, and its next ``("read",)`` with such a key is no retry either.
+A try with a known key is a retry, also with another value, which may count the tries or hold the time. But the checker
+must not miss a new request whose client has used a key again. So another value makes a new operation in two cases:
+
+- Both values are calls of the ready-made models, such as ``("write", 5)``. They have no place for a counter.
+- The earlier request was answered, and its client has gone on to another one since.
+
+After such a second use of an answered key, all answered keys of that client are free again. It may have forgotten them
+in a crash, and then its next ``("read",)`` with such a key is no retry either.
 """
 
 from __future__ import annotations
@@ -103,6 +108,7 @@ class Requests:
         self.begun: list[RequestOperation] = []  # all operations, in the order of their first tries
         # By (whether the client is outside, client): the operations before this number have given up their keys.
         self._keys_begin: dict[tuple[bool, str], int] = {}
+        self._newest: dict[tuple[bool, str], RequestOperation] = {}  # of each client, by the same pair
         # The newest operation, by (whether the client is outside the simulation, client, key).
         # A node may be called "client", too.
         self.operations: dict[tuple[bool, str, Any], RequestOperation] = {}
@@ -143,13 +149,11 @@ class Requests:
         if operation is None or not self._is_retry(operation, client, value):
             # Equal times would mean that the request overlaps with one that was answered before it.
             call = self._last_call = max(now, self._last_answer + 1e-9)
-            if earlier is not None and not earlier.answered and earlier.counts:
-                # This may still be a retry, whose value counts the tries. Then the first try can have taken effect.
-                call = earlier.call
             name = "client" if outside else client
             operation = RequestOperation(name, value, call, outside=outside, number=len(self.begun), earlier=earlier)
             self.operations[outside, client, key] = operation
             self.begun.append(operation)
+            self._newest[outside, client] = operation
             self._changed(operation)
         if attempt:
             self.operation_of_attempt[attempt] = operation
@@ -161,6 +165,9 @@ class Requests:
         if operation.answered and operation.number < self._keys_begin.get((operation.outside, client), 0):
             return False
         if equal_values(operation.value, value):
+            return True
+        has_gone_on = operation.ret is not None and self._newest[operation.outside, client].call > operation.ret
+        if not (has_gone_on or (_is_ready_made(value) and _is_ready_made(operation.value))):
             return True
         if operation.answered:
             self._keys_begin[operation.outside, client] = len(self.begun)
@@ -233,6 +240,14 @@ class Requests:
     def held_by(self, peer: str) -> list[int]:
         """Returns the numbers of the attempts that ``peer`` has to answer."""
         return [number for number, attempt in self.attempts.items() if attempt.peer == peer]
+
+
+def _is_ready_made(value: Any) -> bool:
+    """Whether ``value`` has the form of a call that a ready-made model of the checker takes."""
+    match value:
+        case ["read" | "value" | "reset"] | ["write" | "get" | "inc" | "dec", _] | ["cas" | "put" | "append", _, _]:
+            return True
+    return False
 
 
 def _is_among(value: Any, values: tuple[Any, ...]) -> bool:

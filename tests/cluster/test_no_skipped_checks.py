@@ -1,5 +1,6 @@
 """An invariant gives the verdict of a poll of the live nodes: in each spelling, on busy disks, and after crashes."""
 
+from dataclasses import dataclass
 from functools import partial
 from itertools import combinations, product
 from random import Random
@@ -139,7 +140,7 @@ async def test_raft_safety_warns_of_what_it_cannot_read():
         role, term = 2, 1
 
     class Named(Numbers):
-        LEADER = 2
+        LEADER, log = 2, ()
 
     with pytest.warns(InvariantWarning, match="cannot tell which role of Numbers leads.* set the constant LEADER"):
         Cluster(2, node=Numbers, invariants=[one_leader_a_term])
@@ -148,6 +149,8 @@ async def test_raft_safety_warns_of_what_it_cannot_read():
             {"servers": {"a": Named, "b": Named}}, invariants=[one_leader_a_term, committed_entries_equal]
         )
     assert [violation.property for violation in cluster.violations] == ["one_leader_a_term"]
+    only_elects = type("Elects", (Numbers,), {"LEADER": 2})
+    assert not Cluster({"one": {"a": only_elects}, "two": {"b": only_elects}}, invariants=RAFT_SAFETY).violations
 
 
 @pytest.mark.parametrize("roles", ROLES)
@@ -222,6 +225,55 @@ async def test_on_busy_disks_invariants_see_all_peers_and_nothing_that_a_crash_u
         assert "only_grows" not in [violation.property for violation in cluster.violations], seed
         cluster.close()
     assert verdicts == {True, False}
+
+
+class Opaque:
+    def __init__(self, items):
+        self.items = items
+
+
+@dataclass
+class Record:
+    items: list
+
+
+@pytest.mark.parametrize("entry", [list, Opaque])
+@pytest.mark.parametrize("holder", [None, Opaque, Record, lambda items: [items]])
+@pytest.mark.parametrize("on_disk", [False, True])
+@virtual
+async def test_an_invariant_that_remembers_objects_sees_no_copies_and_no_unfinished_write(entry, holder, on_disk):
+    def log_of(node):
+        return node.state if holder is None else node.state[0] if type(node.state) is list else node.state.items
+
+    class Appends(Node):
+        durable = ("count", "state") if on_disk else ("count",)
+
+        def __init__(self):
+            self.count, self.state = 0, [] if holder is None else holder([])
+
+        def on_client_request(self, request, value):
+            self.count += 1
+            log_of(self).append(entry([value]))
+
+    before, lengths, sizes = {}, {}, set()
+
+    def only_grows(nodes):
+        sizes.add(len(nodes))
+        for node in nodes:
+            earlier, log = before.get(node, []), log_of(node)
+            assert log[: len(earlier)] == earlier and (not on_disk or len(log) >= lengths.get(node.id, 0))
+            assert holder is not None or all(x is y for x, y in zip(log, earlier))
+            before[node], lengths[node.id] = list(log), len(log)
+
+    cluster = Cluster(2, node=Appends, invariants=[only_grows])
+    cluster.slow_disk("a", 0.1)
+    cluster.client(rate=20, peer="a", command=1)
+    await cluster.clock.advance(0.35)
+    if not (on_disk and holder is not None and Opaque in (entry, holder)):
+        assert sizes == {2}
+    cluster.kill("a")
+    cluster.restart("a")
+    assert not cluster.violations
 
 
 @virtual

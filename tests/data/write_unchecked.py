@@ -54,7 +54,7 @@ async def enum_role(cluster):
 
 async def reused_key(cluster):
     for value in "xy":
-        await cluster["a"].request(value, key=1)
+        await cluster["a"].request(("write", value), key=1)
 
 
 async def forgotten_entry(cluster):

@@ -89,4 +89,8 @@ async def test_a_retry_may_count_its_tries_in_the_value():
     assert await cluster["a"].request(("add",)) == 2
     await cluster.clock.advance(1)
     assert await cluster["a"].request(("add", "second try"), key="k") == 1
-    assert not cluster.violations and first.cancel()
+    assert await cluster["a"].request(("add",), key="other") == 3
+    assert await cluster["a"].request(("add", "once more"), key="other") == 3
+    assert len(cluster.history()) == 3 and not cluster.violations and first.cancel()
+    await cluster["a"].request(("add", "a new request"), key="k")
+    assert len(cluster.history()) == 4 and cluster.violations

@@ -1,4 +1,4 @@
-"""A marked test is told of a wait with a timeout that has not happened, unless it has looked at that wait."""
+"""A marked test is told of a wait with a timeout that has run out, unless it has looked at that wait."""
 
 from contextlib import suppress
 from itertools import product
@@ -39,4 +39,6 @@ def test_only_a_wait_that_nobody_has_looked_at_is_reported(name):
         oversights.reset(in_test=True, marked=True)
         groupkit.run(test, look, seconds)
         texts = list(oversights.report())
-        assert [name in text and "await it" in text for text in texts] == [True] * (not look and not happens), look
+        assert [name in text and "await it" in text for text in texts] == [True] * bool(
+            seconds and not look and not happens
+        ), look

@@ -58,6 +58,16 @@ def compare_replicas(make: Callable[[], StateMachine], commands: Sequence[Any]) 
     return Comparison()
 
 
+def equal_after(machines: Sequence[StateMachine], command: Any) -> bool:
+    """Applies ``command`` to each of these ``machines``, and returns whether their snapshots are equal then."""
+    with suppress(Exception):
+        for machine in machines:
+            _apply(machine, command, 1)
+        first, *others = [machine.snapshot() for machine in machines]
+        return all(same(first, other) for other in others)
+    return False
+
+
 def _apply(machine: StateMachine, command: Any, index: int) -> Any:
     context = Context()
     context._index, context._term = index, 1

@@ -109,11 +109,11 @@ class Oversights:
             self._waits = [*dropped[:MOST_WAITS], (wait, call)]
 
     def must_look(self, wait: RevealingWait[Any]) -> None:
-        """Notes the future of a condition with a timeout. ``report`` warns unless it has held, or the test has looked.
+        """Notes the future of a condition with a timeout. ``report`` warns if that runs out, and the test never looks.
 
         This keeps the future alive. Otherwise its condition would no longer be checked once the test has dropped it."""
         if self._marked:
-            self._conditions = [*[earlier for earlier in self._conditions if earlier.is_overlooked()], wait]
+            self._conditions = [*[earlier for earlier in self._conditions if earlier._is_unseen()], wait]
 
     def watch_tasks(self, loop: asyncio.AbstractEventLoop) -> None:
         """Collects the unread exceptions of the tasks on this new loop."""
@@ -135,8 +135,8 @@ class Oversights:
             if _is_dropped(wait):
                 yield f"{call} had not ended when the test did: await it, or use run_sync(...) in a test without async"
         for condition in self._conditions:
-            if condition.is_overlooked():
-                yield f"{condition.what} has not happened, and its timeout did not fail the test: await it"
+            if condition._is_unseen() and condition._has_timed_out():  # one that is still pending may not be needed
+                yield f"{condition.what} timed out, and the test did not notice it: await it"
 
 
 def _is_dropped(wait: asyncio.Future[None]) -> bool:

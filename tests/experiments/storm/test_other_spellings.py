@@ -93,3 +93,24 @@ def test_a_storm_with_only_apps_compares_the_machines_at_its_end(quorum, takes):
 
     result = quick(0, machine=Jobs, setup=lambda cluster: cluster.on_leader(work), peers=3, faults=[], quorum=quorum)
     assert bool(result) == (len({len(peer.node.machine.jobs) for peer in result.cluster}) == 1) == (not takes)
+
+
+class Memo(Jobs):
+    total = None
+
+    def apply(self, command, ctx):
+        self.jobs.append(command)
+        self.total = None
+
+    def query(self, query):
+        self.total = self.total or len(self.jobs)
+        return self.total
+
+
+def test_a_memo_that_a_query_fills_and_a_command_clears_is_no_difference():
+    async def work(group):
+        await group.execute("job")
+        await group.query("total")
+
+    assert quick(0, machine=Memo, setup=lambda cluster: cluster.on_leader(work), peers=3, faults=[])
+    assert quick(0, machine=Memo, commands=lambda random: "job", queries=lambda random: "total", peers=3, faults=[])
