@@ -85,7 +85,7 @@ def test_the_plot_of_a_protocol_without_leaders_has_a_row_for_each_peer(beats: A
     assert {"a", "b", "c", "suspects=(), beats=0", "down since 2 s"} <= {
         text.get_text() for text in figure.findobj(Text)
     }
-    assert re.search(r"<title>Beats: The run from 0 to 5 s\. From \S+ to 5 s: b down 3\.0 s\.", file.getvalue())
+    assert re.search(r"<title>Beats: [^<]*The run from 0 to 5 s\. From \S+ to 5 s: b down 3\.0 s\.", file.getvalue())
 
 
 def test_a_leader_without_a_term_is_named(beats: Any) -> None:

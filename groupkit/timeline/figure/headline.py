@@ -204,7 +204,8 @@ def _past_outages(run: Recording, totals: Totals, found: Findings) -> Headline |
         elif is_one and culprit and wait.client and not wait.is_partial and wait.faults == longest.faults:
             texts[0] = f"{text}, one client for {length_text(wait.end - wait.start)}"  # the same faults held up both
         if wait.reason.startswith("peer_"):
-            cause = _sentences(cause, f"The {_caller(wait)}'s peer {wait.brief}")
+            state = f"{'is' if wait.open else 'was'} {client_word(wait)}"
+            cause = _sentences(cause, f"A {_caller(wait)} {state}: its peer {wait.brief}")
     return Headline("outage", list(dict.fromkeys([*texts, short])), cause, longest.start)
 
 

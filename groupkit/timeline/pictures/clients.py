@@ -119,7 +119,7 @@ class Clients:
         for peer, clients in sorted(at_peers.items()):
             name = f"{len(clients)} clients" if len(clients) > 1 else "call" if 0 in clients else "client"
             failures = [
-                since for number in clients if number and (since := self.states[number].fails_since) is not None
+                began for number in clients if number and (began := self.states[number].fails_since) is not None
             ]
             signs.append(ClientSign(peer, name, time - min([*clients.values(), *failures]), bool(failures)))
         return signs
