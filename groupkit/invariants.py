@@ -4,8 +4,9 @@
     >>> cluster = Cluster(5, node=textbook.Raft, invariants=RAFT_SAFETY)
 
 They read the attributes ``role``, ``term``, ``log`` and ``committed``. A log begins at index 1. Of an entry that is a
-tuple or a list, only the term and the command are compared, which come first or follow the index. Any other entry is
-compared whole.
+tuple or a list, only the term and the command are compared, which come first. Any other entry is compared whole.
+``(index, term, command)`` is recognised in a named tuple, or once the last index is above the node's term. Until then
+it looks like ``(term, command, a note)``, and its command is not compared.
 
 In a cluster with named groups, each group that has all four attributes is checked alone. Other nodes, such as clients
 and watchers, are then left out. So give a further group that only elects ``log = ()`` and ``committed = 0``.
@@ -163,7 +164,7 @@ def raft_groups(nodes: Sequence[Any], *choices: Sequence[str]) -> Iterable[Seque
     if nodes and getattr(nodes[0], "groups", None):
         return _named_groups(nodes, choices)
     for names in choices:
-        if rafts := [node for node in nodes if isinstance(node, Raft) or all(hasattr(node, one) for one in names)]:
+        if rafts := [node for node in nodes if isinstance(node, Raft) or _has_all(node, names)]:
             return [rafts]
     # No live node has the attributes. If some peers are down, those may be the Raft peers: check nothing.
     # Otherwise the class lacks an attribute: return all nodes, so that the invariant raises ``AttributeError``.
@@ -173,21 +174,25 @@ def raft_groups(nodes: Sequence[Any], *choices: Sequence[str]) -> Iterable[Seque
 
 def _named_groups(nodes: Sequence[Any], choices: Sequence[Sequence[str]]) -> Iterable[Sequence[Any]]:
     """Does ``raft_groups`` for a cluster with named groups."""
+    # Peers that are down count for the choice, or it would change with each crash. Copies of nodes have no host.
+    host = getattr(nodes[0], "_host", None)
+    everyone = nodes if host is None else [other.node for other in host.shared.hosts.values()]
     for names in (OF_RAFT, *choices):
-        groups: dict[tuple[str, ...], list[Any]] = {}
-        for node in nodes:
-            if all(hasattr(node, name) for name in names):
-                groups.setdefault(tuple(node.peers), []).append(node)
-        if groups:
+        if any(_has_all(node, names) for node in everyone):
+            groups: dict[tuple[str, ...], list[Any]] = {}
+            for node in nodes:
+                if _has_all(node, names):
+                    groups.setdefault(tuple(node.peers), []).append(node)
             return groups.values()
-        live = {node.id for node in nodes}
-        if any(live.isdisjoint(group) for group in nodes[0].groups.values()):
-            return []  # the group that is missing may be the one that runs Raft
-    has_leaders = any(hasattr(node, "role") and hasattr(node, "term") for node in nodes)
-    only_elects = has_leaders and not any(hasattr(node, "log") or hasattr(node, "committed") for node in nodes)
-    if not only_elects and all(live.issuperset(group) for group in nodes[0].groups.values()):
+    has_leaders = any(_has_all(node, ("role", "term")) for node in everyone)
+    only_elects = has_leaders and not any(hasattr(node, "log") or hasattr(node, "committed") for node in everyone)
+    if not only_elects:
         _warn(f"finds no group whose nodes have the attributes {', '.join(choices[-1])}: add them, also as properties")
     return []
+
+
+def _has_all(node: Any, names: Sequence[str]) -> bool:
+    return all(hasattr(node, name) for name in names)
 
 
 def logs_differ(log: Sequence[Any], other: Sequence[Any], node: Any) -> bool:

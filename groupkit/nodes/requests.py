@@ -167,7 +167,7 @@ class Requests:
         if equal_values(operation.value, value):
             return True
         has_gone_on = operation.ret is not None and self._newest[operation.outside, client].call > operation.ret
-        if not (has_gone_on or (_is_ready_made(value) and _is_ready_made(operation.value))):
+        if not (has_gone_on or _are_ready_made(operation, value)):
             return True
         if operation.answered:
             self._keys_begin[operation.outside, client] = len(self.begun)
@@ -240,6 +240,14 @@ class Requests:
     def held_by(self, peer: str) -> list[int]:
         """Returns the numbers of the attempts that ``peer`` has to answer."""
         return [number for number, attempt in self.attempts.items() if attempt.peer == peer]
+
+
+def _are_ready_made(operation: RequestOperation, value: Any) -> bool:
+    """Whether ``value`` and that of ``operation`` are calls of the ready-made models, with no count of tries."""
+    match operation.value, value:
+        case ["inc" | "dec", _], ["inc" | "dec", _] if not operation.answered:
+            return False  # the number may count the tries
+    return _is_ready_made(operation.value) and _is_ready_made(value)
 
 
 def _is_ready_made(value: Any) -> bool:

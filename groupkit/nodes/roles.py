@@ -5,8 +5,12 @@ Which roles lead is decided by ``leads`` in ``timeline/analysis/state.py``, for 
 
 from __future__ import annotations
 
+import sys
+from collections.abc import Mapping
+from types import FunctionType
 from typing import Any
 
+from groupkit.nodes.node import Node
 from groupkit.timeline.analysis.state import NOT_LEADING, leads
 
 
@@ -25,7 +29,18 @@ def role_of(node: Any) -> Any:
 
 
 def leader_constant(node: Any) -> Any:
-    """Returns the constant ``LEADER`` of the node's class, or else of the module with its ``__init__``; or None."""
-    # Not from ``sys.modules``: a class from a notebook comes to another process without its module.
-    in_module = getattr(type(node).__init__, "__globals__", {}).get("LEADER")
-    return getattr(node, "LEADER", in_module)
+    """Returns the constant ``LEADER`` of the node's class, or else of the module of that class or a base; or None."""
+    if hasattr(node, "LEADER"):
+        return node.LEADER
+    for cls in reversed(type(node).__mro__):  # a base has given the roles their values
+        if cls not in (Node, object) and "LEADER" in (names := _module_names(cls)):
+            return names["LEADER"]
+    return None
+
+
+def _module_names(cls: type) -> Mapping[str, Any]:
+    # A class from a notebook comes to another process without its module, but its methods keep their globals.
+    for value in vars(cls).values():
+        if isinstance(value, FunctionType) and "LEADER" in value.__globals__:
+            return value.__globals__
+    return getattr(sys.modules.get(cls.__module__), "__dict__", {})

@@ -137,10 +137,10 @@ def test_entries_of_other_shapes_are_compared(make, differ):
 @virtual
 async def test_raft_safety_warns_of_what_it_cannot_read():
     class Numbers(Node):
-        role, term = 2, 1
+        role, term = 2.0, 1
 
     class Named(Numbers):
-        LEADER, log = 2, ()
+        LEADER, log = 2.0, ()
 
     with pytest.warns(InvariantWarning, match="cannot tell which role of Numbers leads.* set the constant LEADER"):
         Cluster(2, node=Numbers, invariants=[one_leader_a_term])
@@ -149,8 +149,27 @@ async def test_raft_safety_warns_of_what_it_cannot_read():
             {"servers": {"a": Named, "b": Named}}, invariants=[one_leader_a_term, committed_entries_equal]
         )
     assert [violation.property for violation in cluster.violations] == ["one_leader_a_term"]
-    only_elects = type("Elects", (Numbers,), {"LEADER": 2})
+    only_elects = type("Elects", (Numbers,), {"LEADER": 2.0})
     assert not Cluster({"one": {"a": only_elects}, "two": {"b": only_elects}}, invariants=RAFT_SAFETY).violations
+
+
+LEADER = 7
+
+
+@virtual
+async def test_a_group_that_only_elects_is_checked_while_its_clients_are_down():
+    class Elects(Node):
+        role, term, leader = 0, 1, None  # it has no ``__init__``
+
+        def on_client_request(self, request, value):
+            self.role = LEADER
+            self.answer(request)
+
+    cluster = Cluster({"servers": {"a": Elects, "b": Elects}, "clients": {"x": Idle}}, invariants=RAFT_SAFETY)
+    cluster.kill("x")
+    for peer in "ab":
+        await cluster[peer].request("lead")
+    assert ["a and b both lead in term 1" in violation.text for violation in cluster.violations] == [True]
 
 
 @pytest.mark.parametrize("roles", ROLES)

@@ -94,3 +94,10 @@ async def test_a_retry_may_count_its_tries_in_the_value():
     assert len(cluster.history()) == 3 and not cluster.violations and first.cancel()
     await cluster["a"].request(("add", "a new request"), key="k")
     assert len(cluster.history()) == 4 and cluster.violations
+
+
+@virtual
+async def test_an_open_increment_may_count_its_tries():
+    cluster = Cluster({"s": Store, "x": Proxy})
+    await cluster["x"].request([(1, ("inc", 1)), (1, ("inc", 2))])
+    assert len(history_of(cluster, True)) == 1
