@@ -23,6 +23,7 @@ from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.storm.actions import as_actions
 from groupkit.internal.warning_types import StormWarning as StormWarning
 from groupkit.invariants import acts_as_leader, one_leader_a_term
+from groupkit.timeline.analysis.state import NOT_LEADING, leads
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
@@ -41,19 +42,22 @@ def cannot_fail(checks: Iterable[Any], subject: Any) -> list[str]:
 
 
 def unread_roles(plan: NodePlan, cluster: Cluster) -> str:
-    """Returns a warning if a peer leads at the end by all signs, but has a role that ``one_leader_a_term`` ignores."""
+    """Returns a warning if a peer is its own ``leader`` at the end, in a role that ``one_leader_a_term`` ignores."""
     if not any(check is one_leader_a_term for check in plan.invariants):
         return ""
     nodes = [node for node in nodes_of(cluster).nodes() if isinstance(getattr(node, "role", None), str | Enum)]
     if any(map(acts_as_leader, nodes)):
         return ""
+    for row in cluster.recorder.rows:
+        match row:
+            case (_, "state", peer, role, _, leader) if leads(peer, role, leader):
+                return ""
     for node in nodes:
-        followers = [other for other in nodes if getattr(other, "leader", None) == node.id]
-        has_own_role = all(other is node or other.role != node.role for other in nodes)
-        if has_own_role and len(followers) > 1 and 2 * len(followers) > len(node.peers):
+        word = node.role.name if isinstance(node.role, Enum) else node.role
+        if getattr(node, "leader", None) == node.id and word.lower() not in NOT_LEADING:
             return (
-                f"one_leader_a_term saw no leader, though the peers follow {node.id}: call its role 'leader', or set "
-                f"the constant LEADER = {node.role!r} in the class"
+                f"one_leader_a_term saw no leader, though {node.id} is its own leader: call its role 'leader', or set "
+                f"the constant LEADER = {node.role if isinstance(node.role, Enum) else repr(node.role)} in the class"
             )
     return ""
 

@@ -1,5 +1,6 @@
 """A storm has the same checks and faults however its nodes are given, or it says what it has left out."""
 
+from enum import Enum
 from functools import partial
 from itertools import product
 
@@ -66,9 +67,20 @@ class Boss(Node):
 def test_a_role_that_is_not_known_as_a_leaders_gives_a_warning():
     with pytest.warns(StormWarning, match="had no faults: 'isolated leader' found no peer with the role 'leader'"):
         assert quick(0, node=Boss, invariants=[], faults=["isolated leader"])
-    with pytest.warns(StormWarning, match="saw no leader, though the peers follow a: .* LEADER = 'boss'"):
+    with pytest.warns(StormWarning, match="saw no leader, though a is its own leader: .* LEADER = 'boss'"):
         assert quick(0, node=Boss, invariants=RAFT_SAFETY)
     assert quick(0, node=type("Named", (Boss,), {"LEADER": "boss"}), invariants=RAFT_SAFETY, faults=["isolated leader"])
+
+
+def test_peers_that_all_lead_in_an_unknown_role_give_a_warning():
+    role = Enum("Role", "LEADING").LEADING
+
+    class Leading(Boss):
+        def on_start(self):
+            self.role, self.leader = role, self.id
+
+    with pytest.warns(StormWarning, match=r"saw no leader.* LEADER = Role\.LEADING"):
+        assert quick(0, node=Leading, invariants=RAFT_SAFETY)
 
 
 class Jobs(StateMachine):
