@@ -1,4 +1,4 @@
-"""A marked test is told of a wait with a timeout that has run out, unless it has looked at that wait."""
+"""A marked test is warned of a wait whose timeout has run out, or that was its last step, unless it has looked."""
 
 from contextlib import suppress
 from itertools import product
@@ -42,3 +42,35 @@ def test_only_a_wait_that_nobody_has_looked_at_is_reported(name):
         assert [name in text and "await it" in text for text in texts] == [True] * bool(
             seconds and not look and not happens
         ), look
+
+
+@pytest.mark.parametrize("name", WAITS)
+@pytest.mark.parametrize("closes", [False, True])
+def test_a_wait_that_is_the_last_step_of_a_test_is_reported(name, closes):
+    make, happens = WAITS[name]
+
+    async def test():
+        cluster = Cluster(3, seed=1)
+        await cluster.when().converged()
+        make(cluster)
+        assert cluster.leader()
+        if closes:
+            await cluster.close()
+
+    oversights.reset(in_test=True, marked=True)
+    groupkit.run(test)
+    texts = list(oversights.report())
+    oversights.reset(in_test=False, marked=False)
+    assert [name in text and "await it" in text for text in texts] == [True] * (not happens)
+
+
+def test_a_test_may_await_only_one_of_its_last_waits():
+    async def test():
+        cluster = Cluster(3, seed=1)
+        await cluster.when().converged()
+        waits = {peer.id: peer.group.when().is_leader(timeout=2) for peer in cluster}
+        await waits[cluster.leader()]
+
+    oversights.reset(in_test=True, marked=True)
+    groupkit.run(test)
+    assert not list(oversights.report())

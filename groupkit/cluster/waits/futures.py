@@ -46,5 +46,6 @@ def future(
         text = f"{what}: nothing within {after:g} virtual seconds"
         set_timeout(run.pump, wait, after, lambda: TimeoutError(f"{text}; {describe()}"))
         if current_app.get() is None:  # a fault may end an app before its ``await``
-            oversights.must_look(wait)
+            now, calls = run.world.now, len(run.inputs)
+            oversights.must_look(wait, lambda: run.world.now > now or len(run.inputs) > calls)
     return wait

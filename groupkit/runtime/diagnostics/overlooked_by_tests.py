@@ -77,7 +77,7 @@ class Oversights:
         self._results: dict[int, tuple[object, str]] = {}  # by id: the unused results of ``failed``, with their texts
         self._unread = UnreadErrors()
         self._waits: list[tuple[asyncio.Future[None], str]] = []  # of ``must_end``, with their calls
-        self._conditions: list[RevealingWait[Any]] = []  # of ``must_look``
+        self._conditions: list[tuple[RevealingWait[Any], Callable[[], bool]]] = []  # of ``must_look``
         self._last_checks: dict[Callable[[], Iterator[str]], None] = {}  # an ordered set
 
     def failed(self, result: object, text: str) -> None:
@@ -108,12 +108,16 @@ class Oversights:
             dropped = [(earlier, its_call) for earlier, its_call in self._waits if _is_dropped(earlier)]
             self._waits = [*dropped[:MOST_WAITS], (wait, call)]
 
-    def must_look(self, wait: RevealingWait[Any]) -> None:
-        """Notes the future of a condition with a timeout. ``report`` warns if that runs out, and the test never looks.
+    def must_look(self, wait: RevealingWait[Any], has_gone_on: Callable[[], bool]) -> None:
+        """Notes the future of a condition with a timeout. ``report`` warns if the test never looks at it.
+
+        A test may make a wait before a fault, and then not need it. So one that has not timed out counts only if it
+        was the test's last step: ``has_gone_on`` says whether time has passed since, or the cluster has got a call.
 
         This keeps the future alive. Otherwise its condition would no longer be checked once the test has dropped it."""
         if self._marked:
-            self._conditions = [*[earlier for earlier in self._conditions if earlier._is_unseen()], wait]
+            unseen = [(earlier, its_test) for earlier, its_test in self._conditions if earlier._is_unseen()]
+            self._conditions = [*unseen, (wait, has_gone_on)]
 
     def watch_tasks(self, loop: asyncio.AbstractEventLoop) -> None:
         """Collects the unread exceptions of the tasks on this new loop."""
@@ -134,9 +138,15 @@ class Oversights:
         for wait, call in self._waits:
             if _is_dropped(wait):
                 yield f"{call} had not ended when the test did: await it, or use run_sync(...) in a test without async"
-        for condition in self._conditions:
-            if condition._is_unseen() and condition._has_timed_out():  # one that is still pending may not be needed
+        # Making a wait removes those that were seen. So if one of these was seen, the test has chosen among them.
+        has_chosen = not all(condition._is_unseen() for condition, _ in self._conditions)
+        for condition, has_gone_on in self._conditions:
+            if not condition._is_unseen():
+                continue
+            if condition._has_timed_out():
                 yield f"{condition.what} timed out, and the test did not notice it: await it"
+            elif not (condition._has_held() or has_chosen or has_gone_on()):
+                yield f"{condition.what} had not happened when the test ended: await it"
 
 
 def _is_dropped(wait: asyncio.Future[None]) -> bool:
