@@ -177,6 +177,9 @@ class _Run:
             self._planned += [(now, *call) for call in self.strikes.repair()]
         else:
             self._planned += self.strikes.begin(tactics, self._last, self._random, now, scale)
+        if tactics.same_victim and len(self.strikes.side) > 1:
+            # No failover is needed, so answers would end the round before the victim has reached its new company.
+            self._round.next_poll += scale * self._random.uniform(0, 0.5)
         self._separate_keys()
         if self.strikes.side:
             burst = min(tactics.burst, self._room() // 2)
@@ -293,7 +296,9 @@ class _Run:
     def on_step(self, step: Step) -> None:
         """Plans what the tactics of the round do after this step, and wakes the director for it."""
         if step.cause == "timer":
-            self._timer_messages += len(step.sent)
+            # Timers with arguments mostly repeat the messages of one request. An ordinary storm has few of these.
+            if not any(timer.arguments or timer.named for timer in self._hosts[step.peer].timers.values()):
+                self._timer_messages += len(step.sent)
         elif step.cause == "client_request":
             self._forwards = True
         if self._round.has_ended:

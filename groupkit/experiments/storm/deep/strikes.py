@@ -62,7 +62,7 @@ class Strikes:
         victim = former[0] if tactics.same_victim and former else last.peer
         self.side = [victim]
         if tactics.company and fault in ("partition", "silence"):
-            self.side += self._company(victim, former, random)
+            self.side += self._company(victim, [*former, last.peer], random)
         if fault == "partition" and ("heal",) in calls:  # a partition takes the place of the last one
             calls.remove(("heal",))
         calls += self._cut_off(fault, random)
@@ -92,10 +92,12 @@ class Strikes:
         span = Span(now, round(now + scale * random.uniform(0.2, 3), 3), self._latency, 0.0)
         return ORDINARY_FAULTS[kind](random, list(self._hosts), span)
 
-    def _company(self, victim: str, former: list[str], random: Random) -> list[str]:
+    def _company(self, victim: str, spared: list[str], random: Random) -> list[str]:
         """Returns the peers that are cut off together with the victim.
 
         Majorities are counted among peers with the same job: those of one group that take requests, or that take none.
+        The ``spared`` are wanted in the new majority: the last minority, which has missed the latest writes, and the
+        peer that serves now.
         """
         jobs: dict[object, list[str]] = {}
         for name, host in self._hosts.items():
@@ -103,8 +105,7 @@ class Strikes:
         company = []
         for names in jobs.values():
             count = (len(names) - 1) // 2 - 1 if victim in names else random.randint(0, (len(names) + 1) // 2)
-            # The last round's minority has missed the latest writes, so it is wanted in the new majority.
-            candidates = [name for name in names if name != victim and name not in former]
+            candidates = [name for name in names if name != victim and name not in spared]
             company += random.sample(candidates, max(0, min(count, len(candidates))))
         return company[: len(self._hosts) - 2]  # one peer stays on the other side
 
