@@ -221,9 +221,14 @@ def test_a_run_leaves_few_writes_of_an_own_model_open_and_further_runs_follow():
 
     with warnings.catch_warnings(action="ignore", category=StormWarning):
         result = deep(0, node=Mute, peers=1, faults=[], requests=calls, invariants=[check.Linearizable(Queue)])
+    before = len(clusters)
     still_open = [operation.input for operation in result.cluster.history() if operation.ret is None]
     assert result and len(still_open) == 7 and ("take",) in still_open
-    assert len(clusters) > 3  # the first run, the short storm and the run without faults are three
+    with warnings.catch_warnings(action="ignore", category=StormWarning):
+        timed = deep(0, node=Mute, peers=1, requests=calls, invariants=[check.Linearizable(Queue)], seconds=5).plan
+    last_write = max(action.time for action in timed.requests if action.sent_values != (("look",),))
+    assert timed.length >= 5 and timed.requests[-1].time > last_write + 1
+    assert before > 3  # the first run, the short storm and the run without faults are three
 
 
 def test_it_needs_nodes():

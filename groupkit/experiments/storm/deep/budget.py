@@ -14,9 +14,9 @@ MOST_ROUNDS: Final = 60
 SHARE_PER_RUN: Final = 0.1  # for a further run: its new cluster, and the seconds after its faults
 # Measured with the protocols of ``benchmarks/known_mistakes``:
 WORK_PER_ACTION: Final = 14
-WORK_PER_TIMER_MESSAGE: Final = 2.5  # its arrival, the reply, and a timer that is set again
+WORK_PER_TIMER_MESSAGE: Final = 3.5  # its arrival, the reply, and a timer that is set again
 ORDINARY_SECONDS: Final = 25  # virtual seconds that an ordinary storm runs, on average
-ORDINARY_FIXED_WORK: Final = 2000  # its actions, and its short storm
+ORDINARY_FIXED_WORK: Final = 1200  # its actions, and its short storm
 
 
 def share_spent(rounds: int, seconds: float, events: int, actions: int, timer_messages: int) -> float:

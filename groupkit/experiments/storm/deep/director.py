@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 ROUND_SCALES: Final = 4  # a round waits for answers for so many times the time scale
 LEARNING_SECONDS: Final = 30.0  # it waits so long while the time scale is learned,
 LEARNING_EVENTS: Final = 1500  # unless that takes so many events
-MOST_SILENT_ROUNDS: Final = 3  # in a row without an answer; then the storm ends
+MOST_SILENT_ROUNDS: Final = 3  # in a row without an answer; then the run ends
 MOST_LATE_MESSAGES: Final = 4  # of one kind in a round: a copy may cause further messages, which are copied in turn
 LITTLE_ROOM: Final = 10  # for writes without an answer, see ``Workload.room``
 READ_SHARE: Final = 0.3  # of the requests for which no tactic asks for a read
@@ -149,14 +149,15 @@ class _Run:
     # -- rounds
 
     def rounds(self) -> Iterator[Round]:
-        """Yields the rounds, as long as another one is worth its time."""
+        """Yields the rounds, for ``seconds`` or else as long as another one is worth its time."""
         director, is_full = self._director, False
         for tactics in director.rounds or draw_rounds(director.stream("deep")):
             # Writes that are on their way take room, too. So one round with only reads shows whether it is used up.
             was_full, is_full = is_full, self._room() <= 0
-            if self._next_time() >= self._last_time or (was_full and is_full):
+            if self._next_time() >= self._last_time:
                 return
-            if director.seconds is None and (self.spent() >= 1 or self._silent_rounds >= MOST_SILENT_ROUNDS):
+            is_stuck = (was_full and is_full) or self._silent_rounds >= MOST_SILENT_ROUNDS
+            if director.seconds is None and (is_stuck or self.spent() >= 1):
                 return
             yield tactics
 
@@ -173,7 +174,8 @@ class _Run:
         now, scale = self._next_time(), self.scale.seconds
         self._tactics, self._random = tactics, Random(tactics.seed)
         self._round = _Progress(began=now, events_before=self._world.events, next_poll=now)
-        if self._silent_rounds or not with_faults:  # without faults, a protocol that was stuck can go on
+        # Without faults, a protocol that was stuck can go on. If that has not helped, the faults begin again.
+        if self._silent_rounds % MOST_SILENT_ROUNDS or not with_faults:
             self._planned += [(now, *call) for call in self.strikes.repair()]
         else:
             self._planned += self.strikes.begin(tactics, self._last, self._random, now, scale)
