@@ -116,8 +116,8 @@ class Oversights:
 
         This keeps the future alive. Otherwise its condition would no longer be checked once the test has dropped it."""
         if self._marked:
-            unseen = [(earlier, its_test) for earlier, its_test in self._conditions if earlier._is_unseen()]
-            self._conditions = [*unseen, (wait, has_gone_on)]
+            kept = [(other, gone_on) for other, gone_on in self._conditions if other._is_unseen() or not gone_on()]
+            self._conditions = [*kept, (wait, has_gone_on)]
 
     def watch_tasks(self, loop: asyncio.AbstractEventLoop) -> None:
         """Collects the unread exceptions of the tasks on this new loop."""
@@ -138,8 +138,8 @@ class Oversights:
         for wait, call in self._waits:
             if _is_dropped(wait):
                 yield f"{call} had not ended when the test did: await it, or use run_sync(...) in a test without async"
-        # Making a wait removes those that were seen. So if one of these was seen, the test has chosen among them.
-        has_chosen = not all(condition._is_unseen() for condition, _ in self._conditions)
+        last_ones = [condition for condition, has_gone_on in self._conditions if not has_gone_on()]
+        has_chosen = not all(condition._is_unseen() for condition in last_ones)  # it has needed only one of them
         for condition, has_gone_on in self._conditions:
             if not condition._is_unseen():
                 continue
