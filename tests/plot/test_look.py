@@ -13,7 +13,7 @@ from groupkit.timeline.figure.bars import STUCK, Bar
 from groupkit.timeline.figure.commit_lane import GroupLine
 from groupkit.timeline.figure.headline import headline_of
 from groupkit.timeline.figure.rows import merged_waits
-from groupkit.timeline.figure.shapes import Area, Line, Scale
+from groupkit.timeline.figure.shapes import Area, Line, Scale, moment_text
 from groupkit.timeline.pictures.colours import LIGHT
 from tests.helpers import virtual
 from tests.plot.drawn import figure_shapes, labels, spans
@@ -183,3 +183,8 @@ def test_merged_waits_last_while_any_of_their_clients_is_stuck(lasting):
         waits[lasting] = waits[lasting]._replace(end=10, lasts=True)
     (bar,) = merged_waits(waits, Scale(0, 10, 0, 500))
     assert (bar.start, bar.end, bar.lasts) == ((1, 5, False) if lasting is None else (1, 10, True))
+
+
+def test_a_moment_has_two_significant_digits():
+    times = 0, 0.0012, 0.0451, 0.5, 0.987, 0.996, 4.24, 27.4
+    assert " ".join(map(moment_text, times)) == "0.0 s 0.0012 s 0.045 s 0.5 s 0.99 s 1.0 s 4.2 s 27 s"

@@ -238,12 +238,18 @@ class CommitLane:
     def _lost_part(self, fall: Fall) -> tuple[Fall, History, range]:
         """Returns a loss, the history that it has hit, and the columns in which that had the lost entries."""
         last = self.canvas.column(fall.time - 1e-6)
-        history = self.group
-        for one in self.branches:
-            assert one.branch is not None
-            reaches_it = fall.time > self.canvas.end or one.branch.line.at(fall.time) == fall.before
-            if one.branch.shared == fall.after and reaches_it and one.columns.start < last - 1:
-                history, last = one, min(last, one.columns.stop)
+        reached = [  # by each branch that has parted before the first lost entry
+            (one, one.branch.line.at(fall.time))
+            for one in self.branches
+            if one.branch and one.branch.shared <= fall.after and one.columns.start < last - 1
+        ]
+        reached = [(one, index) for one, index in reached if index > fall.after or fall.time > self.canvas.end]
+        history, index = min(reached, key=lambda pair: abs(pair[1] - fall.before), default=(self.group, 0))
+        if index != fall.before and self.commits.group_falls():
+            history = self.group
+        elif history is self.group:  # the lost history has no line here
+            return fall, history, range(0)
+        last = min(last, history.columns.stop)
         first = last
         while history.indexes.get(first - 1, 0) > fall.after:
             first -= 1

@@ -173,8 +173,10 @@ def time_text(time: float) -> str:
 
 
 def moment_text(seconds: float) -> str:
-    """Returns a time for a sentence, such as ``4.2 s`` or ``27 s``."""
-    return f"{seconds:.1f} s" if seconds < 9.95 else f"{seconds:.0f} s"
+    """Returns a time for a sentence, such as ``0.045 s``, ``4.2 s`` or ``27 s``."""
+    if seconds >= 9.95:
+        return f"{seconds:.0f} s"
+    return f"{seconds:.1f} s" if seconds >= 0.995 or seconds < 1e-4 else f"{seconds:.2g} s"
 
 
 def duration_text(seconds: float) -> str:
