@@ -23,7 +23,7 @@ from tests.notebooks.test_notebooks import PASSED, is_a, solution_of
 
 # Each task that asks for code, as (lesson, number of the task). Its mutants that pass, and why they are right.
 SURVIVORS = {
-    (3, 0): {"await group.feed(order) -> group.feed(order)": "the order is submitted at the call"},
+    (3, 0): {},
     (3, 1): {},
     (3, 2): {},
     (6, 0): {},
@@ -68,7 +68,7 @@ LOST_IS_CLOSED = """except CommandError as error:
             return 'closed'"""
 STYLES = [
     (3, 0, "group.is_online()", "group.status().online"),
-    (3, 0, "await group.feed(order)", "group.execute(order)"),
+    (3, 1, "not group.is_online()", "False"),
     (3, 1, "timeout=2", "timeout=3"),
     (3, 1, "timeout=2", "timeout=0.5"),
     (3, 1, "except CommandError:", LOST_IS_CLOSED),

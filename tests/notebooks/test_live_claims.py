@@ -32,7 +32,7 @@ ONE = Counter.Increment(1)
 async def begin(lesson, pause):
     """Runs the first cell of a lesson. Returns the reader and the cluster."""
     reader = SlowReader(lesson, pause)
-    await reader.run("cluster = Cluster(")
+    await reader.run("def repair" if lesson == 2 else "cluster = Cluster(")
     return reader, reader["cluster"]
 
 
@@ -245,9 +245,11 @@ async def test_02_faults_cost_only_liveness(pause):
     reader, cluster = await begin(2, pause)
     reader.reads("**Look at** an outage", "The write times out, but there is no violation")
     for _ in TWICE:
+        await reader.run("an empty timeline")
+        cluster = reader["cluster"]
         start = cluster.clock.now
         await reader.run("random_faults(")
-        assert cluster.timeline.outages()["start"].max() > start
+        assert cluster.timeline.outages().nlargest(1, "duration")["start"].item() > start
     reader.reads("Two logs still have the entry, and the next leader commits it")
     for _ in TWICE:
         await reader.run("cluster.violations")
@@ -294,7 +296,7 @@ async def test_02_the_question_needs_eight_cuts_or_seven_with_an_old_log(stride)
     reader.reads("Eight, if all logs are equal", "a–b and c–d", "Then the other four elect a new leader")
 
     async def new_cluster():
-        await reader.run("cluster = Cluster(")
+        await reader.run("def repair")
         assert await reader["repair"]() == "e"
         return reader["cluster"]
 
