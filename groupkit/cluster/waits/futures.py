@@ -46,6 +46,6 @@ def future(
         text = f"{what}: nothing within {after:g} virtual seconds"
         set_timeout(run.pump, wait, after, lambda: TimeoutError(f"{text}; {describe()}"))
         if current_app.get() is None:  # a fault may end an app before its ``await``
-            now, calls = run.world.now, len(run.inputs)
-            oversights.must_look(wait, lambda: run.world.now > now or len(run.inputs) > calls)
+            now, calls = run.world.now, len(run.inputs or ())  # None if the run is not recorded
+            oversights.must_look(wait, lambda: run.world.now > now or len(run.inputs or ()) > calls)
     return wait
