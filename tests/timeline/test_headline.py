@@ -422,3 +422,18 @@ def test_a_violation_names_its_property_and_is_remembered_by_later_windows():
     assert "Log Matching" not in headline_of(both, 0, 8).cause
     assert headline_of(timeline, 6, 9).cause == "Before this: Election Safety was violated at 5.0 s."
     assert headline_of(timeline, 0, 4)[:3] == ("none", ["No outage from 0.0 s to 4.0 s"], "")
+
+
+@pytest.mark.parametrize("then", ["sleep", "read"])
+@virtual
+async def test_less_work_during_a_fault_is_no_slowdown(then):
+    cluster = Cluster(3, machine=Counter, seed=7)
+    leader = await cluster.when().leader_elected()
+    group, clock = cluster[leader].group, cluster.clock
+    while clock.now < 4:
+        await group.execute(Counter.Increment(1))
+    cluster.kill(others(cluster, leader)[0])
+    while clock.now < 7:
+        await (group.execute(Counter.Increment(1)) if then == "sleep" else group.query(Counter.Value()))
+    await clock.sleep(4)
+    assert headline_of(cluster.timeline).kind == "none"

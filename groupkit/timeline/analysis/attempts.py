@@ -166,6 +166,11 @@ class Attempts:
         """Returns how long clients have waited in all for their successes after ``start`` and up to ``end``."""
         return self._waited[bisect_right(self.successes, end)] - self._waited[bisect_right(self.successes, start)]
 
+    def mean_wait(self, start: float, end: float) -> float:
+        """Returns ``seconds_waited`` for each of these successes."""
+        count = bisect_right(self.successes, end) - bisect_right(self.successes, start)
+        return self.seconds_waited(start, end) / max(1, count)
+
     def _limit(self) -> float:
         return max(self._shortest_wait, MAX_WAIT_IN_LATENCIES * self._faults.longest_latency)
 

@@ -4,7 +4,7 @@
 over are kept for each recorder, and only newer faults and waits are added. To add one twice changes nothing.
 
 A *slowdown* is a fault during which the group committed at most half as fast as in the last time without any fault.
-Clients must have waited for a good part of it: commits also fall if there is less to do.
+Clients must have waited for a good part of it, and longer for each call: commits also fall if there is less to do.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ SHORTEST_RATE: Final = 2  # election timeouts over which a slow rate is measured
 LONGEST_USUAL_RATE: Final = 10  # and the usual one, at most
 SLOW: Final = 0.5  # of the usual rate
 BUSY: Final = 1 / 3  # of the time
+LONGER: Final = 1.5  # times the usual wait
 
 
 class Rate(NamedTuple):
@@ -153,5 +154,6 @@ def _slowdown(run: Recording, fault: Bar, start: float, end: float) -> Slowdown 
         commits = line.at(last) - line.at(first)
         if last - first >= election / 2 and commits >= FEWEST_COMMITS:
             slowdown = Slowdown(Rate(first, last, commits / (last - first)), slow, fault)
-            return slowdown if 0 <= slowdown.share <= SLOW else None
+            is_slower = attempts.mean_wait(fault.start, slow_until) >= LONGER * attempts.mean_wait(first, last)
+            return slowdown if is_slower and 0 <= slowdown.share <= SLOW else None
     return None
