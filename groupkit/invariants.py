@@ -34,6 +34,7 @@ from __future__ import annotations
 import warnings
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
+from functools import lru_cache
 from itertools import combinations, product
 from typing import Any, Final, NamedTuple
 
@@ -138,13 +139,19 @@ def acts_as_leader(node: Any) -> bool:
     role = node.role
     if type(role) is str and role in ("leader", "follower"):  # nearly all calls
         return role == "leader"
-    if not isinstance(role, str | Enum | None) and type(leader_constant(node)) is not type(role):
+    is_readable = _names_a_leader(type(role)) if isinstance(role, Enum) else isinstance(role, str | None)
+    if not is_readable and type(leader_constant(node)) is not type(role):
         _warn(
             f"cannot tell which role of {type(node).__name__} leads, so it checks no leader: use the text 'leader' or "
-            "an Enum, or set the constant LEADER in the class to that role"
+            "an Enum with a member LEADER, or set the constant LEADER in the class to that role"
         )
     leader = getattr(node, "leader", None)
     return leads(node.id, role_of(node), node.id if leader is None else leader)
+
+
+@lru_cache(maxsize=64)
+def _names_a_leader(roles: type[Enum]) -> bool:
+    return any(leads("a", role, leader="a") for role in roles)
 
 
 def log_up_to(node: Any, index: int) -> Any:

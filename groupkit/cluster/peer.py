@@ -89,8 +89,8 @@ class Peer(HelpfulHandle):
             How long to wait for the answer, in virtual seconds.
         key : plain data, optional
             A client that tries again gives the same key. Its attempts are then one operation in ``cluster.history()``.
-            Another value with that key is another operation if the client has gone on since its answer, or if both
-            values are calls of the checker's ready-made models.
+            Another value with that key is another operation if both values are calls of the checker's ready-made
+            models. So it is if the client has gone on since the answer, and the values differ in more than numbers.
 
         Raises
         ------

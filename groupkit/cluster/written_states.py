@@ -7,9 +7,9 @@ A peer sends nothing during a write. So to the others it is as if the events tha
 their way, and the earlier states of the writing peers fit the present states of the others.
 
 Users' nodes change in place. So while their disks are slow, their lists, dicts and sets are copied after each event.
-These copies are shallow, which is quick, and keeps the objects that an invariant may know by their identity. If a write
-has changed something deeper in a durable attribute, that attribute is read from the earlier disk instead. groupkit's
-own Raft needs no copies: it reports a change only after the write.
+These copies are shallow, which keeps the objects that an invariant may know by their identity. If a write has changed
+something deeper, that attribute is read from the earlier disk instead, or from a deeper copy of its containers.
+groupkit's own Raft needs no copies: it reports a change only after the write.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from collections import deque
 from collections.abc import Collection, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.protocols.node_views import RaftNode, raft_host
 from groupkit.nodes.durable import PICKLE
@@ -33,6 +33,8 @@ if TYPE_CHECKING:
     from groupkit.nodes.node import Nodes
     from groupkit.sim.world import World
 
+CONTAINERS: Final = list, dict, set, deque
+
 
 @dataclass(slots=True)
 class _Copy:
@@ -41,6 +43,7 @@ class _Copy:
     node: Any
     handled: object
     attributes: dict[str, Any]
+    nested: dict[str, Any]  # deeper copies of the attributes that are not durable, and have containers in containers
     disk: dict[str, Any]
     fits_disk_at: object = None  # the last ``NodeHost.handled`` at which ``attributes`` were found to be as on ``disk``
 
@@ -59,7 +62,7 @@ class WrittenStates:
             if host.process.write_time and host.process.alive and host.id not in self._world.writing:
                 earlier = self._copies.get(host.id)
                 if earlier is None or earlier.handled != host.handled:
-                    self._copies[host.id] = _Copy(host.node, host.handled, _shallow_copies(host.node), dict(host.disk))
+                    self._copies[host.id] = _copy_of(host)
 
     @contextmanager
     def shown(self, nodes: Nodes) -> Iterator[list[Any]]:
@@ -86,26 +89,43 @@ class WrittenStates:
             yield shown
 
 
-def _shallow_copies(node: Any) -> dict[str, Any]:
-    copies = attributes(node)
+def _copy_of(host: NodeHost) -> _Copy:
+    copies, nested = attributes(host.node), {}
     for name, value in copies.items():
-        if isinstance(value, list | dict | set | deque):
+        if isinstance(value, CONTAINERS):
             copies[name] = copy.copy(value)
-    return copies
+            if name not in host.durable and _has_containers(value):
+                nested[name] = _copied(value, {})
+    return _Copy(host.node, host.handled, copies, nested, dict(host.disk))
+
+
+def _has_containers(container: Any) -> bool:
+    values = container.values() if isinstance(container, dict) else container
+    return any(issubclass(kind, CONTAINERS) for kind in set(map(type, values)))
+
+
+def _copied(container: Any, copies: dict[int, Any]) -> Any:
+    """Returns a copy of a container and of those in it. ``copies`` has those that are made already, by id."""
+    if id(container) not in copies:
+        result = copies[id(container)] = copy.copy(container)
+        for key, value in container.items() if isinstance(container, dict) else enumerate(container):
+            if isinstance(value, CONTAINERS):
+                result[key] = _copied(value, copies)
+    return copies[id(container)]
 
 
 def _go_back(host: NodeHost, earlier: _Copy) -> bool:
     """Gives the node of ``host`` its ``earlier`` attributes. Returns False if they cannot be had any more."""
     node = host.node
-    replace_state(node, earlier.attributes)
     if earlier.fits_disk_at == host.handled:
-        return True
-    if PICKLE not in earlier.disk:
-        for name, value in earlier.disk.items():
-            if not equal_values(earlier.attributes[name], value):
-                earlier.attributes[name] = value
         replace_state(node, earlier.attributes)
-    elif host.disk_of(node) != earlier.disk:
+        return True
+    is_pickled = PICKLE in earlier.disk
+    for name, value in (earlier.nested if is_pickled else earlier.nested | earlier.disk).items():
+        if not equal_values(earlier.attributes[name], value):
+            earlier.attributes[name] = value
+    replace_state(node, earlier.attributes)
+    if is_pickled and host.disk_of(node) != earlier.disk:
         first, second = [host.read_disk(earlier.disk) for _ in range(2)]
         with suppress(Exception):  # ``==`` gives no bool
             if first == second:  # else an invariant could take the copies of objects without ``==`` for other objects

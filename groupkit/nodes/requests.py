@@ -8,7 +8,8 @@ A try with a known key is a retry, also with another value, which may count the 
 must not miss a new request whose client has used a key again. So another value makes a new operation in two cases:
 
 - Both values are calls of the ready-made models, such as ``("write", 5)``. They have no place for a counter.
-- The earlier request was answered, and its client has gone on to another one since.
+- The earlier request was answered, and its client has gone on to another one since. But code outside the simulation
+  may repeat an old request on purpose, to test the server. So there more than numbers must differ.
 
 After such a second use of an answered key, all answered keys of that client are free again. It may have forgotten them
 in a crash, and then its next ``("read",)`` with such a key is no retry either.
@@ -16,6 +17,7 @@ in a crash, and then its next ``("read",)`` with such a key is no retry either.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -167,7 +169,8 @@ class Requests:
         if equal_values(operation.value, value):
             return True
         has_gone_on = operation.ret is not None and self._newest[operation.outside, client].call > operation.ret
-        if not (has_gone_on or _are_ready_made(operation, value)):
+        may_be_late_retry = operation.outside and _without_numbers(operation.value) == _without_numbers(value)
+        if not ((has_gone_on and not may_be_late_retry) or _are_ready_made(operation, value)):
             return True
         if operation.answered:
             self._keys_begin[operation.outside, client] = len(self.begun)
@@ -240,6 +243,10 @@ class Requests:
     def held_by(self, peer: str) -> list[int]:
         """Returns the numbers of the attempts that ``peer`` has to answer."""
         return [number for number, attempt in self.attempts.items() if attempt.peer == peer]
+
+
+def _without_numbers(value: Any) -> str:
+    return re.sub(r"[\d.]+", "0", repr(value))
 
 
 def _are_ready_made(operation: RequestOperation, value: Any) -> bool:

@@ -1,6 +1,7 @@
 """An invariant gives the verdict of a poll of the live nodes: in each spelling, on busy disks, and after crashes."""
 
 from dataclasses import dataclass
+from enum import Enum
 from functools import partial
 from itertools import combinations, product
 from random import Random
@@ -360,3 +361,45 @@ async def test_raft_safety_sees_two_leaders_that_commit_on_busy_disks():
     cluster.isolate(leader)
     await cluster.clock.advance(1)
     assert "committed_entries_equal" in [violation.property for violation in cluster.violations]
+
+
+@pytest.mark.parametrize("depth", [0, 1, 3])
+@virtual
+async def test_a_writing_peer_is_shown_with_its_earlier_volatile_state_at_any_depth(depth):
+    def innermost(value):
+        return innermost(value["inner"][0]) if isinstance(value, dict) else value
+
+    class Payer(Node):
+        durable = ("balance",)
+
+        def __init__(self):
+            self.balance, self.paid = 10, []
+            for _ in range(depth):
+                self.paid = {"inner": [self.paid]}
+
+        def on_client_request(self, request, value):
+            self.balance -= 1
+            innermost(self.paid).append(1)
+            self.answer(request, None)
+
+    totals = set()
+
+    def note_totals(nodes):
+        totals.update(node.balance + len(innermost(node.paid)) for node in nodes)
+
+    cluster = Cluster(2, node=Payer, invariants=[note_totals])
+    cluster.slow_disk("a", 0.5)
+    for _ in range(2):
+        await cluster["a"].request("pay")
+    assert totals == {10}
+
+
+def test_an_enum_without_a_leading_member_gives_a_warning():
+    roles = Enum("Role", "F L")
+    nodes = [SimpleNamespace(id=name, role=roles.L, term=1) for name in "ab"]
+    with pytest.warns(InvariantWarning, match="an Enum with a member LEADER"):
+        one_leader_a_term(nodes)
+    for node in nodes:
+        node.LEADER = roles.L
+    with pytest.raises(AssertionError, match="both lead"):
+        one_leader_a_term(nodes)

@@ -101,3 +101,11 @@ async def test_an_open_increment_may_count_its_tries():
     cluster = Cluster({"s": Store, "x": Proxy})
     await cluster["x"].request([(1, ("inc", 1)), (1, ("inc", 2))])
     assert len(history_of(cluster, True)) == 1
+
+
+@virtual
+async def test_a_test_may_repeat_an_old_request_with_a_higher_count_of_tries():
+    cluster = Cluster({"s": lambda: Store(once=True)})
+    for key, tries in (1, 1), (2, 1), (1, 2):
+        await cluster["s"].request(("add", {"try": tries}), key=key)
+    assert len(cluster.history()) == 2

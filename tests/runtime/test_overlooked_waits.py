@@ -74,3 +74,10 @@ def test_a_test_may_await_only_one_of_its_last_waits():
     oversights.reset(in_test=True, marked=True)
     groupkit.run(test)
     assert not list(oversights.report())
+
+
+def test_a_wait_with_a_timeout_needs_no_recording():
+    async def test():
+        return await Cluster(3, record=False).when().leader_elected(timeout=10)
+
+    assert groupkit.run(test, seed=1)

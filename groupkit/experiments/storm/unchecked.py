@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from enum import Enum
 from math import inf
 from random import Random
 from typing import TYPE_CHECKING, Any, Final
@@ -42,10 +41,10 @@ def cannot_fail(checks: Iterable[Any], subject: Any) -> list[str]:
 
 
 def unread_roles(plan: NodePlan, cluster: Cluster) -> str:
-    """Returns a warning if a peer is its own ``leader`` at the end, in a role that ``one_leader_a_term`` ignores."""
+    """Returns a warning if a peer is its own ``leader`` at the end, with a text as role that no invariant knows."""
     if not any(check is one_leader_a_term for check in plan.invariants):
         return ""
-    nodes = [node for node in nodes_of(cluster).nodes() if isinstance(getattr(node, "role", None), str | Enum)]
+    nodes = [node for node in nodes_of(cluster).nodes() if isinstance(getattr(node, "role", None), str)]
     if any(map(acts_as_leader, nodes)):
         return ""
     for row in cluster.recorder.rows:
@@ -53,11 +52,10 @@ def unread_roles(plan: NodePlan, cluster: Cluster) -> str:
             case (_, "state", peer, role, _, leader) if leads(peer, role, leader):
                 return ""
     for node in nodes:
-        word = node.role.name if isinstance(node.role, Enum) else node.role
-        if getattr(node, "leader", None) == node.id and word.lower() not in NOT_LEADING:
+        if getattr(node, "leader", None) == node.id and node.role.lower() not in NOT_LEADING:
             return (
                 f"one_leader_a_term saw no leader, though {node.id} is its own leader: call its role 'leader', or set "
-                f"the constant LEADER = {node.role if isinstance(node.role, Enum) else repr(node.role)} in the class"
+                f"the constant LEADER = {node.role!r} in the class"
             )
     return ""
 

@@ -6,7 +6,7 @@ from itertools import product
 
 import pytest
 
-from groupkit import CommandError, Node, QueryError, StateMachine, StormWarning, storm, textbook
+from groupkit import CommandError, InvariantWarning, Node, QueryError, StateMachine, StormWarning, storm, textbook
 from groupkit.invariants import RAFT_SAFETY
 from tests.nodes.spelled_rafts import ROLES, spelled
 
@@ -79,7 +79,7 @@ def test_peers_that_all_lead_in_an_unknown_role_give_a_warning():
         def on_start(self):
             self.role, self.leader = role, self.id
 
-    with pytest.warns(StormWarning, match=r"saw no leader.* LEADER = Role\.LEADING"):
+    with pytest.warns(InvariantWarning, match="cannot tell which role of Leading leads"):
         assert quick(0, node=Leading, invariants=RAFT_SAFETY)
 
 
