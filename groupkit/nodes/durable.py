@@ -246,11 +246,11 @@ def _shallow_copy(value: Any, old: Any) -> Any:
     if type(copy) is list:
         added = copy[len(old) :]
         del copy[len(old) :]
+    elif type(copy) is dict:
+        added = [copy.popitem() for _ in range(len(copy) - len(old))]
     if copy != old or not all(map(is_immutable, added)):
         return None
-    if added:
-        copy += added
-    return copy
+    return value.copy() if added else copy
 
 
 def _copy_from_disk(value: Any, copy: Callable[[Any], Any]) -> Any:
