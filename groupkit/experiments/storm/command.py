@@ -175,7 +175,7 @@ def _run_one(task: StormTask, seed: int) -> SeedResult:
     begun = time.monotonic()
     result = _storm(task, seed, shrink=False)
     seconds = time.monotonic() - begun
-    reached = reached_by(result.cluster, result.plan.latency)
+    reached = total([reached_by(result.cluster, result.plan.latency), *result.further])
     harm, invariants = result.harm, tuple(map(name_of, result.plan.invariants))
     return SeedResult(seed, harm, seconds, reached, result.note, result.doubt, invariants, result.check)
 

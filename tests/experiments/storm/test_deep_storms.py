@@ -4,6 +4,7 @@ import pickle
 import re
 import time
 import warnings
+from collections import Counter
 from itertools import count
 from random import Random
 
@@ -229,6 +230,22 @@ def test_a_run_leaves_few_writes_of_an_own_model_open_and_further_runs_follow():
     last_write = max(action.time for action in timed.requests if action.sent_values != (("look",),))
     assert timed.length >= 5 and timed.requests[-1].time > last_write + 1
     assert before > 3  # the first run, the short storm and the run without faults are three
+
+
+def test_a_pass_counts_all_its_runs():
+    answered = Counter()
+
+    class Tired(Node):
+        """Answers five requests in each run."""
+
+        def on_client_request(self, request, value):
+            if answered[self.random] < 5:  # each run has its own ``random``
+                answered[self.random] += 1
+                self.answer(request)
+
+    result = deep(0, node=Tired, peers=1, faults=[], invariants=[])
+    runs = len(answered) - 1  # the last is the short storm
+    assert runs > 1 and f"Requests answered: {5 * runs} of" in str(result)
 
 
 def test_it_needs_nodes():
