@@ -25,6 +25,7 @@ from groupkit.experiments.storm.deep.simpler import PLAIN, TACTICS
 
 RIGHT: Final = (Raft, MultiPaxos, Chain, Quorums)
 WRONG: Final = [wrong for right in RIGHT for wrong in right.__subclasses__()]
+OFF: Final = replace(PLAIN, reads=0)  # even a plain round reads once before it writes
 
 
 def requests(random: Random) -> tuple[Any, ...]:
@@ -69,7 +70,7 @@ def count_without(tactic: str, node: type, seeds: int) -> int:
     """Returns how many deep storms fail if no round uses ``tactic``; with "" all are used."""
 
     def other_rounds(random: Random) -> Iterator[Round]:
-        return (replace(tactics, **{tactic: getattr(PLAIN, tactic)}) for tactics in draw_rounds(random))
+        return (replace(tactics, **{tactic: getattr(OFF, tactic)}) for tactics in draw_rounds(random))
 
     with patch.object(director, "draw_rounds", other_rounds) if tactic else nullcontext():
         return len(list(failing_seeds(node, seeds, deep=True)))
