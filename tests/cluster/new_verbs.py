@@ -39,7 +39,7 @@ async def test_deafen_the_leader():
     assert page.health["level"] == "hurt" and page.health["rests"][0].endswith("one more failure stops it")
     (bar,) = content_of(run, 0, run.end).faults
     assert [bar.start] == run.outages().start.tolist()
-    assert ">a deafened 6" in still(run, ring=True) and "the leader a was deafened" in still(run)
+    assert ">a deafened since 2 s" in still(run, ring=True) and "the leader a was deafened" in still(run)
     assert "deafened: a" in texts_of(plot.spacetime, run) and "a deafened" in texts_of(plot.committed, run)
     assert _faults_of_bar(run, bar.subject, bar.start, None) == ("verb in ['deafen']", [0])
     assert fork(run, without=run.faults().iloc[1]).timeline.outages().empty
@@ -67,5 +67,5 @@ async def test_line_up_all_peers():
     run = cluster.timeline
     assert run.outages()[["why", "reason"]].values.tolist() == [["the links a–c, a–d and b–d were cut", "line_up"]]
     (bar,) = content_of(run, 0, run.end).faults
-    assert bar.start == run.outages().start[0] and ">a–c, a–d, b–d severed 6" in still(run)
+    assert bar.start == run.outages().start[0] and ">a–c, a–d, b–d severed since 2 s" in still(run)
     assert "severed: a–c, a–d, b–d" in texts_of(plot.spacetime, run)

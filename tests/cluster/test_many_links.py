@@ -66,7 +66,8 @@ async def test_the_figure_has_one_bar_for_each_call():
     figure = cluster.timeline.plot().figure
     figure.canvas.draw()
     labels = [text.get_text() for text in figure.findobj(Text) if re.search("loss|latency", text.get_text())]
-    assert sorted(labels) == ["10 % packet loss for 10.0 s", "200 ms latency at c for 10.0 s"]
+    headline = "No outage, despite a change of latency and packet loss"
+    assert sorted(labels) == ["10 % packet loss for 10 s", "200 ms latency at c for 10 s", headline]
 
 
 @pytest.mark.parametrize("verb", ["set_loss", "set_latency"])

@@ -19,6 +19,7 @@ from groupkit.experiments.explore.sequence.layout import WIDTH, Layout
 from groupkit.experiments.explore.sequence.rows import Arrow, Words
 from groupkit.timeline.figure.shapes import BOLD, Label, Line
 from groupkit.timeline.figure.svg import text_width
+from groupkit.timeline.pictures.colours import DARK
 
 HOSTILE = "$x^$ <b>&amp;</b> \x00\n"
 
@@ -312,7 +313,7 @@ def test_users_text_stays_text_in_a_dark_figure():
         ax.figure.canvas.draw()
     texts = {text.get_text(): text.get_color() for text in ax.texts}
     assert result.why in image_of(result)[1] and "<b>" not in result._repr_html_()
-    assert f"request {HOSTILE!r}" in " ".join(texts) and result.why in texts and texts["a"] == "#eeeeee"
+    assert f"request {HOSTILE!r}" in " ".join(texts) and result.why in texts and texts["a"] == DARK.ink
 
 
 @pytest.mark.slow
