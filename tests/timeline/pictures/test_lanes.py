@@ -112,7 +112,7 @@ def test_a_second_peer_that_believes_it_leads_has_a_lane_and_a_warning():
     old, new, timeline = run(main, seed=1)
     page = chart_of(timeline)
     names = {name: [piece["texts"][0] for piece in pieces] for name, pieces in lanes_of(page).items()}
-    assert names["Leader"] == [f"{old} · term 1", f"{new} · term 2"] and names["Stale leader"] == [
+    assert names["Leader"] == [f"{old} · term 1", f"{new} · term 2"] and names["No majority"] == [
         f"{old}: no majority"
     ]
     assert page.health["phrases"] == [[f"{old} is cut off", "fault"], [f"{old} still believes it leads", "warning"]]
@@ -180,5 +180,5 @@ def test_the_bar_of_a_silent_leader_is_pale_from_the_start_of_the_outage():
     timeline = run(main, seed=12)
     (start,) = timeline.outages().start
     lanes = lanes_of(chart_of(timeline))
-    (strong,), (pale,) = lanes["Leader"], lanes["Stale leader"]
+    (strong,), (pale,) = lanes["Leader"], lanes["No majority"]
     assert strong["end"] == pale["start"] == pytest.approx(start, abs=1e-5) and "no majority" in pale["texts"][0]
