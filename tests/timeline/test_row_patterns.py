@@ -227,7 +227,7 @@ LIVE = {"raft": raft_run, "bonded": bonded_run, "violation": violating_run, "nod
 STORED = sorted(
     path.relative_to(DATA).as_posix()
     for path in DATA.glob("*/*.gz")
-    if path.name not in ("storm.pickle.gz", "values.pickle.gz")  # these hold no timeline
+    if path.name not in ("model.pickle.gz", "storm.pickle.gz", "values.pickle.gz")  # these hold no timeline
 )
 
 

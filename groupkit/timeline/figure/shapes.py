@@ -70,7 +70,9 @@ def rectangle(left: float, top: float, right: float, bottom: float) -> list[Poin
 
 def disc(x: float, y: float, radius: float) -> list[Point]:
     """Returns the outline of a circle."""
-    return [(x + radius * math.cos(n * math.pi / 10), y + radius * math.sin(n * math.pi / 10)) for n in range(20)]
+    corners = 20 if radius > 2 else 10  # a long run has hundreds of tiny ones
+    angles = [math.tau * n / corners for n in range(corners)]
+    return [(x + radius * math.cos(angle), y + radius * math.sin(angle)) for angle in angles]
 
 
 def badge(number: int, x: float, y: float) -> list[Shape]:
