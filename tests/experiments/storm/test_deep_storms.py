@@ -248,6 +248,11 @@ def test_a_pass_counts_all_its_runs():
     assert runs > 1 and f"Requests answered: {5 * runs} of" in str(result)
 
 
+def test_requests_do_not_pile_up_if_no_round_needs_a_failover():
+    result = deep(2, node=Server, invariants=[], seconds=2)
+    assert result and result.plan.length >= 2 and 20 < len(result.plan.requests) < 400
+
+
 def test_it_needs_nodes():
     with pytest.raises(TypeError, match="deep=True belongs to protocols of your own: give node="):
         storm(0, deep=True)

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Final
 
 from groupkit.cluster.network import nodes_of, run_of
 from groupkit.experiments.storm.actions import Call, NewestMessage, RawAction, StormAction, in_time_order
-from groupkit.experiments.storm.deep.budget import SHARE_PER_RUN, share_spent
+from groupkit.experiments.storm.deep.budget import FEWEST_ROUNDS, SHARE_PER_RUN, share_spent
 from groupkit.experiments.storm.deep.rounds import Round, draw_rounds
 from groupkit.experiments.storm.deep.steps import Step, StepWatcher
 from groupkit.experiments.storm.deep.strikes import Strikes
@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from groupkit.runtime.futures import Wait
 
 ROUND_SCALES: Final = 4  # a round waits for answers for so many times the time scale
+ROUNDS_PER_SECOND: Final = 4  # at most, on average, in a storm with ``seconds``
 LEARNING_SECONDS: Final = 30.0  # it waits so long while the time scale is learned,
 LEARNING_EVENTS: Final = 1500  # unless that takes so many events
 MOST_SILENT_ROUNDS: Final = 3  # in a row without an answer; then the run ends
@@ -81,6 +82,7 @@ class Director:
                 while not run.round_is_over():
                     for action in await run.next_actions():
                         yield action
+                await run.keep_pace()
         finally:
             self.learned, self.spent = run.scale.seconds, run.spent()
             watcher.stop()
@@ -160,6 +162,17 @@ class _Run:
             if director.seconds is None and (is_stuck or self.spent() >= 1):
                 return
             yield tactics
+
+    async def keep_pace(self) -> None:
+        """Rests after some rounds, if they were too quick for a storm with ``seconds``.
+
+        No budget ends such a storm. Without failovers a round takes milliseconds, and the requests would pile up.
+        """
+        rounds = len(self._director.played)
+        rest = min(rounds / ROUNDS_PER_SECOND, self._last_time) - self._world.now
+        if self._director.seconds is not None and rounds % FEWEST_ROUNDS == 0 and rest > 0:
+            self._round.has_ended = True  # so that answers cause no further requests
+            await self._clock.advance(rest)
 
     def spent(self) -> float:
         """Returns the share of the storm's budget that is used."""
