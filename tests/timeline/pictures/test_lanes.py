@@ -112,9 +112,7 @@ def test_a_second_peer_that_believes_it_leads_has_a_lane_and_a_warning():
     old, new, timeline = run(main, seed=1)
     page = chart_of(timeline)
     names = {name: [piece["texts"][0] for piece in pieces] for name, pieces in lanes_of(page).items()}
-    assert names["Leader"] == [f"{old} · term 1", f"{new} · term 2"] and names["No majority"] == [
-        f"{old}: no majority"
-    ]
+    assert names["Leader"] == [f"{old} · term 1", f"{new} · term 2"] and names["No majority"] == [f"{old}: no majority"]
     assert page.health["phrases"] == [[f"{old} is cut off", "fault"], [f"{old} still believes it leads", "warning"]]
 
 
