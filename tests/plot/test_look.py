@@ -44,6 +44,16 @@ def test_the_axes_and_the_line_are_those_of_version_0_11(draw, options, limits):
         assert len(line.get_xdata()) == 358 and line.get_xydata().sum(axis=0) == pytest.approx([52841.4256, 63902])
 
 
+@virtual
+async def test_faults_whose_labels_took_rows_in_version_0_11_leave_the_same_room_for_a_close_up():
+    async with Cluster(3, seed=7) as cluster:
+        faults = [(5, "kill", "a"), (13, "restart", "a"), (20, "cut", "b", "c"), (24, "heal")]
+        for fault in [*faults, (39, "set_latency", 0.05), (48, "isolate", "b"), (60, "heal")]:
+            cluster.at(*fault)
+        await cluster.clock.advance(67)
+    assert [len(plot.leadership(cluster.timeline, figsize=(6, inches)).figure.axes) for inches in (3.4, 3.6)] == [1, 2]
+
+
 def two_terms():
     """The index is 10 from 1 s on. The leader changes at 4 s, without a pause."""
     return Story("abc").everybody(1, "a").at(1.0).committed(10).at(4.0).everybody(2, "b").at(8.0).timeline
@@ -90,6 +100,13 @@ def test_the_headline_can_be_left_out_and_no_title_touches_it(draw, figsize):
         boxes = [text.get_window_extent() for text in texts]
         assert min(title.get_window_extent().y0 for title in titles) >= max(box.y1 for box in boxes)
         assert all(ax.figure.bbox.count_contains(box.corners()) == 4 for box in boxes)
+
+
+@pytest.mark.parametrize(("start", "end", "has_one"), [(8, 12, False), (-4, 0, False), (7, 12, True)])
+def test_a_window_outside_the_run_has_no_headline(start, end, has_one):
+    ax = two_terms().plot(start=start, end=end)
+    ax.figure.draw_without_rendering()
+    assert any("outage" in text.get_text() for text in ax.artists[0].findobj(Text)) == has_one
 
 
 def test_a_headline_of_ones_own_is_refused():
