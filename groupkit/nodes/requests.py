@@ -161,7 +161,7 @@ class Requests:
             self.operation_of_attempt[attempt] = operation
 
     def _is_retry(self, operation: RequestOperation, client: str, value: Any) -> bool:
-        """Whether ``value``, with the key of ``operation``, tries that again. Notes if the keys begin anew."""
+        """Whether ``value``, with the key of ``operation``, tries that again. Notes if the keys start over."""
         if not self.compares_values:
             return True
         if operation.answered and operation.number < self._keys_begin.get((operation.outside, client), 0):

@@ -40,7 +40,7 @@ UNSEEN_ENTRY: Final[Entry] = (-1, None, None)  # committed by an earlier run on 
 CHARS_PER_INDEX: Final = 128  # characters of fingerprint text for each index; larger machines are compared less often
 COMPARE_ALL_UP_TO: Final = 256  # up to this index every one is compared, after that one in STRIDE
 STRIDE: Final = 16
-COMPARED_QUERIES: Final = 32  # so many queries that follow a write may cause a comparison
+COMPARED_QUERIES: Final = 32  # the most queries after a write that may cause a comparison
 MAX_FINGERPRINTS: Final = 4096  # the most indexes whose fingerprint is remembered
 HardState = tuple[int, str | None]  # term and vote
 Appended = tuple[int, list[Entry]]  # by the leader of a term: the first index, and all entries from there
@@ -85,7 +85,7 @@ class Watchdog:
         self._queried_at: dict[str, int] = {}  # by peer: its applied index at its last query
         self._queries_left = COMPARED_QUERIES
         self._idle_at, self._idle = 0, 0  # the leader's applied index, and how many heartbeats it has sent there
-        self._idle_limit = 2  # so many heartbeats make the group idle
+        self._idle_limit = 2  # the number of heartbeats after which the group is idle
         self._stride = 1  # grows with the size of the machine, since large ones are compared less often
         # index -> (the first peer that applied it, the fingerprint of that peer's machine)
         self._fingerprints: dict[int, tuple[str, MachineFingerprint]] = {}

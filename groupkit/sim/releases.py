@@ -20,7 +20,7 @@ EARLIEST: Final[Release] = (0, 10)  # it also stands for all releases before it
 # kind that 0.11.0 has stored have ``EARLIEST``, and replay with all their forwards.
 PIPELINED_FORK: Final[Release] = (0, 10, 1)
 RULES_OF: Final = "rules_of"  # the key in ``meta``, since 0.12.0
-_SINCE_0_11: Final = "corrected_0_11"  # the key by which 0.11.0 tells its runs from earlier ones
+_SINCE_0_11: Final = "corrected_0_11"  # the key with which 0.11.0 marks its runs
 
 
 def release_of(meta: Mapping[str, Any]) -> Release:

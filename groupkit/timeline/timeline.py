@@ -334,7 +334,8 @@ class Timeline(Recording):
             Whether to give the periods in which a client tried and did not succeed, also while the group worked.
             Such a period lasts from a write or a strong read until the client's next success, or until it stops
             trying. It counts if a call failed, or if it is longer than eight messages take on the slowest link of the
-            cluster (at least 50 ms; 0.5 s in a protocol of your own). The rows of one client never overlap.
+            cluster (at least 50 ms; 0.5 s in a protocol of your own). The rows of one client never overlap. A
+            ``group.query()`` at a peer that is down counts only in ``queries()``; the reads of a client count here.
 
         Returns
         -------

@@ -1,4 +1,4 @@
-"""Tells the user of a storm that held which of the named kinds of faults could not happen.
+"""Adds a text to a storm that held: which of the named kinds of faults could not happen.
 
 If none of them could, the storm had no faults, and gets a ``doubt``, which becomes a warning. Otherwise it gets a
 ``note``, which ``print`` shows. A kind that this seed has only not drawn is not mentioned: other seeds draw it.

@@ -96,7 +96,7 @@ class Attempts:
         self.outages: list[StuckPeriod] = []  # a period is added at the moment at which it becomes an outage
         self.successes: list[float] = []  # the time of each
         self._called: list[float] = []  # when the call of each of the ``successes`` began
-        self._waited = [0.0]  # seconds: the sum of the periods that the first so many ``successes`` have ended
+        self._waited = [0.0]  # seconds: at [n], the sum of the periods that the first n ``successes`` have ended
         self._longest_usual = 0.0  # seconds: the longest period that was no outage
         self._closed: list[tuple[float, StuckPeriod]] = []  # each outage that is over, with the time when that was seen
 

@@ -51,7 +51,7 @@ SHORT_LABEL: Final = 90.0
 WAITS_APART: Final = 36.0  # waits of clients that are closer become one bar
 
 MOST_SINGLE_FAULTS: Final = 12  # of more, each burst gets one bar
-ROOMY_ROWS: Final = 4  # so many rows of faults may be spent on room for labels
+ROOMY_ROWS: Final = 4  # the most rows of faults that are used to give labels room
 MOST_ROWS: Final = 5  # of faults; the last one counts those that do not fit
 MOST_LABELLED: Final = 60  # bars of a row that try to get a label
 

@@ -34,10 +34,10 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.plan import MakeValue
     from groupkit.runtime.futures import Wait
 
-ROUND_SCALES: Final = 4  # a round waits for answers for so many times the time scale
+ROUND_SCALES: Final = 4  # how long a round waits for answers, as a multiple of the time scale
 ROUNDS_PER_SECOND: Final = 4  # at most, on average, in a storm with ``seconds``
-LEARNING_SECONDS: Final = 30.0  # it waits so long while the time scale is learned,
-LEARNING_EVENTS: Final = 1500  # unless that takes so many events
+LEARNING_SECONDS: Final = 30.0  # the longest wait while the time scale is learned
+LEARNING_EVENTS: Final = 1500  # the most events in that wait
 MOST_SILENT_ROUNDS: Final = 3  # in a row without an answer; then the run ends
 MOST_LATE_MESSAGES: Final = 4  # of one kind in a round: a copy may cause further messages, which are copied in turn
 LITTLE_ROOM: Final = 10  # for writes without an answer, see ``Workload.room``

@@ -1,8 +1,8 @@
 """Fewer and simpler rounds: the first stage in shrinking a deep storm that has failed.
 
 To leave out single actions is not enough here. It shifts the next election, and the later faults then miss their peer
-and their moment. But rounds aim anew in each run. So this stage tries other rounds, and ``shrink.py`` keeps those that
-fail with fewer actions.
+and their moment. A round chooses these again in each run. So this stage tries other rounds, and ``shrink.py`` keeps
+those that fail with fewer actions.
 """
 
 from __future__ import annotations
