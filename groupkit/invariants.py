@@ -40,7 +40,7 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.internal.warning_types import InvariantWarning
 from groupkit.nodes.roles import leader_constant, role_of
-from groupkit.plain import short_repr
+from groupkit.plain import attributes, short_repr
 from groupkit.plain.sameness import same_value
 from groupkit.textbook import Raft
 from groupkit.timeline.analysis.state import leads
@@ -192,10 +192,14 @@ def _named_groups(nodes: Sequence[Any], choices: Sequence[Sequence[str]]) -> Ite
                     groups.setdefault(tuple(node.peers), []).append(node)
             return groups.values()
     has_leaders = any(_has_all(node, ("role", "term")) for node in everyone)
-    only_elects = has_leaders and not any(hasattr(node, "log") or hasattr(node, "committed") for node in everyone)
+    only_elects = has_leaders and not any(map(_seems_to_have_a_log, everyone))
     if not only_elects:
         _warn(f"finds no group whose nodes have the attributes {', '.join(choices[-1])}: add them, also as properties")
     return []
+
+
+def _seems_to_have_a_log(node: Any) -> bool:
+    return hasattr(node, "log") or hasattr(node, "committed") or any("commit" in name for name in attributes(node))
 
 
 def _has_all(node: Any, names: Sequence[str]) -> bool:

@@ -6,21 +6,21 @@ out is not enough: under load all peers write nearly all the time, and an invari
 A peer sends nothing during a write. So to the others it is as if the events that it has handled since were still on
 their way, and the earlier states of the writing peers fit the present states of the others.
 
-Users' nodes change in place. So while their disks are slow, their lists, dicts and sets are copied after each event.
-These copies are shallow, which keeps the objects that an invariant may know by their identity. If a write has changed
-something deeper, that attribute is read from the earlier disk instead, or from a deeper copy of its containers.
+Users' nodes change in place. So while their disks are slow, their state is noted after each event. Durable lists, dicts
+and sets get shallow copies, which keep the objects that an invariant may know by their identity. If a write has changed
+something deeper, that attribute is read from the earlier disk instead. ``earlier_values.py`` keeps the other ones.
 groupkit's own Raft needs no copies: it reports a change only after the write.
 """
 
 from __future__ import annotations
 
 import copy
-from collections import deque
 from collections.abc import Collection, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
+from groupkit.cluster.earlier_values import CONTAINERS, EarlierValues, NotRestorable
 from groupkit.cluster.protocols.node_views import RaftNode, raft_host
 from groupkit.nodes.durable import PICKLE
 from groupkit.nodes.requests import equal_values
@@ -33,8 +33,6 @@ if TYPE_CHECKING:
     from groupkit.nodes.node import Nodes
     from groupkit.sim.world import World
 
-CONTAINERS: Final = list, dict, set, deque
-
 
 @dataclass(slots=True)
 class _Copy:
@@ -43,7 +41,8 @@ class _Copy:
     node: Any
     handled: object
     attributes: dict[str, Any]
-    nested: dict[str, Any]  # deeper copies of the attributes that are not durable, and have containers in containers
+    volatile: dict[str, Any]  # the attributes that are not durable, as the node has them
+    contents: EarlierValues  # of ``volatile``
     disk: dict[str, Any]
     fits_disk_at: object = None  # the last ``NodeHost.handled`` at which ``attributes`` were found to be as on ``disk``
 
@@ -90,28 +89,16 @@ class WrittenStates:
 
 
 def _copy_of(host: NodeHost) -> _Copy:
-    copies, nested = attributes(host.node), {}
+    copies, volatile = attributes(host.node), {}
     for name, value in copies.items():
-        if isinstance(value, CONTAINERS):
+        if name not in host.durable:
+            volatile[name] = value
+        elif isinstance(value, CONTAINERS):
             copies[name] = copy.copy(value)
-            if name not in host.durable and _has_containers(value):
-                nested[name] = _copied(value, {})
-    return _Copy(host.node, host.handled, copies, nested, dict(host.disk))
-
-
-def _has_containers(container: Any) -> bool:
-    values = container.values() if isinstance(container, dict) else container
-    return any(issubclass(kind, CONTAINERS) for kind in set(map(type, values)))
-
-
-def _copied(container: Any, copies: dict[int, Any]) -> Any:
-    """Returns a copy of a container and of those in it. ``copies`` has those that are made already, by id."""
-    if id(container) not in copies:
-        result = copies[id(container)] = copy.copy(container)
-        for key, value in container.items() if isinstance(container, dict) else enumerate(container):
-            if isinstance(value, CONTAINERS):
-                result[key] = _copied(value, copies)
-    return copies[id(container)]
+    # Other peers change what they share with this one, so that must not go back.
+    others = [other.node for other in host.shared.hosts.values() if other is not host]
+    shared = {id(value) for node in others for value in attributes(node).values()}
+    return _Copy(host.node, host.handled, copies, volatile, EarlierValues(volatile.values(), shared), dict(host.disk))
 
 
 def _go_back(host: NodeHost, earlier: _Copy) -> bool:
@@ -120,9 +107,13 @@ def _go_back(host: NodeHost, earlier: _Copy) -> bool:
     if earlier.fits_disk_at == host.handled:
         replace_state(node, earlier.attributes)
         return True
+    try:
+        earlier.attributes |= earlier.contents.restored(earlier.volatile)
+    except NotRestorable:
+        return False
     is_pickled = PICKLE in earlier.disk
-    for name, value in (earlier.nested if is_pickled else earlier.nested | earlier.disk).items():
-        if not equal_values(earlier.attributes[name], value):
+    for name, value in {} if is_pickled else earlier.disk.items():
+        if name not in earlier.attributes or not equal_values(earlier.attributes[name], value):  # a class has defaults
             earlier.attributes[name] = value
     replace_state(node, earlier.attributes)
     if is_pickled and host.disk_of(node) != earlier.disk:

@@ -1,9 +1,10 @@
 """An invariant gives the verdict of a poll of the live nodes: in each spelling, on busy disks, and after crashes."""
 
+from collections import deque
 from dataclasses import dataclass
 from enum import Enum
 from functools import partial
-from itertools import combinations, product
+from itertools import combinations, pairwise, product
 from random import Random
 from types import SimpleNamespace
 
@@ -152,6 +153,13 @@ async def test_raft_safety_warns_of_what_it_cannot_read():
     assert [violation.property for violation in cluster.violations] == ["one_leader_a_term"]
     only_elects = type("Elects", (Numbers,), {"LEADER": 2.0})
     assert not Cluster({"one": {"a": only_elects}, "two": {"b": only_elects}}, invariants=RAFT_SAFETY).violations
+
+    class OtherNames(only_elects):
+        def __init__(self):
+            self.entries, self.commit_index = [], 0
+
+    with pytest.warns(InvariantWarning, match="finds no group whose nodes have the attributes log, committed"):
+        Cluster({"one": {"a": OtherNames}, "two": {"b": OtherNames}}, invariants=[committed_entries_equal])
 
 
 LEADER = 7
@@ -363,35 +371,87 @@ async def test_raft_safety_sees_two_leaders_that_commit_on_busy_disks():
     assert "committed_entries_equal" in [violation.property for violation in cluster.violations]
 
 
-@pytest.mark.parametrize("depth", [0, 1, 3])
+@dataclass(slots=True)
+class Slotted:
+    items: list
+
+
+HOLDERS = {
+    "dict": lambda inner: {"items": inner},
+    "list": lambda inner: [inner],
+    "deque": lambda inner: deque([inner]),
+    "namespace": lambda inner: SimpleNamespace(items=inner),
+    "dataclass": Record,
+    "slots": Slotted,
+    "object": Opaque,
+}
+
+
+@pytest.mark.parametrize("depth", [0, 1, 2, pytest.param(3, marks=pytest.mark.slow)])
 @virtual
 async def test_a_writing_peer_is_shown_with_its_earlier_volatile_state_at_any_depth(depth):
-    def innermost(value):
-        return innermost(value["inner"][0]) if isinstance(value, dict) else value
-
     class Payer(Node):
-        durable = ("balance",)
+        durable, balance = ("balance",), 10  # the instance has no balance before its first write
 
         def __init__(self):
-            self.balance, self.paid = 10, []
-            for _ in range(depth):
-                self.paid = {"inner": [self.paid]}
+            self.paid = []
+            for holder in holders:
+                self.paid = HOLDERS[holder](self.paid)
 
         def on_client_request(self, request, value):
             self.balance -= 1
-            innermost(self.paid).append(1)
+            payments_of(self).append(1)
             self.answer(request, None)
 
-    totals = set()
+    def payments_of(node):
+        value = node.paid
+        for holder in reversed(holders):
+            value = value[0] if holder in ("list", "deque") else value["items"] if holder == "dict" else value.items
+        return value
 
     def note_totals(nodes):
-        totals.update(node.balance + len(innermost(node.paid)) for node in nodes)
+        totals.update(node.balance + len(payments_of(node)) for node in nodes)
+        sizes.add(len(nodes))
 
-    cluster = Cluster(2, node=Payer, invariants=[note_totals])
+    for holders in product(HOLDERS, repeat=depth):
+        totals, sizes = set(), set()
+        async with Cluster(2, node=Payer, invariants=[note_totals]) as cluster:
+            cluster.slow_disk("a", 0.5)
+            for _ in range(2):
+                await cluster["a"].request("pay")
+        is_left_out = any(
+            inner == "object" and outer in ("dict", "list", "deque") for inner, outer in pairwise(holders)
+        )
+        assert totals == {10} and sizes == ({1, 2} if is_left_out else {2}), holders
+
+
+@pytest.mark.parametrize("holder", [Opaque, lambda items: items])
+@virtual
+async def test_what_nodes_share_does_not_go_back_during_a_write(holder):
+    shared = holder(items := [])
+
+    class Logs(Node):
+        durable = ("count",)
+
+        def __init__(self):
+            self.count, self.shared = 0, shared
+
+        def on_client_request(self, request, value):
+            self.count += 1
+            items.append(value)
+            self.answer(request, None)
+
+    lengths = [0]
+
+    def only_grows(nodes):
+        lengths.append(len(getattr(nodes["a"].shared, "items", nodes["a"].shared)))
+        return lengths[-1] >= lengths[-2]
+
+    cluster = Cluster(2, node=Logs, invariants=[only_grows])
     cluster.slow_disk("a", 0.5)
-    for _ in range(2):
-        await cluster["a"].request("pay")
-    assert totals == {10}
+    for peer in "abba":
+        await cluster[peer].request("log")
+    assert lengths[-1] == 4 and not cluster.violations
 
 
 def test_an_enum_without_a_leading_member_gives_a_warning():
