@@ -254,13 +254,17 @@ def _are_ready_made(operation: RequestOperation, value: Any) -> bool:
     match operation.value, value:
         case ["inc" | "dec", _], ["inc" | "dec", _] if not operation.answered:
             return False  # the number may count the tries
+        case ["cas", key, old, int()], ["cas", *same, int()] if equal_values([key, old], same):
+            return False  # it may be the "cas" of a register, with such a number
     return _is_ready_made(operation.value) and _is_ready_made(value)
 
 
 def _is_ready_made(value: Any) -> bool:
     """Whether ``value`` has the form of a call that a ready-made model of the checker takes."""
     match value:
-        case ["read" | "value" | "reset"] | ["write" | "get" | "inc" | "dec", _] | ["cas" | "put" | "append", _, _]:
+        case ["read" | "value" | "reset"] | ["write" | "get" | "delete" | "inc" | "dec", _]:
+            return True
+        case ["cas" | "put", _, _] | ["append", _, str()] | ["cas", _, _, _]:
             return True
     return False
 

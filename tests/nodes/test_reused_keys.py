@@ -1,5 +1,6 @@
 """A request with a key that was used before stays in the history, unless it is a retry."""
 
+from itertools import permutations
 from random import Random
 from types import SimpleNamespace
 
@@ -109,3 +110,17 @@ async def test_a_test_may_repeat_an_old_request_with_a_higher_count_of_tries():
     for key, tries in (1, 1), (2, 1), (1, 2):
         await cluster["s"].request(("add", {"try": tries}), key=key)
     assert len(cluster.history()) == 2
+
+
+STORE_CALLS = ("get", "x"), ("put", "x", 1), ("append", "x", "a"), ("delete", "x"), ("cas", "x", 1, 2)
+
+
+@pytest.mark.parametrize("by_node", [False, True])
+@virtual
+async def test_any_two_calls_of_a_store_are_two_operations_unless_one_may_count_its_tries(by_node):
+    retries = [(("append", "item", 1), ("append", "item", 2)), (("cas", 1, 2, 1), ("cas", 1, 2, 2))]
+    for pair in [*permutations(STORE_CALLS, 2), *retries]:
+        cluster = Cluster({"s": lambda: Store(once=True), "x": Proxy})
+        for call in pair:
+            await ask(cluster, by_node, "key", call)
+        assert len(history_of(cluster, by_node)) == (1 if pair in retries else 2), pair
