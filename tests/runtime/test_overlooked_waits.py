@@ -76,6 +76,26 @@ def test_a_test_may_await_only_one_of_its_last_waits():
     assert not list(oversights.report())
 
 
+@pytest.mark.parametrize("at_once", [False, True])
+def test_a_test_may_later_choose_one_of_its_waits_but_an_await_excuses_no_line_before_it(at_once):
+    async def test():
+        cluster = Cluster(3, seed=1)
+        await cluster.when().converged()
+        cluster.when().holds(lambda nodes: False, timeout=1)
+        chosen = cluster.when().leader_elected(timeout=1)
+        cluster.when().holds(lambda nodes: False, timeout=1)
+        if not at_once:
+            cluster.set_loss(0.01)
+        await chosen
+        await cluster.clock.advance(2)
+
+    oversights.reset(in_test=True, marked=True)
+    groupkit.run(test)
+    texts = list(oversights.report())
+    oversights.reset()
+    assert ["timed out" in text and "cancel it" in text for text in texts] == [True] * 2 * at_once
+
+
 def test_a_wait_with_a_timeout_needs_no_recording():
     async def test():
         return await Cluster(3, record=False).when().leader_elected(timeout=10)

@@ -12,6 +12,8 @@ from __future__ import annotations
 import asyncio
 import gc
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.runtime import asyncio_internals
@@ -63,6 +65,35 @@ class UnreadErrors:
         return errors
 
 
+@dataclass(eq=False)
+class _Conditions:
+    """The waits with a timeout that a test has made in one step: no time has passed, and the cluster has got no call.
+
+    A test may make several, such as one for each peer, and later need only one. Then it ``has_chosen``. But a wait that
+    it awaits at once does not excuse the line before it.
+    """
+
+    has_gone_on: Callable[[], bool]  # whether that step is over
+    unseen: dict[int, RevealingWait[Any]]  # by id
+    has_looked: bool = False
+    has_chosen: bool = False
+
+    def look_at(self, wait: RevealingWait[Any]) -> None:
+        """Notes that the test awaits or polls ``wait`` for the first time."""
+        wait.on_look = None
+        del self.unseen[id(wait)]
+        self.has_looked, self.has_chosen = True, self.has_chosen or self.has_gone_on()
+
+    def warnings(self) -> Iterator[str]:
+        """Yields a text for each wait that the test seems to have forgotten."""
+        is_needed = not (self.has_looked or self.has_gone_on() or any(one.cancelled() for one in self.unseen.values()))
+        for wait in [] if self.has_chosen else self.unseen.values():
+            if wait._has_timed_out():
+                yield f"{wait.what} timed out, and the test did not notice it: await it, or cancel it"
+            elif is_needed and not wait._has_held():
+                yield f"{wait.what} had not happened when the test ended: await it"
+
+
 class Oversights:
     """The failed results, failed tasks and unfinished calls that the running test has not looked at.
 
@@ -77,7 +108,7 @@ class Oversights:
         self._results: dict[int, tuple[object, str]] = {}  # by id: the unused results of ``failed``, with their texts
         self._unread = UnreadErrors()
         self._waits: list[tuple[asyncio.Future[None], str]] = []  # of ``must_end``, with their calls
-        self._conditions: list[tuple[RevealingWait[Any], Callable[[], bool]]] = []  # of ``must_look``
+        self._conditions: list[_Conditions] = []  # of ``must_look``
         self._last_checks: dict[Callable[[], Iterator[str]], None] = {}  # an ordered set
 
     def failed(self, result: object, text: str) -> None:
@@ -115,9 +146,15 @@ class Oversights:
         was the test's last step: ``has_gone_on`` says whether time has passed since, or the cluster has got a call.
 
         This keeps the future alive. Otherwise its condition would no longer be checked once the test has dropped it."""
-        if self._marked:
-            kept = [(other, gone_on) for other, gone_on in self._conditions if other._is_unseen() or not gone_on()]
-            self._conditions = [*kept, (wait, has_gone_on)]
+        if not self._marked:
+            return
+        if not self._conditions or self._conditions[-1].has_gone_on():
+            self._conditions = [
+                *(earlier for earlier in self._conditions if earlier.unseen),
+                _Conditions(has_gone_on, {}),
+            ]
+        self._conditions[-1].unseen[id(wait)] = wait
+        wait.on_look = partial(self._conditions[-1].look_at, wait)
 
     def watch_tasks(self, loop: asyncio.AbstractEventLoop) -> None:
         """Collects the unread exceptions of the tasks on this new loop."""
@@ -138,15 +175,8 @@ class Oversights:
         for wait, call in self._waits:
             if _is_dropped(wait):
                 yield f"{call} had not ended when the test did: await it, or use run_sync(...) in a test without async"
-        last_ones = [condition for condition, has_gone_on in self._conditions if not has_gone_on()]
-        has_chosen = not all(condition._is_unseen() for condition in last_ones)  # it has needed only one of them
-        for condition, has_gone_on in self._conditions:
-            if not condition._is_unseen():
-                continue
-            if condition._has_timed_out():
-                yield f"{condition.what} timed out, and the test did not notice it: await it"
-            elif not (condition._has_held() or has_chosen or has_gone_on()):
-                yield f"{condition.what} had not happened when the test ended: await it"
+        for conditions in self._conditions:
+            yield from conditions.warnings()
 
 
 def _is_dropped(wait: asyncio.Future[None]) -> bool:
