@@ -68,6 +68,14 @@ def equal_after(machines: Sequence[StateMachine], command: Any) -> bool:
     return False
 
 
+def answer_alike(machines: Sequence[StateMachine], query: Any) -> bool:
+    """Whether these ``machines`` give the same answer to ``query``. True if it raises an error."""
+    with suppress(Exception):
+        first, *others = [machine.query(deepcopy(query)) for machine in machines]
+        return all(same(first, other) for other in others)
+    return True
+
+
 def _apply(machine: StateMachine, command: Any, index: int) -> Any:
     context = Context()
     context._index, context._term = index, 1

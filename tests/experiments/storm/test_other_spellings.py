@@ -107,6 +107,19 @@ def test_a_storm_with_only_apps_compares_the_machines_at_its_end(quorum, takes):
     assert bool(result) == (len({len(peer.node.machine.jobs) for peer in result.cluster}) == 1) == (not takes)
 
 
+def test_machines_that_answer_differently_are_unequal_although_the_next_command_overwrites_them():
+    class Replaced(Jobs):
+        def apply(self, command, ctx):
+            self.jobs = list(command)
+
+    async def work(group):
+        await group.execute(("x", "y"))
+        await group.query(True)
+
+    result = quick(0, machine=Replaced, setup=lambda cluster: cluster.on_leader(work), peers=3, faults=[])
+    assert result.harm.startswith("the machines are not equal")
+
+
 class Memo(Jobs):
     total = None
 
