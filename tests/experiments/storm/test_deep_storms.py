@@ -116,7 +116,7 @@ SUBJECTS = {
 def test_a_right_protocol_holds_and_the_plan_repeats_the_run(subject, seed):
     result = deep(seed, seconds=8, **SUBJECTS[subject])
     assert result, result.harm
-    assert 7 < result.plan.length < 12 and result.plan.actions
+    assert 7 < result.plan.length < 12 and result.plan.actions and "no write" not in result.note
     assert course(play(result.plan).cluster) == course(result.cluster)
 
 
@@ -226,9 +226,12 @@ def test_a_run_leaves_few_writes_of_an_own_model_open_and_further_runs_follow():
     still_open = [operation.input for operation in result.cluster.history() if operation.ret is None]
     assert result and len(still_open) == 7 and ("take",) in still_open
     with warnings.catch_warnings(action="ignore", category=StormWarning):
-        timed = deep(0, node=Mute, peers=1, requests=calls, invariants=[check.Linearizable(Queue)], seconds=5).plan
-    last_write = max(action.time for action in timed.requests if action.sent_values != (("look",),))
-    assert timed.length >= 5 and timed.requests[-1].time > last_write + 1
+        timed = deep(
+            0, node=Mute, peers=1, faults=[], requests=calls, invariants=[check.Linearizable(Queue)], seconds=20
+        )
+    last_write = max(action.time for action in timed.plan.requests if action.sent_values != (("look",),))
+    assert timed.plan.length >= 20 and timed.plan.requests[-1].time > last_write + 1
+    assert 0 <= float(re.search(r"no write was sent after (\S+) s", str(timed))[1]) - last_write < 1
     assert before > 3  # the first run, the short storm and the run without faults are three
 
 

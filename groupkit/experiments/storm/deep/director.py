@@ -69,11 +69,12 @@ class Director:
     played: list[Round] = field(default_factory=list, init=False)
     learned: float = field(default=0.0, init=False)
     used: set[str] = field(default_factory=set, init=False)
+    full_since: float | None = field(default=None, init=False)  # since then the run has had no room for a write
 
     async def actions(self, cluster: Cluster) -> AsyncGenerator[StormAction, None]:
         """Yields the actions for ``cluster``. The caller does each at its time, before it asks for the next."""
         run = _Run(self, cluster)
-        self.played, self.used = [], run.strikes.used
+        self.played, self.used, self.full_since = [], run.strikes.used, None
         watcher = StepWatcher(cluster, run.on_step)
         try:
             for tactics in run.rounds():
@@ -292,6 +293,7 @@ class _Run:
         for peer, reads in asked:
             if workload is None or peer not in self._takers:
                 continue
+            self._director.full_since = None if room > 0 else self._director.full_since or now
             if workload.can_read and (reads or room <= 0):
                 key = self._random.choice((workload.written, workload.written, self._key))
                 yield now, "request", peer, workload.request(now, True, key)
