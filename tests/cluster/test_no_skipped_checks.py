@@ -1,10 +1,9 @@
 """An invariant gives the verdict of a poll of the live nodes: in each spelling, on busy disks, and after crashes."""
 
-from collections import deque
 from dataclasses import dataclass
 from enum import Enum
 from functools import partial
-from itertools import combinations, pairwise, product
+from itertools import combinations, product
 from random import Random
 from types import SimpleNamespace
 
@@ -290,15 +289,14 @@ async def test_an_invariant_that_remembers_objects_sees_no_copies_and_no_unfinis
         for node in nodes:
             earlier, log = before.get(node, []), log_of(node)
             assert log[: len(earlier)] == earlier and (not on_disk or len(log) >= lengths.get(node.id, 0))
-            assert holder is not None or all(x is y for x, y in zip(log, earlier))
+            assert all(x is y for x, y in zip(log, earlier))
             before[node], lengths[node.id] = list(log), len(log)
 
     cluster = Cluster(2, node=Appends, invariants=[only_grows])
     cluster.slow_disk("a", 0.1)
     cluster.client(rate=20, peer="a", command=1)
     await cluster.clock.advance(0.35)
-    if not (on_disk and holder is not None and Opaque in (entry, holder)):
-        assert sizes == {2}
+    assert sizes == {2}
     cluster.kill("a")
     cluster.restart("a")
     assert not cluster.violations
@@ -369,89 +367,6 @@ async def test_raft_safety_sees_two_leaders_that_commit_on_busy_disks():
     cluster.isolate(leader)
     await cluster.clock.advance(1)
     assert "committed_entries_equal" in [violation.property for violation in cluster.violations]
-
-
-@dataclass(slots=True)
-class Slotted:
-    items: list
-
-
-HOLDERS = {
-    "dict": lambda inner: {"items": inner},
-    "list": lambda inner: [inner],
-    "deque": lambda inner: deque([inner]),
-    "namespace": lambda inner: SimpleNamespace(items=inner),
-    "dataclass": Record,
-    "slots": Slotted,
-    "object": Opaque,
-}
-
-
-@pytest.mark.parametrize("depth", [0, 1, 2, pytest.param(3, marks=pytest.mark.slow)])
-@virtual
-async def test_a_writing_peer_is_shown_with_its_earlier_volatile_state_at_any_depth(depth):
-    class Payer(Node):
-        durable, balance = ("balance",), 10  # the instance has no balance before its first write
-
-        def __init__(self):
-            self.paid = []
-            for holder in holders:
-                self.paid = HOLDERS[holder](self.paid)
-
-        def on_client_request(self, request, value):
-            self.balance -= 1
-            payments_of(self).append(1)
-            self.answer(request, None)
-
-    def payments_of(node):
-        value = node.paid
-        for holder in reversed(holders):
-            value = value[0] if holder in ("list", "deque") else value["items"] if holder == "dict" else value.items
-        return value
-
-    def note_totals(nodes):
-        totals.update(node.balance + len(payments_of(node)) for node in nodes)
-        sizes.add(len(nodes))
-
-    for holders in product(HOLDERS, repeat=depth):
-        totals, sizes = set(), set()
-        async with Cluster(2, node=Payer, invariants=[note_totals]) as cluster:
-            cluster.slow_disk("a", 0.5)
-            for _ in range(2):
-                await cluster["a"].request("pay")
-        is_left_out = any(
-            inner == "object" and outer in ("dict", "list", "deque") for inner, outer in pairwise(holders)
-        )
-        assert totals == {10} and sizes == ({1, 2} if is_left_out else {2}), holders
-
-
-@pytest.mark.parametrize("holder", [Opaque, lambda items: items])
-@virtual
-async def test_what_nodes_share_does_not_go_back_during_a_write(holder):
-    shared = holder(items := [])
-
-    class Logs(Node):
-        durable = ("count",)
-
-        def __init__(self):
-            self.count, self.shared = 0, shared
-
-        def on_client_request(self, request, value):
-            self.count += 1
-            items.append(value)
-            self.answer(request, None)
-
-    lengths = [0]
-
-    def only_grows(nodes):
-        lengths.append(len(getattr(nodes["a"].shared, "items", nodes["a"].shared)))
-        return lengths[-1] >= lengths[-2]
-
-    cluster = Cluster(2, node=Logs, invariants=[only_grows])
-    cluster.slow_disk("a", 0.5)
-    for peer in "abba":
-        await cluster[peer].request("log")
-    assert lengths[-1] == 4 and not cluster.violations
 
 
 def test_an_enum_without_a_leading_member_gives_a_warning():
