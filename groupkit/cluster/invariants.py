@@ -18,7 +18,7 @@ import sys
 import warnings
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from copy import deepcopy
 from dataclasses import dataclass
 from inspect import isasyncgen, isawaitable, iscoroutine, iscoroutinefunction, isgeneratorfunction, isroutine, signature
@@ -26,6 +26,7 @@ from itertools import cycle
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from groupkit.cluster.committed_entries import CommittedEntries
+from groupkit.cluster.invariant_reach import is_stateless, shares_state_with
 from groupkit.cluster.protocols.node_views import ReadOnly as ReadOnly  # its module in pickles of 0.4.0
 from groupkit.cluster.raft_memory import RaftMemory
 from groupkit.cluster.written_states import WrittenStates
@@ -118,6 +119,7 @@ class InvariantMonitor:
         self._written = WrittenStates(run.world, ())
         self._node_hosts: list[NodeHost] = []  # none for groupkit's Raft
         self._sees_writes: set[int] = set()  # the positions of the invariants that may see unfinished writes
+        self._sees_only_idle: set[int] = set()  # and of those that must not see the states before such writes either
         # With ``strict``, for the report of a storm: the first invariant that was violated, and its failed assert.
         self.first_broken: tuple[Any, AssertionError | None] | None = None
         # A storm watches whether users' functions read the real clock. That is slow, so only 1 check in 97 is watched.
@@ -133,16 +135,19 @@ class InvariantMonitor:
         if world.release >= (0, 12):
             hosts = [host for process in world.processes.values() for host in process.hosts.values()]
             self._node_hosts = [host for host in hosts if isinstance(host, NodeHost)]
-            # These functions remember nothing, so it does no harm if a crash undoes what they have seen.
-            of_raft = {position: check for position, (check, _) in enumerate(invariants) if _is_raft_safety(check)}
-            self._sees_writes.update(of_raft)
-            if of_raft and self._node_hosts:
-                self._memory = RaftMemory(self._node_hosts, list(of_raft.values()))
-        # An ``after_answers`` invariant gets all nodes as they are, since it is not called again until the next answer.
-        for position, (check, _) in enumerate(invariants):
-            if getattr(check, "after_answers", False):
+            if self._node_hosts and (of_raft := [check for check, _ in invariants if _is_raft_safety(check)]):
+                self._memory = RaftMemory(self._node_hosts, of_raft)
+        nodes = [host.node for host in self._node_hosts]
+        for position, (check, wanted) in enumerate(invariants):
+            if getattr(check, "after_answers", False):  # it is not called again until the next answer
                 self._sees_writes.add(position)
-        if len(self._sees_writes) < len(invariants):
+            elif _is_raft_safety(check) and world.release >= (0, 12):  # it is stateless
+                self._sees_writes.add(position)
+            elif nodes and "history" not in wanted and is_stateless(check, nodes):  # answers wait for the write
+                self._sees_writes.add(position)
+            elif nodes and shares_state_with(check, nodes):
+                self._sees_only_idle.add(position)
+        if len(self._sees_writes | self._sees_only_idle) < len(invariants):
             self._written = WrittenStates(world, self._node_hosts)
         self.check()
         self._update_hook()
@@ -217,11 +222,15 @@ class InvariantMonitor:
             more["history"] = self._protocol.history()
         asserts: list[AssertionError] = []
         if self._run.world.writing and position not in self._sees_writes:  # some peers wait for their slow disks
-            why = self._why_violated_during_writes(check, nodes, more, asserts)
-            if why is None:  # an earlier violation stays in ``_broken``
+            idle = [node for node in nodes if node.id not in self._run.world.writing]
+            with nullcontext(idle) if position in self._sees_only_idle else self._written.shown(nodes) as written:
+                why = self._why_violated_among(written, check, more, asserts)
+            if why is None:
+                why = why_violated(check, nodes, self._with_held_messages(more), asserts)
+            if not why and len(written) < len(nodes):  # so an earlier violation stays in ``_broken``
                 return
         else:
-            why = why_violated(check, nodes, more, asserts)
+            why = why_violated(check, nodes, self._with_held_messages(more), asserts)
         if not why:
             self._broken.discard(position)
         elif position not in self._broken:
@@ -230,40 +239,31 @@ class InvariantMonitor:
                 self.first_broken = check, asserts[-1] if asserts else None
             self._run.report_broken_invariant(name_of(check), why)
 
-    def _why_violated_during_writes(
-        self, check: Any, nodes: Nodes, more: dict[str, Any], asserts: list[AssertionError]
+    def _why_violated_among(
+        self, written: Sequence[Any], check: Any, more: dict[str, Any], asserts: list[AssertionError]
     ) -> str | None:
-        """Does ``why_violated`` while some nodes wait for slow disks. Returns None if there is no verdict now.
+        """Does ``why_violated`` for nodes without their unfinished writes. Those that are missing count as down.
 
-        The invariant first gets the nodes without their unfinished writes. If it fails, a second call tells two cases
-        apart:
+        If the invariant fails, a second call separates two cases:
 
         - "No term goes down" remembers the terms of its last call. It fails for 3 -> 2, and then holds for 2 -> 2. The
           violation is real, and a further call would miss it. So the first reason is returned.
-        - "The token is at a node or in a message" fails both times if a node has taken it in an unfinished write. So a
-          last call, with the nodes as they are, decides. It also decides after an exception.
-
-        An invariant that compares a node with the outside world fails even for one earlier state alone. It gets only
-        the nodes that do not write, so that it need not see an unfinished write.
+        - "The token is at a node or in a message" fails both times if a node has taken it in an unfinished write. Then
+          the result is None, as after an exception: a last call with the nodes as they are has to decide.
         """
-        world = self._run.world
-
-        def why_not(some: Sequence[Any]) -> str:
-            down = world.processes.keys() - {node.id for node in some}
-            return why_violated(check, Nodes(some, down), more, asserts) if some else ""
-
-        with self._written.shown(nodes) as written, suppress(Exception):
-            if not (why := why_not(written)):
-                return "" if len(written) == len(nodes) else None
-            if not why_not(written):
+        nodes = Nodes(written, self._run.world.processes.keys() - {node.id for node in written})
+        with suppress(Exception):
+            why = why_violated(check, nodes, more, asserts) if written else ""
+            if not why or not why_violated(check, nodes, more, asserts):
                 return why
-            fails_alone = any(why_not([node]) for node in written if node.id in world.writing)
-            if fails_alone and not why_not([node for node in written if node.id not in world.writing]):
-                return None
-        if "messages" in more:
-            held = [message for host in self._node_hosts for message in host.held_messages()]
-            more = {**more, "messages": [*more["messages"], *[UnderWay(*message) for message in held]]}
-        return why_violated(check, nodes, more, asserts) or None
+        return None
+
+    def _with_held_messages(self, more: dict[str, Any]) -> dict[str, Any]:
+        """Returns the further arguments of an invariant that sees unfinished writes, with their ``messages``."""
+        if "messages" not in more or not self._run.world.writing:
+            return more
+        held = [UnderWay(*message) for host in self._node_hosts for message in host.held_messages()]
+        return {**more, "messages": [*more["messages"], *held]}
 
     def _check_step(self, committed: CommittedEntries, nodes: Nodes) -> None:
         """Report the committed entries that the last event has changed."""

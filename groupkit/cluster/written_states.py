@@ -6,19 +6,34 @@ out is not enough: under load all peers write nearly all the time, and an invari
 A peer sends nothing during a write. So to the others it is as if the events that it has handled since were still on
 their way, and the earlier states of the writing peers fit the present states of the others.
 
-Users' nodes change in place. So while a disk is slow, their state is noted after each event (``rollback.py``).
+Users' nodes change in place. So while their disks are slow, their lists, dicts and sets are copied after each event.
+These copies are shallow, which keeps the objects that an invariant may know by their identity. A pickle shows whether
+the write has changed a container inside another one. Then the node is left out, as is one with any other mutable
+object: neither a deep copy nor an undo is safe for all objects. An invariant still gets each of its states, at the end
+of a write. A stateless one needs none of this (``invariant_reach.py``).
+
 groupkit's own Raft needs no copies: it reports a change only after the write.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+import copy
+import logging
+import pickle
+import random
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
-from typing import TYPE_CHECKING, Any
+from dataclasses import dataclass, field
+from enum import Enum
+from operator import is_
+from types import FunctionType, MethodType
+from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.protocols.node_views import RaftNode, raft_host
-from groupkit.cluster.rollback import Rollback
+from groupkit.nodes.requests import Request
 from groupkit.plain import opened
+from groupkit.plain.objects import attributes, replace_state
 from groupkit.raft.protocol import INSTALL
 
 if TYPE_CHECKING:
@@ -26,32 +41,43 @@ if TYPE_CHECKING:
     from groupkit.nodes.node import Nodes
     from groupkit.sim.world import World
 
+CONTAINERS: Final = {list, dict, set, deque, defaultdict, OrderedDict, Counter}  # a subclass may do more
+ATOMS: Final = type(None), int, float, str, bytes, Enum, Request
+NO_STATE: Final = FunctionType, MethodType, logging.Logger, random.Random  # as attributes of a node
+MOST_DEPTH: Final = 20  # of a value; a deeper one may hold itself
+
+
+@dataclass(slots=True)
+class _Copy:
+    """The ``attributes`` of ``node`` at the moment that ``handled`` names (see ``NodeHost.handled``)."""
+
+    node: Any
+    handled: object
+    attributes: dict[str, Any] | None = None  # None if they cannot be copied
+    pickles: dict[str, bytes] = field(default_factory=dict)  # of the attributes with containers inside
+
 
 class WrittenStates:
     """The state of each peer after its last finished write. ``hosts`` are those of users' nodes, if there are any."""
 
     def __init__(self, world: World, hosts: Collection[NodeHost]) -> None:
         self._world, self._hosts = world, hosts
-        self._noted: dict[str, Rollback] = {}  # by peer
+        self._copies: dict[str, _Copy] = {}  # by peer
 
     def note(self) -> None:
-        """Notes the state of each node that does not write, if any disk is slow. Call it after every event."""
-        if not any(host.process.write_time for host in self._hosts):
-            return
-        for host in self._hosts:  # also those with quick disks, since they may share objects with the others
-            if host.process.alive and host.id not in self._world.writing:
-                noted = self._noted.get(host.id)
-                if noted is not None and noted.node is host.node:
-                    noted.note()
-                else:
-                    self._noted[host.id] = Rollback(host.node)
+        """Copies each node whose next event may begin a slow write. Call it after every event."""
+        for host in self._hosts:
+            if host.process.write_time and host.process.alive and host.id not in self._world.writing:
+                earlier = self._copies.get(host.id)
+                if earlier is None or earlier.handled != host.handled:
+                    self._copies[host.id] = _copy_of(host, earlier)
 
     @contextmanager
     def shown(self, nodes: Nodes) -> Iterator[list[Any]]:
         """Gives ``nodes`` without their unfinished writes. A peer with no such state is left out.
 
         A user's node stays the same object, since an invariant may know it by its identity. It has its earlier
-        state until the block ends.
+        attributes until the block ends.
         """
         shown = []
         with ExitStack() as undo:
@@ -64,14 +90,82 @@ class WrittenStates:
                     raft = raft_host(node).node
                     if not (raft.cut_log or raft.news & INSTALL):  # then it no longer has its earlier log
                         shown.append(_WrittenRaftNode(raft_host(node)))
-                elif (noted := self._noted.get(node.id)) and noted.node is node:  # else it has restarted
-                    undo.enter_context(noted.undone(self._is_shared))
+                elif (earlier := self._earlier_attributes(node)) is not None:
+                    undo.callback(replace_state, node, attributes(node))
+                    replace_state(node, earlier)
                     shown.append(node)
             yield shown
 
-    def _is_shared(self, identity: int) -> bool:
-        """Whether several nodes lead to the object with this id. Each may change it, so it must not go back."""
-        return sum(identity in noted.reached for noted in self._noted.values()) > 1
+    def _earlier_attributes(self, node: Any) -> dict[str, Any] | None:
+        """Returns the attributes that ``node`` had before its write. None if they are not known."""
+        earlier = self._copies.get(node.id)
+        if earlier is None or earlier.node is not node or earlier.attributes is None:
+            return None
+        if any(_pickled(earlier.attributes[name]) != pickled for name, pickled in earlier.pickles.items()):
+            return None
+        return earlier.attributes
+
+
+def _copy_of(host: NodeHost, earlier: _Copy | None) -> _Copy:
+    copies, pickles = attributes(host.node), {}
+    for name, value in copies.items():
+        if isinstance(value, NO_STATE):
+            continue
+        is_container = type(value) in CONTAINERS
+        kinds = _kinds_in(_new_parts(value, name, earlier) if is_container else [value])
+        if kinds is None:
+            return _Copy(host.node, host.handled)
+        if is_container:
+            copies[name] = copy.copy(value)
+        if kinds & CONTAINERS:
+            if not (pickled := _pickled(copies[name])):
+                return _Copy(host.node, host.handled)
+            pickles[name] = pickled
+    return _Copy(host.node, host.handled, copies, pickles)
+
+
+def _new_parts(container: Any, name: str, earlier: _Copy | None) -> Iterable[Any]:
+    """Returns the parts of the attribute ``name``. It leaves out the constant entries that a log had ``earlier``."""
+    if earlier is not None and earlier.attributes is not None and name not in earlier.pickles:
+        old = earlier.attributes.get(name)
+        if type(old) is type(container) is list and all(map(is_, old, container)):
+            return container[len(old) :]
+    return _parts(container)
+
+
+def _kinds_in(values: Iterable[Any]) -> set[type] | None:
+    """Returns the classes of ``values`` and their parts. None if one is mutable, and not among the ``CONTAINERS``."""
+    found: set[type] = set()
+    level = list(values)
+    for _ in range(MOST_DEPTH):
+        kinds = set(map(type, level))
+        found |= kinds
+        holders = {kind for kind in kinds if not issubclass(kind, ATOMS)}
+        if not holders:
+            return found
+        if not all(kind in CONTAINERS or issubclass(kind, tuple | frozenset) or _is_frozen(kind) for kind in holders):
+            return None
+        each_once = {id(value): value for value in level if type(value) in holders}  # blocks may share their parents
+        level = [part for value in each_once.values() for part in _parts(value)]
+    return None
+
+
+def _is_frozen(kind: type) -> bool:
+    return bool(getattr(getattr(kind, "__dataclass_params__", None), "frozen", False))
+
+
+def _parts(value: Any) -> Iterable[Any]:
+    if isinstance(value, dict):
+        return value.values()
+    return value if isinstance(value, tuple | list | set | deque | frozenset) else attributes(value).values()
+
+
+def _pickled(value: Any) -> bytes:
+    """Returns the pickle of ``value``; it is empty if there is none, as for an object of a local class."""
+    try:
+        return pickle.dumps(value)
+    except Exception:
+        return b""
 
 
 class _WrittenRaftNode(RaftNode):

@@ -108,6 +108,11 @@ def imports(code: CodeType) -> tuple[str, ...]:
     return _names(code, "IMPORT_NAME")
 
 
+def sets_attributes_or_globals(code: CodeType) -> bool:
+    """Whether a function sets or deletes an attribute of any object, or a global variable."""
+    return bool(_names(code, "STORE_ATTR", "STORE_GLOBAL", "DELETE_GLOBAL", "DELETE_ATTR"))
+
+
 def sets_outer_variables(code: CodeType) -> bool:
     """Whether a function sets variables of the functions around it."""
     return any(name in code.co_freevars for name in _names(code, "STORE_DEREF"))
