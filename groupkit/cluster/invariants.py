@@ -139,11 +139,7 @@ class InvariantMonitor:
                 self._memory = RaftMemory(self._node_hosts, of_raft)
         nodes = [host.node for host in self._node_hosts]
         for position, (check, wanted) in enumerate(invariants):
-            if getattr(check, "after_answers", False):  # it is not called again until the next answer
-                self._sees_writes.add(position)
-            elif _is_raft_safety(check) and world.release >= (0, 12):  # it is stateless
-                self._sees_writes.add(position)
-            elif nodes and "history" not in wanted and is_stateless(check, nodes):  # answers wait for the write
+            if self._may_see_writes(check, wanted, nodes):
                 self._sees_writes.add(position)
             elif nodes and shares_state_with(check, nodes):
                 self._sees_only_idle.add(position)
@@ -151,6 +147,14 @@ class InvariantMonitor:
             self._written = WrittenStates(world, self._node_hosts)
         self.check()
         self._update_hook()
+
+    def _may_see_writes(self, check: Any, wanted: frozenset[str], nodes: Sequence[Any]) -> bool:
+        """Whether an invariant gets peers with writes that a crash can undo. ``nodes`` are the user's, if any."""
+        if getattr(check, "after_answers", False):  # it is not called again until the next answer
+            return True
+        if _is_raft_safety(check):  # these functions are stateless
+            return self._run.world.release >= (0, 12)
+        return bool(nodes) and "history" not in wanted and is_stateless(check, nodes)  # answers wait for the write
 
     def wait_for(self, wait: Wait[None], condition: Callable[[Any], Any]) -> None:
         """Resolve ``wait`` as soon as ``condition(nodes)`` is true."""

@@ -209,7 +209,7 @@ async def test_a_log_of_dicts_is_shown_during_each_write():
     seen = []
     cluster = Cluster(2, node=Logs, invariants=[lambda nodes: seen.append([len(node.log) for node in nodes])])
     cluster.slow_disk("a", 0.1)
-    cluster.client(rate=30, peer="a", command={"put": [1]})
+    cluster.client(rate=30, peer="a", command={"put": Frozen([1])})
     await cluster.clock.advance(0.35)
     shown, unwritten = seen[-1], len(cluster["a"].node.log)
     assert set(map(len, seen)) == {2}
@@ -275,12 +275,22 @@ class LastSeen:
         self.nodes = nodes
 
 
+class Sets:
+    def __call__(self, nodes):
+        self.nodes = nodes
+
+
 class Ghostly(Node):
     def __init__(self):
         self.log, self.ghost = [], SEEN
 
+    @property
     def last_entry(self):
-        return self.log[-1:]
+        return self.tail(self.log)
+
+    @staticmethod
+    def tail(log):
+        return log[-1:]
 
     def has_grown(self):
         self.before = len(self.log)
@@ -328,7 +338,7 @@ def with_nonlocal():
         (lambda nodes: not_yet_defined(nodes), False),  # noqa: F821
         (partial(lambda nodes, seen: seen, seen=([],)), False),
         (lambda nodes: setattr(Replica, "last", nodes), False),
-        (lambda nodes: nodes[0].last_entry() == nodes[1].log[-1:], True),
+        (lambda nodes: nodes[0].last_entry == nodes[1].log[-1:], True),
         (lambda nodes: nodes[0].has_grown(), False),
         (lambda nodes: nodes[0].ghost.setdefault(1, nodes), False),
         (with_import, False),
@@ -339,6 +349,7 @@ def with_nonlocal():
         (Memory(), False),
         (LastSeen().__call__, False),
         (Agree([]), False),
+        (Sets(), False),
     ],
 )
 @virtual

@@ -1,5 +1,6 @@
 """A marked test is warned of a wait whose timeout has run out, or that was its last step, unless it has looked."""
 
+from asyncio import InvalidStateError
 from contextlib import suppress
 from itertools import product
 
@@ -94,6 +95,25 @@ def test_a_test_may_later_choose_one_of_its_waits_but_an_await_excuses_no_line_b
     texts = list(oversights.report())
     oversights.reset()
     assert ["timed out" in text and "cancel it" in text for text in texts] == [True] * 2 * at_once
+
+
+@pytest.mark.parametrize("look", ["await", "callback", "done", "result", "exception"])
+def test_a_look_at_once_counts_for_a_wait_that_times_out_later(look):
+    async def test():
+        cluster = Cluster(3, seed=1)
+        wait = cluster.when().holds(lambda nodes: False, timeout=1)
+        with suppress(TimeoutError, InvalidStateError):
+            if look == "await":
+                await wait
+            elif look == "callback":
+                wait.add_done_callback(id)
+            else:
+                getattr(wait, look)()
+        await cluster.clock.advance(2)
+
+    oversights.reset(in_test=True, marked=True)
+    groupkit.run(test)
+    assert not list(oversights.report())
 
 
 def test_a_wait_with_a_timeout_needs_no_recording():
