@@ -15,7 +15,7 @@ from enum import Enum
 from functools import partial
 from inspect import getattr_static
 from logging import Logger
-from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
+from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, ModuleType
 from typing import Any, Final
 
 from groupkit.internal.bytecode import (
@@ -29,7 +29,8 @@ from groupkit.nodes.node import Node
 from groupkit.plain import attributes
 from groupkit.plain.user_code import UserCode, module_of
 
-CONSTANTS: Final = type(None), int, float, str, bytes, range, Enum, ModuleType, Logger, type
+CONSTANTS: Final = type(None), int, float, str, bytes, range, Enum, ModuleType, Logger, MemberDescriptorType
+SPECIAL: Final = "__", "_abc_"  # the beginnings of names that Python gives to each class
 _UNKNOWN: Final = object()  # such as a name that is not defined yet
 
 
@@ -56,14 +57,21 @@ class _Reach:
         waiting, seen = list(values), {}
         while waiting:
             value = waiting.pop()
-            if id(value) not in seen and not isinstance(value, CONSTANTS):
+            if id(value) not in seen and not issubclass(type(value), CONSTANTS):
                 seen[id(value)] = value
-                waiting += self._parts(value)
+                try:
+                    waiting += self._parts(value)
+                except Exception:  # such as a proxy, or a mock
+                    self.mutable.add(id(value))
+                    self.may_remember = True
 
     def _parts(self, value: Any) -> Iterable[Any]:
         """Returns the values to which ``value`` leads. Notes if it is a place for a memory."""
         if isinstance(value, tuple | frozenset):
             return value
+        if isinstance(value, type):
+            is_own = module_of(value) in self._user_code and not issubclass(value, (Node, Enum, tuple))
+            return _members(value) if is_own else ()
         if isinstance(value, partial):
             return [value.func, *value.args, *value.keywords.values()]
         if isinstance(value, MethodType):
@@ -75,11 +83,10 @@ class _Reach:
             return [value.__self__]  # a module, or for ``seen.add`` the set
         if isinstance(value, FunctionType):
             return self._parts_of_function(value)
-        is_own = module_of(type(value)) in self._user_code and not isinstance(value, Node)
-        if is_own or isinstance(value, Collection):
+        if value is not _UNKNOWN:
             self.mutable.add(id(value))
-        if is_own and not isinstance(value, Collection):  # it may hold only settings
-            return [*attributes(value).values(), *_members(type(value))]
+        if module_of(type(value)) in self._user_code and not isinstance(value, Node | Collection):
+            return [*attributes(value).values(), type(value)]  # it may hold only settings
         self.may_remember = True
         return ()
 
@@ -89,6 +96,7 @@ class _Reach:
             return ()
         code = function.__code__
         self.may_remember |= sets_attributes_or_globals(code) or sets_outer_variables(code) or bool(imports(code))
+        self.may_remember |= "__dict__" in attributes_read(code)
         return [*_values_used(function), *self._through_nodes(attributes_read(code))]
 
     def _through_nodes(self, names: Sequence[str]) -> Iterator[Any]:
@@ -103,7 +111,7 @@ class _Reach:
 def _members(kind: type) -> Iterator[Any]:
     """Yields the methods and class attributes that a call of an object of this class may use."""
     for base in kind.__mro__:
-        yield from [value for name, value in vars(base).items() if name == "__call__" or not name.startswith("__")]
+        yield from [value for name, value in vars(base).items() if name == "__call__" or not name.startswith(SPECIAL)]
 
 
 def _values_used(function: FunctionType) -> Iterator[Any]:
@@ -117,10 +125,10 @@ def _values_used(function: FunctionType) -> Iterator[Any]:
         except ValueError:
             value = _UNKNOWN
         yield value
-        if isinstance(value, ModuleType | type):  # such as a class with a dict
+        if issubclass(type(value), ModuleType | type):  # such as a class with a dict
             yield from [getattr_static(value, name, None) for name in attributes_read(function.__code__)]
     for first, *rest in global_paths(function.__code__):
         yield (value := function.__globals__.get(first, getattr(builtins, first, _UNKNOWN)))
         for name in rest:
-            if isinstance(value, ModuleType | type):
+            if issubclass(type(value), ModuleType | type):
                 yield (value := getattr_static(value, name, _UNKNOWN))

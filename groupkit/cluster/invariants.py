@@ -231,6 +231,8 @@ class InvariantMonitor:
                 why = self._why_violated_among(written, check, more, asserts)
             if why is None:
                 why = why_violated(check, nodes, self._with_held_messages(more), asserts)
+                if not why and len(written) > len(idle):  # earlier states would cause more such calls
+                    self._sees_only_idle.add(position)
             if not why and len(written) < len(nodes):  # so an earlier violation stays in ``_broken``
                 return
         else:

@@ -275,6 +275,21 @@ class LastSeen:
         self.nodes = nodes
 
 
+class Remembers:
+    seen = SEEN
+
+    @classmethod
+    def check(cls, nodes):
+        cls.seen[1] = nodes
+
+
+class Raises:
+    __slots__ = ()
+
+    def __getattr__(self, name):
+        raise KeyError(name)
+
+
 class Sets:
     def __call__(self, nodes):
         self.nodes = nodes
@@ -350,6 +365,11 @@ def with_nonlocal():
         (LastSeen().__call__, False),
         (Agree([]), False),
         (Sets(), False),
+        (Remembers.check, False),
+        (lambda nodes: Remembers().check(nodes), False),
+        (lambda nodes: with_global.__dict__.setdefault("seen", nodes), False),
+        (partial(agree, first=Raises()), False),
+        (lambda nodes: isinstance(nodes[0].log, (Named, Frozen, Slotted)), True),
     ],
 )
 @virtual
@@ -390,9 +410,10 @@ async def test_what_nodes_share_gives_no_false_alarm(holder):
     assert lengths[-1] == 6 and not cluster.violations
 
 
+@pytest.mark.parametrize("make", [queue.Queue, queue.SimpleQueue])
 @virtual
-async def test_an_invariant_may_take_from_an_outside_list_what_a_node_has_put_there():
-    todo = []
+async def test_an_invariant_may_take_from_an_outside_queue_what_a_node_has_put_there(make):
+    todo = make()
 
     class Reports(Node):
         durable = ("log",)
@@ -402,13 +423,13 @@ async def test_an_invariant_may_take_from_an_outside_list_what_a_node_has_put_th
 
         def on_client_request(self, request, value):
             self.log.append(value)
-            todo.append(value)
+            todo.put(value)
             self.answer(request)
 
     def is_in_log(nodes):
         log = nodes["a"].log
-        while todo:
-            assert todo.pop() in log
+        while not todo.empty():
+            assert todo.get() in log
 
     cluster = Cluster(2, node=Reports, invariants=[is_in_log])
     cluster.slow_disk("a", 0.1)
