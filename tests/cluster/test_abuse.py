@@ -185,6 +185,7 @@ async def test_a_machine_that_cannot_restore_when_its_peer_starts_says_so() -> N
     assert await cluster[victim].group.query(Counter.Value(), "weak") == 1
 
 
+@pytest.mark.slow
 @virtual
 async def test_ten_megabytes_on_twenty_five_peers() -> None:
     from groupkit import Register

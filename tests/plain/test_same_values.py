@@ -98,6 +98,7 @@ def changed(random, log):
         place[key] = {"1": True, "True": 1.0, "0.0": -0.0, "'a'": PeerId("a")}.get(repr(old), copy.deepcopy(old))
 
 
+@pytest.mark.sampled(16)
 @pytest.mark.parametrize("seed", range(40))
 def test_a_disk_has_each_change_of_a_long_log(seed):
     random, node, disk = Random(seed), types.SimpleNamespace(log=[]), {}
@@ -115,6 +116,7 @@ def test_a_disk_has_each_change_of_a_long_log(seed):
         assert described(disk["log"]) == described(node.log) and described(before) == expected
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("seed", range(8))
 def test_a_disk_has_each_change_of_a_long_dict(seed):
     random, node, disk = Random(seed), types.SimpleNamespace(slots=dict.fromkeys(map(str, range(30)), (1, "a"))), {}

@@ -51,6 +51,7 @@ def test_plain_data_comes_back_the_same(value: Any) -> None:
     assert stable_repr(through) == stable_repr(value)
 
 
+@pytest.mark.slow
 @given(st.none() | st.booleans() | st.integers() | st.text() | st.binary() | st.floats())
 def test_simple_values_show_as_their_repr(value: Any) -> None:
     assert stable_repr(value) == repr(value)

@@ -59,7 +59,7 @@ def test_each_close_up_has_its_outage_with_the_true_duration(seed):
         assert any(duration_text(inside["duration"].max()) in text for text in texts(near))
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(4))
 @virtual
 async def test_the_caption_of_a_loss_has_the_time_at_which_the_old_leader_drops_its_writes(seed):

@@ -83,7 +83,7 @@ async def test_a_fault_of_a_peer_lies_on_its_line():
     assert "freeze: b" in legend_of(ax)
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 @virtual
 async def test_no_label_covers_another(seed):

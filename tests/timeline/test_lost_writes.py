@@ -103,7 +103,7 @@ def test_the_figure_begins_with_the_sentence(cause):
     assert sizes(texts) == {sum(play.lost)}
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("cause", "seed", "is_back"), NAMED)
 def test_a_saved_run_and_its_end_have_the_same(cause, seed, is_back, tmp_path):
     whole = played(cause, seed, is_back).timeline

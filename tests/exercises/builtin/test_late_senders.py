@@ -63,6 +63,7 @@ def test_late_answers_keep_full_marks_and_the_grade_says_each_thing_once():
     assert grade.points() == 1 and len(set(lines)) == len(lines)
 
 
+@pytest.mark.slow
 def test_a_leader_that_forgets_the_command_0_still_fails():
     class Forgets(Raft):
         def on_client_request(self, request, command):

@@ -102,6 +102,7 @@ def first_wrong_case(name):
     return next((case.text for case in search(solution)), ""), words
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("name", [name for name, (_, words) in RULES.items() if words])
 def test_a_renaming_shows_the_mistake(name, monkeypatch):
     monkeypatch.setattr(small_states, "RENAMINGS", RENAMINGS[1:])  # the unchanged states take most of the time

@@ -171,6 +171,7 @@ DERIVED = {
 }
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("errors", [None, pytest.param("drop", marks=pytest.mark.slow), "count"])
 @pytest.mark.parametrize("name", DERIVED)
 def test_failed_runs_with_a_value_are_dropped_or_counted_and_never_in_silence(name, errors):

@@ -69,6 +69,7 @@ def test_the_end_of_a_run_has_the_entries_that_were_open_or_have_changed(kind, s
         assert records(saved) == records(whole[whole.appended >= start])
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("kind", "seed"), QUICK[1:4])
 def test_a_saved_run_and_a_fork_have_the_same(kind, seed, tmp_path):
     timeline, _ = played(kind, seed)

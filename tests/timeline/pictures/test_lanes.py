@@ -36,7 +36,7 @@ def stormy(seed):
     return run(main, seed=seed)
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_the_lanes_have_each_outage_and_each_peer_that_is_down_and_no_labels_touch(seed):
     timeline = stormy(seed)

@@ -171,6 +171,7 @@ FAULTS = [
 ]  # fmt: skip
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("left_out", range(len(FAULTS)))
 def test_without_this_gives_the_run_without_the_call_of_that_bar(left_out, monkeypatch):
     monkeypatch.delattr(sys.modules["__main__"], "other", raising=False)

@@ -19,7 +19,7 @@ def drawn(cluster, parts=ALL):
     return ElementTree.fromstring(svg), svg
 
 
-@pytest.mark.parametrize("count", [1, 2, 5, 25, 100])
+@pytest.mark.parametrize("count", [1, 2, 5, 25, pytest.param(100, marks=pytest.mark.slow)])
 def test_it_is_well_formed_at_any_size_and_any_moment(count):
     async def main():
         cluster = Cluster(count, machine=Counter)
