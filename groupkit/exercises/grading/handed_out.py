@@ -26,7 +26,7 @@ RELEASED: Final = {
     ("Detector", "fea41c6343"), ("Durable", "cb7f7d08f1"), ("Elected", "103f40509f"), ("Elected", "76795ea802"),
     ("FencedStore", "10b5978c01"), ("FencedStore", "a66f905274"), ("FirstOnly", "dbe14c4e54"),
     ("Forgetful", "c678c3fffb"), ("Hall", "a40f24f9ab"), ("Keeper", "50e1d50ea3"), ("Keeper", "529ba7b3ca"),
-    ("MyAppend", "9aa44becf7"), ("MyCommit", "277323ce0a"), ("MyCoordinator", "379854f77f"),
+    ("Lowest", "652f0ad18e"), ("MyAppend", "9aa44becf7"), ("MyCommit", "277323ce0a"), ("MyCoordinator", "379854f77f"),
     ("MyCoordinator", "52c8a28e3e"), ("MyCoordinator", "ec8548c9a1"), ("MyDetector", "a3521f90e6"),
     ("MyDisk", "99e406a26d"), ("MyOffice", "53a8775c3e"), ("MyOffice", "d652205436"), ("MyOnce", "75c980f4e9"),
     ("MyPair", "62f0de7d7e"), ("MyPair", "693ed686d5"), ("MyPair", "762f712328"), ("MyPaxos", "08828925f4"),
@@ -39,9 +39,9 @@ RELEASED: Final = {
     ("Phase1", "95e8d88225"), ("Phase1", "bd5f7afd54"), ("Proposer", "64ba7c667b"), ("Proposer", "a0f1454d29"),
     ("Proposer", "e3e56afab2"), ("Quick", "3eb6e5bd21"), ("Quick", "a65352017e"), ("Quick", "ea8227e907"),
     ("Quorum", "fc526ca979"), ("Server", "193120c62a"), ("Server", "341373971b"), ("Shared", "2df8f01f2a"),
-    ("Simple", "ae086a5726"), ("Store", "0260689856"), ("Store", "f0bc979f21"), ("Thrifty", "dfe050ede8"),
-    ("Unfaithful", "72efe365a7"), ("Voter", "17375104bd"), ("Worker", "48cc37c50d"), ("Worker", "85ccc94a6b"),
-    ("Worker", "8b4b559cfd"), ("WriteBack", "654900a452"),
+    ("Simple", "ae086a5726"), ("Store", "0260689856"), ("Store", "f0bc979f21"), ("Suspect", "128bc8bc84"),
+    ("Thrifty", "dfe050ede8"), ("Unfaithful", "72efe365a7"), ("Voter", "17375104bd"), ("Worker", "48cc37c50d"),
+    ("Worker", "85ccc94a6b"), ("Worker", "8b4b559cfd"), ("WriteBack", "654900a452"),
 }  # fmt: skip
 
 
