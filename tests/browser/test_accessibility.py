@@ -19,7 +19,12 @@ FINDINGS = """async (css) => (await axe.run(css, { resultTypes: ["violations"] }
 
 @pytest.fixture(scope="module")
 def axe():
-    subprocess.run([sys.executable, "-c", "import dev; raise SystemExit(dev.node('-v'))"], cwd=ROOT, check=True)
+    with (ROOT / "package-lock.json").open("rb") as lock:
+        if sys.platform != "win32":  # two processes must not fill node_modules at once
+            import fcntl
+
+            fcntl.flock(lock, fcntl.LOCK_EX)
+        subprocess.run([sys.executable, "-c", "import dev; raise SystemExit(dev.node('-v'))"], cwd=ROOT, check=True)
     source = (ROOT / "node_modules" / "axe-core" / "axe.min.js").read_text(encoding="utf-8")
 
     def findings(page, css):

@@ -37,6 +37,7 @@ def test_a_dashboard_that_no_page_shows_is_light_and_can_be_shown_again(notebook
     nb.run_cell(2)
     assert nb.outputs()[2].strip() == "[False, False, True]"
     nb.run_cell(3)
+    nb.locator(".gk").nth(1).scroll_into_view_if_needed()  # a dashboard is drawn only while it is in view
     nb.page.wait_for_function("(css) => document.querySelectorAll(css).length === 2", arg=LIVE)
     nb.run_cell(2)
     assert nb.outputs()[2].strip() == "[True, False, True]"

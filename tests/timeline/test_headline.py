@@ -76,7 +76,8 @@ class Reader:
             (rf"(An|The) (?:outage of|cluster was out of service for) (at least )?{TIME}", self.total),
             (rf"^(.*) stopped the cluster for {TIME}(?: in all)?", self.stopped),
             (r"(It|The outage|The longest outage) began (when|at the start:|before this recording)([^.]*)", self.began),
-            (r"(?:Its|The client's) peer (\w) ([^.]*)", self.peer_was),
+            (r"Its peer (\w) ([^.]*)", self.peer_was),
+            (r"A client (is|was) (?:stuck|failing): its peer (\w) ([^.]*)", self.waited_at),
             (r"(\d+) commits and ", self.committed),
             (rf"[Nn]o outage(?: from {TIME} to {TIME})?(?:, but )?", self.no_outage),
             (r", despite (.*)", lambda faults: self.had(faults, self.ledger.between(self.start, self.end))),
@@ -147,6 +148,9 @@ class Reader:
         for names, verb in re.findall(r"((?:\b[a-e]\b(?:, | and )?)+) (?:was|were) (killed|frozen)", beginning):
             assert names_in(names) <= (after.down - before.down if verb == "killed" else after.frozen - before.frozen)
         return all(name in before.leaders for name in re.findall(r"the leader (\w)\b", beginning))
+
+    def waited_at(self, tense, name, what):
+        return any((last == math.inf) == (tense == "is") for _, last in self.waits) and self.peer_was(name, what)
 
     def peer_was(self, name, what):
         looks = [
