@@ -23,7 +23,7 @@ class Kind(NamedTuple):
 
 
 KINDS = {"registry": Kind(1, 10.0), "long": Kind(1, 15.0), "browser": Kind(1, 5.0), "slow": Kind(2, 1.0)}  # by marker
-BUDGET = 1140  # seconds of all tests together; two processes need half of that
+BUDGET = 800  # seconds of all tests together; two processes need half of that
 MOST_UNMEASURED = 50  # tests in the sample; with more, or beyond MOST_OVERRUN, it asks for new times
 MOST_OVERRUN = 1.25
 SECONDS = Path(__file__).with_name("seconds.txt")
