@@ -119,7 +119,7 @@ class InvariantMonitor:
         self._written = WrittenStates(run.world, ())
         self._node_hosts: list[NodeHost] = []  # none for groupkit's Raft
         self._sees_writes: set[int] = set()  # the positions of the invariants that may see unfinished writes
-        self._sees_only_idle: set[int] = set()  # and of those that must not see the states before such writes either
+        self._sees_only_idle: set[int] = set()  # the positions of those that get no peer during its write
         # With ``strict``, for the report of a storm: the first invariant that was violated, and its failed assert.
         self.first_broken: tuple[Any, AssertionError | None] | None = None
         # A storm watches whether users' functions read the real clock. That is slow, so only 1 check in 97 is watched.
@@ -231,7 +231,7 @@ class InvariantMonitor:
                 why = self._why_violated_among(written, check, more, asserts)
             if why is None:
                 why = why_violated(check, nodes, self._with_held_messages(more), asserts)
-                if not why and len(written) > len(idle):  # earlier states would cause more such calls
+                if not why and len(written) > len(idle):  # avoid further calls with unfinished writes
                     self._sees_only_idle.add(position)
             if not why and len(written) < len(nodes):  # so an earlier violation stays in ``_broken``
                 return

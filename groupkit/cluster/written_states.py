@@ -1,4 +1,4 @@
-"""Shows invariants each peer that waits for a slow disk as it was before that write.
+"""Keeps the state that each peer had before its unfinished write, for invariants.
 
 A crash would undo the state of such a peer, so an invariant that remembers must not see it yet. But to leave the peer
 out is not enough: under load all peers write nearly all the time, and an invariant would never see two of them.
