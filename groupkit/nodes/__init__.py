@@ -3,6 +3,7 @@
 Start with ``node.py``, then read ``host.py``.
 
 - ``node.py``: ``Node``, the public base class. Its methods hand on to the host.
+- ``adapter.py``: ``Adapter``, a node around existing code. ``folder.py``: its files.
 - ``host.py``: runs one node: calls its handlers, sends its messages, and keeps its timers.
 - ``requests.py``: the requests of clients, their answers, and the history that they make.
 - ``sent_lists.py``: shares the copies of a long list that is sent again and again.

@@ -14,8 +14,8 @@ import random
 import sys
 import threading
 import time
-from collections.abc import Awaitable, Callable
-from contextlib import nullcontext
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager, nullcontext
 from contextvars import ContextVar
 from functools import update_wrapper
 from types import ModuleType
@@ -60,6 +60,18 @@ class TimeAndRandom:
                 return function(*arguments)
             with clock_watcher.get(_UNWATCHED):
                 return function(*arguments)
+        finally:
+            _current.step = outer
+            _remove_stand_ins(step)
+
+    @contextmanager
+    def step(self) -> Iterator[None]:
+        """Runs a ``with`` block as one step, as ``call`` does with a function. It is not watched."""
+        outer, step = _current.step, self._begin_step()
+        try:
+            _install_stand_ins(step)
+            _current.step = step
+            yield
         finally:
             _current.step = outer
             _remove_stand_ins(step)
@@ -185,12 +197,12 @@ _lock: Final = threading.Lock()
 # The ids of the steps on all threads; the stand-ins stay in place while there is one. This is no counter, because after
 # an interrupt ``_remove_stand_ins`` may run for a step that ``_install_stand_ins`` has not added.
 _running_steps: Final[set[int]] = set()
-_stand_ins: Final = [
+STAND_INS: Final = [
     *[StandIn(time, name) for name in ("time", "time_ns", "monotonic", "monotonic_ns", "sleep")],
     *[StandIn(random, name) for name in random.__all__ if hasattr(random.Random, name)],
 ]
 # Looked up once, since each step goes through them twice.
-_patch_targets: Final = [(vars(stand_in.module), stand_in.name, stand_in) for stand_in in _stand_ins]
+_patch_targets: Final = [(vars(stand_in.module), stand_in.name, stand_in) for stand_in in STAND_INS]
 
 
 def _install_stand_ins(step: _Step) -> None:

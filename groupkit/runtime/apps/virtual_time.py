@@ -29,7 +29,7 @@ class VirtualTime:
 
     With ``app_time="virtual"``, only apps (your coroutines on peers) see the simulated modules. With a ``VirtualTime``,
     a state machine's ``query``, invariants and conditions see them too, as they do in ``storm()``.
-    A state machine's ``apply`` and the handlers of a ``Node`` always see the real modules.
+    A state machine's ``apply`` and the handlers of a plain ``Node`` always see the real modules.
 
     Parameters
     ----------

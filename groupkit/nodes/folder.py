@@ -1,0 +1,48 @@
+"""``Folder``: the files of an ``Adapter``, as a part of its simulated disk.
+
+A library writes real files, so each start of a peer gets a new temporary folder, filled from the simulated disk. What
+the crashed node still writes, such as the buffer of an open file, goes to the old folder.
+
+To read all files after each handler would be slow. A healthy disk loses nothing, so the host calls ``save`` only at a
+crash, and when a fault of the disk begins. From then on it does so after each handler.
+"""
+
+from __future__ import annotations
+
+import shutil
+import tempfile
+import weakref
+from functools import cached_property
+from pathlib import Path
+from typing import Any, Final
+
+FILES: Final = "(files)"  # the key on a disk. Its value has the bytes of each file by its name, and None for a folder
+
+
+class Folder:
+    """The files of one life of a peer, which begins with ``disk``. Nothing is written until ``path`` is read."""
+
+    def __init__(self, disk: dict[str, Any]) -> None:
+        self._files: dict[str, bytes | None] = disk.get(FILES, {})
+
+    @cached_property
+    def path(self) -> Path:
+        """The real folder. It is removed together with this object."""
+        root = Path(tempfile.mkdtemp(prefix="groupkit-"))
+        weakref.finalize(self, shutil.rmtree, root, ignore_errors=True)
+        for name, data in self._files.items():  # sorted, so a folder comes before its files
+            if data is None:
+                (root / name).mkdir()
+            else:
+                (root / name).write_bytes(data)
+        return root
+
+    def save(self, disk: dict[str, Any]) -> None:
+        """Writes what the files hold now to ``disk``."""
+        if "path" not in vars(self):
+            return
+        files = {}
+        for path in sorted(self.path.rglob("*")):
+            files[str(path.relative_to(self.path))] = path.read_bytes() if path.is_file() else None
+        if files != self._files:
+            disk[FILES] = self._files = files
