@@ -35,8 +35,9 @@ import warnings
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
 from functools import lru_cache
+from inspect import ismethod
 from itertools import combinations, product
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypeVar
 
 from groupkit.internal.warning_types import InvariantWarning
 from groupkit.nodes.roles import leader_constant, role_of
@@ -45,9 +46,23 @@ from groupkit.plain.sameness import same_value
 from groupkit.textbook import Raft
 from groupkit.timeline.analysis.state import leads
 
-__all__ = ["RAFT_SAFETY", "committed_entries_equal", "leader_has_committed_entries", "one_leader_a_term"]
+__all__ = ["RAFT_SAFETY", "committed_entries_equal", "leader_has_committed_entries", "one_leader_a_term", "stateless"]
 
 OF_RAFT: Final = ("role", "term", "log", "committed")
+DECLARED_STATELESS: Final = "_groupkit_stateless"  # the attribute that ``stateless`` sets
+Check = TypeVar("Check", bound=Callable[..., Any])
+
+
+def stateless(invariant: Check) -> Check:
+    """Declare that an invariant of your own remembers nothing between its calls. Write ``@stateless`` above it.
+
+    It then sees the memory of your nodes also while they wait for a slow disk; see ``Cluster.slow_disk``. If it does
+    remember, it may report a violation for a state that a crash has undone.
+    """
+    if not callable(invariant) or not hasattr(invariant, "__dict__") or ismethod(invariant):
+        raise TypeError(f"write @stateless above the definition of a function or a class; got {short_repr(invariant)}")
+    setattr(invariant, DECLARED_STATELESS, True)
+    return invariant
 
 
 def one_leader_a_term(nodes: Sequence[Any]) -> None:

@@ -1,7 +1,9 @@
-"""Right key-value stores as ``Node`` classes, and subclasses with one published mistake each.
+"""Right replicated stores as ``Node`` classes, and subclasses with one published mistake each.
 
-Clients can see each mistake, as a history that is not linearizable. The sources are named from memory.
+Clients can see each mistake, as a history that is not linearizable, or in gossip as peers that never agree.
+The sources are named from memory.
 
-- ``raft.py``, ``multi_paxos.py``, ``chain.py``, ``quorums.py``: the protocols and their mistakes.
+- ``raft.py``, ``multi_paxos.py``, ``chain.py``, ``quorums.py``, ``leases.py``, ``zab.py``, ``gossip.py``: the
+  protocols and their mistakes.
 - ``__main__.py``: counts the storms that find them.
 """

@@ -15,15 +15,18 @@ from typing import Any, Final
 from unittest.mock import patch
 
 from benchmarks.known_mistakes.chain import Chain
+from benchmarks.known_mistakes.gossip import Gossip, converged
+from benchmarks.known_mistakes.leases import Leases
 from benchmarks.known_mistakes.multi_paxos import AcceptKeepsPromise, MultiPaxos
 from benchmarks.known_mistakes.quorums import Quorums
 from benchmarks.known_mistakes.raft import Raft
+from benchmarks.known_mistakes.zab import Zab
 from groupkit import Storm, check, storm
 from groupkit.experiments.storm.deep import director
 from groupkit.experiments.storm.deep.rounds import Round, draw_rounds
 from groupkit.experiments.storm.deep.simpler import PLAIN, TACTICS
 
-RIGHT: Final = (Raft, MultiPaxos, Chain, Quorums)
+RIGHT: Final = (Raft, MultiPaxos, Chain, Quorums, Leases, Zab, Gossip)
 WRONG: Final = [wrong for right in RIGHT for wrong in right.__subclasses__()]
 OFF: Final = replace(PLAIN, reads=0)  # even a plain round reads once before it writes
 
@@ -36,7 +39,9 @@ def requests(random: Random) -> tuple[Any, ...]:
 
 def storm_over(node: type, seed: int, *, deep: bool, shrink: bool = False) -> Storm:
     """Returns one storm over one of the classes, with as many peers as that needs."""
-    peers = 5 if node is AcceptKeepsPromise else 4 if issubclass(node, Chain) else 3
+    if issubclass(node, Gossip):
+        return storm(seed, node=node, requests=requests, settled=converged, deep=deep, shrink=shrink)
+    peers = 5 if issubclass(node, AcceptKeepsPromise | Leases) else 4 if issubclass(node, Chain) else 3
     invariants = [check.Linearizable(check.KeyValueModel)]
     return storm(seed, node=node, peers=peers, requests=requests, invariants=invariants, deep=deep, shrink=shrink)
 

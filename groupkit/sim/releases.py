@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 Release = tuple[int, ...]  # (0, 12) stands for 0.12.0, and for its successors until one of them corrects a rule
-TODAY: Final[Release] = (0, 12)
+TODAY: Final[Release] = (0, 13)
 EARLIEST: Final[Release] = (0, 10)  # it also stands for all releases before it
 # The rules of a fork that switches pipelining on in a run of 0.10.0. That release had no pipelining, and its forwards
 # multiply with it. So this fork keeps the old world, with its faults, and has the Raft of 0.11.0. The forks of this

@@ -148,7 +148,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--peers", type=int, help="how many")
     parser.add_argument("--seconds", type=float, help="how long the faults last, in virtual time")
     parser.add_argument("--faults", metavar="A,B", help="the kinds of faults, such as crash,partition")
-    parser.add_argument("--deep", action="store_true", help="aim the faults: finds more in replicated protocols")
+    parser.add_argument("--deep", action="store_true", help="aim the faults. Run both kinds of storms")
     parser.add_argument("--json", metavar="FILE", help="write the results to this file, too")
     parser.add_argument("--junit", metavar="FILE", help="the same as JUnit's XML")
     return parser
@@ -175,7 +175,7 @@ def _run_one(task: StormTask, seed: int) -> SeedResult:
     begun = time.monotonic()
     result = _storm(task, seed, shrink=False)
     seconds = time.monotonic() - begun
-    reached = total([reached_by(result.cluster, result.plan.latency), *result.further])
+    reached = total([reached_by(result.cluster, result.plan), *result.further])
     harm, invariants = result.harm, tuple(map(name_of, result.plan.invariants))
     return SeedResult(seed, harm, seconds, reached, result.note, result.doubt, invariants, result.check)
 
@@ -333,8 +333,9 @@ def _table(
     if not failed and checked.errors:
         return f"{len(results)} storms over {subject} ran, but checked too little to pass.\n{counts}"
     if not failed:
-        if issubclass(_class_to_run(task), Node) and "deep" not in task.options:
-            counts += "\nFor a replicated protocol, --deep finds more mistakes."
+        if issubclass(_class_to_run(task), Node):
+            other = "without" if "deep" in task.options else "with"
+            counts += f"\nRun both kinds of storms: {other} --deep, they find other mistakes."
         return f"All {len(results)} storms over {subject} held, in {seconds:.1f} s.\n{counts}"
     # The shrunk run may fail at another time or peer. Show its text, so that the first row agrees with the report.
     failed[0] = failed[0]._replace(harm=failure.harm or failed[0].harm)

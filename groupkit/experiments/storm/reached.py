@@ -1,12 +1,14 @@
-"""What a storm has reached: answered requests, faults that hit, and changes of the leader.
+"""What a storm has reached: answered requests, faults that hit, messages, and changes of the leader.
 
 A storm that held proves little if these counts are low. So ``print(result)`` and ``groupkit storm`` show them.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Sequence
 from itertools import pairwise
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.experiments.storm.recovery import answer_counts
@@ -15,6 +17,7 @@ from groupkit.timeline.analysis.periods import periods_of
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
+    from groupkit.experiments.storm.plan import NodePlan, Plan
 
 # Rows of the kind "fault" that record none.
 NO_FAULTS: Final = frozenset(
@@ -29,30 +32,39 @@ class Reached(NamedTuple):
     asked: int
     faults: int
     leader_changes: int | None
+    messages: int = 0
+    early_messages: int = 0  # those that were sent before the faults ended
 
     def __str__(self) -> str:
-        text = f"Requests answered: {self.answered:,} of {self.asked:,}. Faults that hit: {self.faults:,}."
-        return text if self.leader_changes is None else f"{text} Changes of the leader: {self.leader_changes:,}."
+        changes = self.leader_changes
+        leaders = "No leader was seen." if changes is None else f"Changes of the leader: {changes:,}."
+        return (
+            f"Requests answered: {self.answered:,} of {self.asked:,}. Faults that hit: {self.faults:,}. {leaders} "
+            f"Messages: {self.messages:,} ({self.early_messages:,} before the faults ended)."
+        )
 
 
-def reached_by(cluster: Cluster, latency: tuple[float, float]) -> Reached:
-    """Returns the counts of a run. ``latency`` is that of its links without faults."""
+def reached_by(cluster: Cluster, plan: Plan | NodePlan) -> Reached:
+    """Returns the counts of a run of ``plan``."""
+    recorder, latency = cluster.recorder, plan.latency
     # A fault that changes nothing has no row. One that sets several links or clocks at once counts once.
     faults = set()
-    for row in changing_rows(cluster.recorder.rows, latency):
+    for row in changing_rows(recorder.rows, latency):
         match row:
             case (time, "fault", peer, verb, arguments) if not _is_repair(verb, arguments, latency):
                 faults.add((time, verb, None if verb in ("link", "cut", "drift") else peer))
-    leaders = [leader for leader, *_ in periods_of(cluster.recorder).leaderships(cluster.clock.now)]
+    leaders = [leader for leader, *_ in periods_of(recorder).leaderships(cluster.clock.now)]
     changes = sum(before != after for before, after in pairwise(leaders))
-    return Reached(*answer_counts(cluster), len(faults), changes if leaders else None)
+    messages = recorder.dropped_messages + len(recorder.sent)
+    early = recorder.dropped_messages + bisect_right(recorder.sent, plan.length, key=itemgetter(1))  # 1: its time
+    return Reached(*answer_counts(cluster), len(faults), changes if leaders else None, messages, early)
 
 
 def total(counts: Sequence[Reached]) -> Reached:
     """Returns the sums of the counts of several storms."""
-    answered, asked, faults, changes = zip(*counts)
+    answered, asked, faults, changes, messages, early = zip(*counts)
     known = [count for count in changes if count is not None]
-    return Reached(sum(answered), sum(asked), sum(faults), sum(known) if known else None)
+    return Reached(sum(answered), sum(asked), sum(faults), sum(known) if known else None, sum(messages), sum(early))
 
 
 def checked_text(invariants: Sequence[str], reached: Reached) -> str:

@@ -13,7 +13,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
+from groupkit.cluster.invariants import name_of
 from groupkit.cluster.network import run_of
+from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.storm.plan import NodePlan, Plan
 from groupkit.experiments.storm.secrets import without_secrets
 from groupkit.experiments.storm.trace import named_value, source_of
@@ -48,6 +50,7 @@ def report(storm: Storm, again: str = "") -> str:
         *_shrunk_to(storm),
         f"FAILED: {failure}",
         *[f"warning: {text}" for text in warnings],
+        *_outside_memories(run),
         *([f"again: {again}"] if again else []),
         *_section("where", [*run.trace.text.splitlines(), *error.splitlines()]),
         *_section("the state at the end", run.states),
@@ -56,6 +59,17 @@ def report(storm: Storm, again: str = "") -> str:
     ]
     text = without_secrets("\n".join(line or " " for line in "\n".join(lines).splitlines()))
     return f"{text}\nas a cell:\n\n{storm.cell}" if in_notebook() else f"{text}\nas a script:\n\n{storm.script}"
+
+
+def _outside_memories(run: Storm) -> Iterator[str]:
+    """Yields a hint if the violated invariant uses a variable outside itself, in which it may remember earlier runs."""
+    for check in run.plan.invariants:
+        is_violated = run.harm.startswith(f"{name_of(check)} violated") and package_of(check) != "groupkit"
+        if is_violated and (names := Outside([check]).names):
+            yield (
+                f"note: {name_of(check)} uses {', '.join(names)}, which outlives a run. If it remembers something "
+                "there, an earlier run may have caused this failure: keep its memory in an object with __call__"
+            )
 
 
 def _code_under_test(run: Storm) -> list[str]:

@@ -1,7 +1,8 @@
 """Finds each read of a run and its outcome, for ``Timeline.queries``.
 
 A read has a row "query", and later a row "answer" or "unanswered" with the same number. Only ``group.query()`` at a
-peer that is down has no rows: it is among the recorder's ``inputs``, the calls that are kept for replays.
+peer that is down has no rows while its network has one group: it is among the recorder's ``inputs``, the calls that
+are kept for replays. These name no group, so a group that is made later lists that read, too.
 """
 
 from __future__ import annotations

@@ -247,8 +247,9 @@ def test_a_pass_counts_all_its_runs():
                 self.answer(request)
 
     result = deep(0, node=Tired, peers=1, faults=[], invariants=[])
-    runs = len(answered) - 1  # the last is the short storm
-    assert runs > 1 and f"Requests answered: {5 * runs} of" in str(result)
+    counts = list(answered.values())
+    del counts[-2]  # the short storm; this seed adds an extra run after it
+    assert len(counts) > 2 and f"Requests answered: {sum(counts)} of" in str(result)
 
 
 def test_requests_do_not_pile_up_if_no_round_needs_a_failover():
@@ -271,9 +272,12 @@ def test_a_pass_says_what_it_has_reached():
     leaders = list(timeline.leadership()["leader"])
     changes = sum(leaders[place] != leaders[place - 1] for place in range(1, len(leaders)))
     counts = f"{answered} of {len(result.plan.requests)}. Faults that hit: {kills}. Changes of the leader: {changes}."
-    assert str(result).endswith(counts) and min(answered, kills, changes) > 0
+    sent = timeline.messages()["sent"]
+    messages = f"Messages: {len(sent):,} ({sum(sent <= result.plan.length):,} before the faults ended)."
+    assert f"Requests answered: {counts} {messages}\n" in str(result) and min(answered, kills, changes) > 0
+    assert "with deep=False" in str(result)
     ordinary = str(storm(2, node=Server, invariants=[], seconds=1))
-    assert "deep=True" in ordinary and "leader:" not in ordinary
+    assert "deep=True" in ordinary and "Messages: 0 (" in ordinary and "No leader was seen." in ordinary
 
 
 @pytest.mark.slow
@@ -283,7 +287,7 @@ def test_the_command_has_deep_storms(tmp_path, capsys):
         f"from {__name__} import AnyLogStore, Store, requests, LINEARIZABLE as invariants\n", encoding="utf-8"
     )
     assert main(["storm", f"{path}:Store", "--seeds", "2"]) == 0
-    assert "--deep finds more" in capsys.readouterr().out
+    assert "Run both kinds of storms: with --deep" in capsys.readouterr().out
     assert main(["storm", f"{path}:AnyLogStore", "--seeds", "3", "--deep"]) == 1
     assert re.search(
         r"Changes of the leader: \d+.*again: .*groupkit storm [^\n]* --deep\n", capsys.readouterr().out, re.S

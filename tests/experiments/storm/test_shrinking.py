@@ -112,7 +112,7 @@ def test_no_single_action_of_the_result_can_go_and_no_plan_is_tried_twice(seed, 
 
     left, tries = shrunk(fails, 9)
     assert fails(left) and not any(fails(left - {one}) for one in left)
-    plans = [plan for plan, _ in tries]
+    *plans, _ = [plan for plan, _ in tries]  # the last run shows whether the failure repeats
     assert all(plans.count(plan) == 1 for plan in plans)
 
 

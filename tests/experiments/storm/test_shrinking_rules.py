@@ -64,7 +64,9 @@ def shrunk(first, fails_at, calls=0):
         time = fails_at(plan)
         return ended(plan, END if time is True else time, calls, unsettled=first.unsettled and bool(time))
 
-    best, _ = shrink.smallest_run(first, play_it)
+    best, note = shrink.smallest_run(first, play_it)
+    if note != shrink.INTERRUPTED:
+        assert tried.pop() == best.plan  # the last run shows whether the failure repeats
     return best, tried
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import copyreg
 import operator
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import is_dataclass
 from enum import Enum
@@ -131,6 +132,14 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObject
     return kind, *[content(part, seen, shared, ordered) for part in _parts(value)]
 
 
+def without_list_order(key: Any) -> Any:
+    """Returns a key that ``content`` has made, changed so that the order of the items in a list does not count."""
+    if type(key) is not tuple and type(key) is not frozenset:
+        return key
+    parts = [without_list_order(part) for part in key]
+    return frozenset(Counter(parts).items()) if type(key) is tuple and key[:1] == (list,) else type(key)(parts)
+
+
 def seen_objects(seen: Mapping[Any, Any]) -> dict[int, Any]:
     """Returns the objects that ``content`` has collected in ``seen``, by their ids."""
     entries = [seen[key] for key in seen if key not in (LARGEST_SET, HAS_ORDERED_DICT)]
@@ -139,7 +148,8 @@ def seen_objects(seen: Mapping[Any, Any]) -> dict[int, Any]:
 
 def _may_change(value: Any) -> bool:
     """Whether an object can change, so that it matters whether two places hold the same one or equal ones."""
-    return not isinstance(value, Enum | Request) and not _is_frozen(type(value))
+    is_named_tuple = isinstance(value, tuple) and not getattr(value, "__dict__", None)
+    return not (isinstance(value, Enum | Request) or is_named_tuple or _is_frozen(type(value)))
 
 
 def _parts(value: Any) -> list[Any]:

@@ -83,6 +83,11 @@ class Outside:
         """Whether the functions reach nothing that can change."""
         return not self._places
 
+    @property
+    def names(self) -> list[str]:
+        """The names of the variables and attributes that can change."""
+        return [place.name for place in self._places]
+
     def changed(self) -> str:
         """Returns the name of a variable or an attribute that has changed, or ""."""
         if not self._places:  # the usual case, after each event of a search

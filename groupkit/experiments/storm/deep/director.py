@@ -1,8 +1,8 @@
 """Turns the rounds of a deep storm into actions, while the cluster runs.
 
 ``Director.actions`` is an asynchronous generator: ``play`` takes one action from it, does it at its time, and asks for
-the next. In between, the director sleeps. ``_Run.on_step`` sees each step of the nodes. If a tactic has a use for a
-step, it plans an action and wakes the director.
+the next. In between, the director sleeps. ``DirectedRun.on_step`` sees each step of the nodes. If a tactic has a
+use for a step, it plans an action and wakes the director.
 
 The director never touches the cluster itself, and to sleep or to watch changes no run. So its actions alone repeat the
 run. Their times are whole milliseconds, a little after the step. That reads well in a script, and leaves room for the
@@ -63,6 +63,8 @@ class Director:
     timestamps: bool  # whether the requests hold the time at which they were made
     rounds: Sequence[Round] | None = None
     scale: float | None = None
+    run_class: type[DirectedRun] | None = None  # a subclass with other tactics
+    rest: float = 0.0  # seconds for which the last fault stays after the last request
     runs_before: int = 0  # see ``prepare_next_run``
     spent_before: float = 0.0  # the share of the budget that these runs have used
     spent: float = field(default=0.0, init=False)  # the same with the last run
@@ -73,7 +75,7 @@ class Director:
 
     async def actions(self, cluster: Cluster) -> AsyncGenerator[StormAction, None]:
         """Yields the actions for ``cluster``. The caller does each at its time, before it asks for the next."""
-        run = _Run(self, cluster)
+        run = (self.run_class or DirectedRun)(self, cluster)
         self.played, self.used, self.full_since = [], run.strikes.used, None
         watcher = StepWatcher(cluster, run.on_step)
         try:
@@ -84,6 +86,8 @@ class Director:
                     for action in await run.next_actions():
                         yield action
                 await run.keep_pace()
+            if self.rest:
+                await cluster.clock.advance(self.rest)
         finally:
             self.learned, self.spent = run.scale.seconds, run.spent()
             watcher.stop()
@@ -117,7 +121,7 @@ class _Progress:
     late: Counter[str] = field(default_factory=Counter)  # the messages that were made late, by kind
 
 
-class _Run:
+class DirectedRun:
     """The state of a ``Director`` in one run."""
 
     def __init__(self, director: Director, cluster: Cluster) -> None:
@@ -244,10 +248,14 @@ class _Run:
     # -- actions
 
     async def next_actions(self) -> Sequence[StormAction]:
-        """Sleeps until something is due, and returns the actions of that moment."""
+        """Sleeps until something is due, and returns the actions of that moment.
+
+        A call that finds nothing to do lets time pass, so every round ends.
+        """
         due = min([self._round.next_poll, self._last_time, *[time for time, *_ in self._planned]])
         if self._round.deadline > self._world.now:
             due = min(due, self._round.deadline)
+        is_idle = not self._asked and due <= self._next_time() < self._round.next_poll
         if not self._asked and due > self._next_time():
             self._sleep = self._clock.sleep(due - self._world.now)
             await self._sleep
@@ -261,7 +269,7 @@ class _Run:
         self._planned = [action for action in self._planned if action[0] > now]
         asked, self._asked = self._asked, []
         actions += self._requests(asked, now)
-        if not actions and not self._round.has_ended:
+        if not actions and (is_idle or not self._round.has_ended):
             await self._clock.advance(now - self._world.now)
         self._actions += len(actions)
         return in_time_order(actions)

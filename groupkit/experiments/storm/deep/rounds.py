@@ -56,7 +56,7 @@ class Round:
 
     # "answers": after the answers above, at the peer that gave the last one. The others may not know of it yet.
     # "broadcast": already when a message makes a peer broadcast something new, as the last vote does with a new leader.
-    # "step": already at some new step of any kind. "time": at a random time.
+    # "step": already at some new step of any kind. "time": at a random time. "quiet": see ``echoes.py``.
     end: str = "answers"
 
 
