@@ -35,7 +35,7 @@ import warnings
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
 from functools import lru_cache
-from inspect import ismethod
+from inspect import isclass, isfunction
 from itertools import combinations, product
 from typing import Any, Final, NamedTuple, TypeVar
 
@@ -59,7 +59,8 @@ def stateless(invariant: Check) -> Check:
     It then sees the memory of your nodes also while they wait for a slow disk; see ``Cluster.slow_disk``. If it does
     remember, it may report a violation for a state that a crash has undone.
     """
-    if not callable(invariant) or not hasattr(invariant, "__dict__") or ismethod(invariant):
+    # A printed script has the decorators of a definition, but would lose a call of this function around a lambda.
+    if not (isfunction(invariant) or isclass(invariant)) or invariant.__name__ == "<lambda>":
         raise TypeError(f"write @stateless above the definition of a function or a class; got {short_repr(invariant)}")
     setattr(invariant, DECLARED_STATELESS, True)
     return invariant

@@ -84,3 +84,73 @@ async def test_a_run_whose_violation_a_look_has_found_is_saved_and_repeated(tmp_
     assert loaded.digest() == cluster.timeline.digest()
     assert len(replay(loaded, machine=shop(100)).violations) == 1
     assert fork(loaded, at=loaded.end, machine=shop(100)).clock.now == loaded.end
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("items", [0, 10])
+@pytest.mark.parametrize("writes", [5, 33, 300, 317])
+@virtual
+async def test_the_last_command_is_compared_however_many_reads_came_before(writes, items):
+    cluster, group = await led(items)
+    for _ in range(writes):
+        await group.execute("right")
+        await group.query("right")
+    await group.execute("wrong")
+    for peer in cluster:
+        await peer.group.query("right")
+    assert [violation.property for violation in cluster.violations] == ["Machines Equal"]
+
+
+class Sums:
+    def __init__(self):
+        self.memo = None
+
+
+def fill_attribute(machine):
+    machine.memo = len(machine.stock)
+
+
+def fill_helper(machine):
+    machine.sums.memo = len(machine.stock)
+
+
+CACHES = [
+    fill_attribute,
+    fill_helper,
+    lambda machine: machine.by_name.setdefault("all", len(machine.stock)),
+    lambda machine: machine.known.update(total=len(machine.stock)),
+    lambda machine: None,
+]
+
+
+@pytest.mark.parametrize("in_condition", [False, True])
+@pytest.mark.parametrize("fill", CACHES)
+@virtual
+async def test_an_invariant_or_a_condition_may_fill_a_cache_and_hides_no_difference(fill, in_condition):
+    class Cached(shop(40)):
+        def __init__(self):
+            super().__init__()
+            self.clear()
+
+        def clear(self):
+            self.memo, self.sums, self.by_name, self.known = None, Sums(), {}, {"total": None}
+
+        def apply(self, command, ctx):
+            super().apply(command, ctx)
+            self.clear()
+
+    def looks(nodes):
+        for node in nodes:
+            if node.role == "leader":
+                fill(node.machine)
+            assert node.machine.total >= 0
+        return not in_condition
+
+    cluster = Cluster(3, machine=Cached, seed=1, invariants=[] if in_condition else [looks])
+    waiting = cluster.when().holds(looks if in_condition else lambda nodes: False)
+    for command in ["right"] * 5 + ["wrong"]:
+        assert not cluster.violations
+        await cluster["a"].group.execute(command)
+        await cluster.clock.advance(1)
+    assert [violation.property for violation in cluster.violations] == ["Machines Equal"]
+    waiting.cancel()

@@ -8,7 +8,7 @@ from random import Random
 import pandas as pd
 import pytest
 
-from groupkit import Cluster, Counter, QueryError, Timeline, replay, textbook
+from groupkit import Cluster, Counter, GroupKey, Network, QueryError, Timeline, replay, textbook
 from groupkit.timeline.timeline import RowsLetGo
 from tests.helpers import virtual
 
@@ -121,3 +121,19 @@ def test_a_read_without_an_answer_is_unknown_in_a_file_that_lacks_failures():
 async def test_the_empty_frame_of_a_node_says_where_its_reads_are():
     async with Cluster(3, node=textbook.Raft, seed=7) as cluster:
         assert "timeline.commands()" in repr(cluster.timeline.queries())
+
+
+@virtual
+async def test_a_query_at_a_dead_peer_is_listed_only_in_its_own_group():
+    network = Network(seed=7)
+    peer = network.peer("a")
+    groups = [peer.groups().with_key(GroupKey.from_secret(key)).with_state_machine(Counter()).join() for key in "xyz"]
+    for group in groups:
+        await group.when().online()
+    network.kill("a")
+    for count, group in enumerate(groups):
+        for _ in range(count):
+            with pytest.raises(QueryError, match="a is down"):
+                await group.query(Counter.Value())
+    assert [list(group.timeline.queries()["outcome"]) for group in groups] == [[], ["offline"], ["offline"] * 2]
+    network.close()

@@ -19,6 +19,7 @@ from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.storm.plan import NodePlan, Plan
 from groupkit.experiments.storm.secrets import without_secrets
 from groupkit.experiments.storm.trace import named_value, source_of
+from groupkit.invariants import DECLARED_STATELESS
 from groupkit.plain import attributes, short_repr
 from groupkit.plain.user_code import module_of, package_of, under_test
 from groupkit.raft.host import RaftHost
@@ -65,7 +66,7 @@ def _outside_memories(run: Storm) -> Iterator[str]:
     """Yields a hint if the violated invariant uses a variable outside itself, in which it may remember earlier runs."""
     for check in run.plan.invariants:
         is_violated = run.harm.startswith(f"{name_of(check)} violated") and package_of(check) != "groupkit"
-        if is_violated and (names := Outside([check]).names):
+        if is_violated and not hasattr(check, DECLARED_STATELESS) and (names := Outside([check]).names):
             yield (
                 f"note: {name_of(check)} uses {', '.join(names)}, which outlives a run. If it remembers something "
                 "there, an earlier run may have caused this failure: keep its memory in an object with __call__"

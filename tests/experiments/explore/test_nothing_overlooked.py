@@ -1,6 +1,7 @@
 """A search that has left something out says so."""
 
 from functools import partial
+from typing import NamedTuple
 
 import numpy as np
 import pytest
@@ -120,3 +121,54 @@ def test_a_step_that_an_invariant_has_failed_with_an_exception_leaves_no_memory(
         play.take("a client asks a for None")
     play.take("a client asks a for 1")
     assert (len(play.steps), play.violation) == (1, "")
+
+
+@pytest.mark.parametrize("store", [list, lambda votes: {"all": [[vote] for vote in votes]}])
+def test_a_list_in_the_order_of_a_set_is_searched_in_one_order_and_named(store):
+    assumed = "Collects stores a list in the order of a set, and nothing depends on that order"
+    result = search(partial(Collects, store, False, False), invariants=[lambda nodes: len(nodes["a"].votes) < 3])
+    assert result and assumed in result.assumptions and assumed in str(result)
+    assert not search(partial(Collects, store, False, False), invariants=[lambda nodes: not nodes["a"].value])
+    assert assumed not in search(partial(Collects, sorted, False, False)).assumptions
+
+
+@pytest.mark.parametrize("store", [tuple, "".join, lambda votes: list(votes)[:1], lambda votes: [*votes, *votes][1:]])
+def test_any_other_difference_of_the_two_orders_is_refused(store):
+    with pytest.raises(TypeError, match="Collects depends on the order of a set"):
+        search(partial(Collects, store, False, False))
+
+
+def test_a_list_in_the_order_of_a_set_must_not_be_sent():
+    class Sends(Collects):
+        def on_vote(self, sender, values):
+            super().on_vote(sender, values)
+            if self.value:
+                self.send("b", "all", values=self.value)
+
+        def on_all(self, sender, values):
+            pass
+
+    with pytest.raises(TypeError, match="Sends depends on the order of a set"):
+        search(partial(Sends, list, False, False))
+
+
+class Ballot(NamedTuple):
+    number: int
+    peer: str
+
+
+def test_one_named_tuple_in_two_durable_attributes_is_no_set():
+    class Acceptor(Node):
+        durable = ("promised", "accepted")
+
+        def __init__(self):
+            self.promised = self.accepted = self.seen = None
+
+        def on_client_request(self, request, value):
+            self.send(self.peers, "accept", ballot=Ballot(1, self.id))
+
+        def on_accept(self, sender, ballot):
+            self.promised = self.accepted = ballot
+            self.seen = {"a", "b"}
+
+    assert search(Acceptor, requests={"a": 1}, crashes=1)
