@@ -154,44 +154,33 @@ class RealCalls:
         ]
 
 
-class HandlerCalls:
-    """Finds the real clocks, random numbers, threads and event loops that one handler of a node uses.
+def call_watched(found: dict[str, str], function: Callable[..., Any], *arguments: Any) -> Any:
+    """Returns ``function(*arguments)``. Unless a profiler runs, ``found`` gets what is real in it, with its caller."""
+    if sys.getprofile() is not None:
+        return function(*arguments)
+    try:
+        sys.setprofile(partial(_profile_handler, found))
+        return function(*arguments)
+    finally:
+        sys.setprofile(None)
 
-    ``found`` has the first caller of each, such as ``{"time.time()": "Lease.renew in leases"}``."""
 
-    def __init__(self) -> None:
-        self.found: dict[str, str] = {}
-
-    def run(self, function: Callable[..., Any], *arguments: Any) -> Any:
-        """Returns ``function(*arguments)``. It finds nothing while a profiler runs."""
-        if sys.getprofile() is not None:
-            return function(*arguments)
-        try:
-            sys.setprofile(self._profile)
-            return function(*arguments)
-        finally:
-            sys.setprofile(None)
-
-    def _profile(self, frame: FrameType, event: str, value: Any) -> None:
-        if event == "c_call" and value.__name__ in NAMES:
-            name = _clock_name(value, _arguments_given(frame)) or _random_name(value)
-            if name and not (name.endswith(".today") and isinstance(time.time, StandIn)):  # it calls ``time.time``
-                self._note(frame, f"{name}()")
-        elif event == "call" and frame.f_code.co_name in ("start", "__init__", "seed"):
-            if frame.f_code in ELSEWHERE:
-                self._note(frame, ELSEWHERE[frame.f_code])
-            elif frame.f_code is random.Random.seed.__code__ and frame.f_locals["a"] is None:
-                self._note(frame, "random numbers without a seed")
-
-    def _note(self, frame: FrameType, used: str) -> None:
-        # Go up to the code that has called the standard library, such as ``random.uniform`` or ``uuid.uuid4``.
-        while frame.f_back and (_package(frame) in sys.stdlib_module_names or frame.f_globals is vars(time_and_random)):
-            if _package(frame) in (*IGNORED_PACKAGES, "tempfile", "queue"):
-                return
-            frame = frame.f_back
-        if _is_for_user(frame):
-            _, _, caller = frame.f_code.co_qualname.rpartition(">.")
-            self.found.setdefault(used, f"{caller} in {frame.f_globals.get('__name__')}")
+def _profile_handler(found: dict[str, str], frame: FrameType, event: str, value: Any) -> None:
+    used = ""
+    if event == "c_call" and value.__name__ in NAMES:
+        name = _clock_name(value, _arguments_given(frame)) or _random_name(value)
+        if name and not (name.endswith(".today") and isinstance(time.time, StandIn)):  # it calls ``time.time``
+            used = f"{name}()"
+    elif event == "call" and frame.f_code.co_name in ("start", "__init__", "seed"):
+        lacks_seed = frame.f_code is random.Random.seed.__code__ and frame.f_locals["a"] is None
+        used = "random numbers without a seed" if lacks_seed else ELSEWHERE.get(frame.f_code, "")
+    # Go up to the code that has called the standard library, such as ``random.uniform`` or ``uuid.uuid4``.
+    while used and (_package(frame) in sys.stdlib_module_names or frame.f_globals is vars(time_and_random)):
+        if _package(frame) in (*IGNORED_PACKAGES, "tempfile", "queue") or frame.f_back is None:
+            return
+        frame = frame.f_back
+    if used and _is_for_user(frame):
+        found.setdefault(used, f"{frame.f_code.co_qualname.rpartition('>.')[2]} in {frame.f_globals.get('__name__')}")
 
 
 def _way_out(call: RealCall, user_code: UserCode) -> str:

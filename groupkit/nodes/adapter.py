@@ -3,8 +3,6 @@
 ``host.py`` runs it like any node. ``folder.py`` has its files, and ``cluster/protocols/surroundings.py`` its clock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -31,10 +29,8 @@ class Adapter(Node):
     ``time.monotonic()`` shows ``self.now``, and ``time.time()`` begins at 1,700,000,000 in every run. Each reading is
     at least a microsecond later than the last. ``time.sleep`` raises an error, since no time passes in a handler.
 
-    Threads, asyncio, ``datetime.now``, ``uuid4``, ``random.Random()`` without a seed, and a default such as
-    ``clock=time.time`` stay real. So do ``time`` and ``random`` in properties, and in the arguments of a factory such
-    as ``lambda: Server(Core())``. A ``RepeatabilityWarning`` names such calls, but can miss rare ones. Sockets and
-    compiled code stay real without a warning. ``explore`` and ``Stepper`` refuse an adapter.
+    Threads, asyncio, sockets and compiled code stay real. So do ``time`` and ``random`` in properties, and in the
+    arguments of a factory such as ``lambda: Server(Core())``. ``explore`` and ``Stepper`` refuse an adapter.
     """
 
     @given

@@ -1,13 +1,9 @@
 """``Folder``: the files of an ``Adapter``, as a part of its simulated disk.
 
-A library writes real files, so each start of a peer gets a new temporary folder, filled from the simulated disk. What
-the crashed node still writes, such as the buffer of an open file, goes to the old folder.
-
-To read all files after each handler would be slow. A healthy disk loses nothing, so the host calls ``save`` only at a
-crash, and when a fault of the disk begins. From then on it does so after each handler.
+Each start of a peer gets a new temporary folder, filled from the simulated disk. So what the crashed node still writes,
+such as the buffer of an open file, is lost. To read all files is slow, and a healthy disk loses nothing. So the host
+calls ``save`` only at a crash, when a fault of the disk begins, and from then on after each handler.
 """
-
-from __future__ import annotations
 
 import shutil
 import tempfile
@@ -41,8 +37,7 @@ class Folder:
         """Writes what the files hold now to ``disk``."""
         if "path" not in vars(self):
             return
-        files = {}
-        for path in sorted(self.path.rglob("*")):
-            files[str(path.relative_to(self.path))] = path.read_bytes() if path.is_file() else None
+        paths = sorted(self.path.rglob("*"))
+        files = {str(path.relative_to(self.path)): path.read_bytes() if path.is_file() else None for path in paths}
         if files != self._files:
             disk[FILES] = self._files = files

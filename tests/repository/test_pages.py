@@ -6,10 +6,12 @@ file. A ``text`` block after a cell is its result. ``console`` blocks have comma
 
 from __future__ import annotations
 
+import gc
 import os
 import re
 import subprocess
 import sys
+from importlib.metadata import version
 from pathlib import Path
 
 import matplotlib as mpl
@@ -48,6 +50,14 @@ def test_the_examples_of_a_page_run_one_after_another(page: str) -> None:
 @pytest.mark.parametrize("page", ["exercises.md", "explore.md", "storms.md"])
 def test_the_examples_of_a_page_with_long_searches(page: str) -> None:
     run_examples(page, 0, len(TEXTS[page]))
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore::ResourceWarning")  # PySyncObj leaves files open
+def test_the_examples_of_existing_code() -> None:
+    assert f"pysyncobj=={version('pysyncobj')}" in TEXTS["existing-code.md"]
+    run_examples("existing-code.md", 0, len(TEXTS["existing-code.md"]))
+    gc.collect()
 
 
 @pytest.mark.slow

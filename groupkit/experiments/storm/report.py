@@ -10,16 +10,19 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.cluster.invariants import name_of
-from groupkit.cluster.network import run_of
+from groupkit.cluster.network import nodes_of, run_of
 from groupkit.experiments.explore.models.global_state import Outside
 from groupkit.experiments.storm.plan import NodePlan, Plan
 from groupkit.experiments.storm.secrets import without_secrets
 from groupkit.experiments.storm.trace import named_value, source_of
 from groupkit.invariants import DECLARED_STATELESS
+from groupkit.nodes.adapter import declared_state
+from groupkit.nodes.host import NodeHost
 from groupkit.plain import attributes, short_repr
 from groupkit.plain.user_code import module_of, package_of, under_test
 from groupkit.raft.host import RaftHost
@@ -46,6 +49,8 @@ def report(storm: Storm, again: str = "") -> str:
     first_line, _, further_lines = run.trace.error.partition("\n")
     error = first_line if further_lines in failure else run.trace.error  # do not print a long explanation twice
     warnings = [*storm.doubt.splitlines(), *filter(None, [storm.hashing.note])]
+    if isinstance(storm.plan, NodePlan) and storm.cluster is not None:
+        warnings += nodes_of(storm.cluster).around.notices.values()
     lines = [
         str(storm.plan),
         *_shrunk_to(storm),
@@ -172,6 +177,8 @@ def states_of(cluster: Cluster) -> tuple[str, ...]:
     for peer, process in run_of(cluster).world.processes.items():
         for host in process.hosts.values():
             state = attributes(host.replica.machine if isinstance(host, RaftHost) else host.node)
+            if isinstance(host, NodeHost) and host.has_adapter:
+                state |= declared_state(host.node, (*host.durable, *host.recording.shows)) | _differing_entries(host)
             if state:
                 peers, _ = groups.setdefault(short_repr(state, sys.maxsize), ([], state))
                 peers.append(peer if process.alive else f"{peer} (down)")
@@ -179,3 +186,13 @@ def states_of(cluster: Cluster) -> tuple[str, ...]:
     for peers, state in list(groups.values())[:MOST_STATES]:
         lines += [", ".join(peers), *[f"  {named_value(name, value)}" for name, value in state.items()]]
     return tuple(lines)
+
+
+def _differing_entries(host: NodeHost) -> dict[str, Any]:
+    """Returns the log of an adapter from the first entry on that another peer contradicts, or else lacks."""
+    with suppress(Exception):  # it has no log, or a failed handler has left none
+        log, logs = host.node.log, [other.node.log for other in host.shared.hosts.values()]
+        places = [place for other in logs for place, (ours, theirs) in enumerate(zip(log, other)) if ours != theirs]
+        if 0 < (first := min(places or map(len, logs))) < len(log):
+            return {f"log[{first}:]": log[first:]}
+    return {}

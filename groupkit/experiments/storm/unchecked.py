@@ -18,10 +18,13 @@ from groupkit.check.doubts import kind_of_call, name_of_call, unread_writes
 from groupkit.check.formats.reading import NAMES
 from groupkit.cluster.invariants import checked_invariants, name_of
 from groupkit.cluster.network import nodes_of
+from groupkit.cluster.protocols.surroundings import USE_ADAPTER, log_once
 from groupkit.experiments.explore.can_fail import can_fail
 from groupkit.experiments.storm.actions import as_actions
+from groupkit.experiments.storm.reached import Reached, reached_by
 from groupkit.internal.warning_types import StormWarning as StormWarning
-from groupkit.invariants import acts_as_leader, one_leader_a_term
+from groupkit.invariants import RAFT_SAFETY, acts_as_leader, one_leader_a_term
+from groupkit.nodes.roles import node_leads
 from groupkit.timeline.analysis.state import NOT_LEADING, leads
 
 if TYPE_CHECKING:
@@ -29,6 +32,9 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.plan import MakeValue, NodePlan, Plan
 
 ONLY_WRITES: Final = "no answer has shown the state, so a system that stores nothing would pass, too: add reads"
+NO_MESSAGE: Final = "no message was sent: start the timers of your code, and pass its messages to self.send"
+NO_ANSWER: Final = "no request was answered: call self.answer(request, value) in the node"
+NO_LEADER: Final = "no peer became the leader: check that the timers of your code run, and that role becomes 'leader'"
 # These calls never count as reads, even if they change nothing, as a "delete" of a missing key does.
 CHANGES: Final = frozenset({"write", "put", "delete", "reset"})
 FURTHER_VALUES: Final = 200  # that are drawn to see whether the clients of other seeds read
@@ -38,6 +44,39 @@ def cannot_fail(checks: Iterable[Any], subject: Any) -> list[str]:
     """Returns a warning for each invariant that seems always to hold. ``subject``: the classes under test."""
     idle = [check for check in checks if not can_fail(check, subject)]
     return [f"{name_of(check)} cannot fail: it must return False or raise" for check in idle]
+
+
+def node_notes(plan: NodePlan, cluster: Cluster, further: Iterable[Reached]) -> str:
+    """Returns lines about the real clock in the nodes, and about idle plain nodes. ``further``: the later runs."""
+    lines, hosts = list(nodes_of(cluster).around.notices.values()), list(nodes_of(cluster).hosts.values())
+    missing = [] if any(counts.answered for counts in further) else _missing(plan, cluster)
+    if missing and not any(host.has_adapter for host in hosts):
+        lines.append(f"{hosts[0].protocol}: {missing[0].partition(':')[0]} in this storm. {USE_ADAPTER}")
+        log_once(type(hosts[0].node), "idle", lines[-1])
+    return "\n".join(lines)
+
+
+def node_doubt(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]) -> str:
+    """Returns the warning for a user's protocol, or "". Idle adapters get one if they are idle without faults, too."""
+    missing, leaders = [], set[str]()
+    if any(host.has_adapter for host in nodes_of(cluster).hosts.values()):
+        missing = _missing(plan, cluster)
+        if any(check in RAFT_SAFETY for check in plan.invariants) and reached_by(cluster, plan).leader_changes is None:
+            missing.append(NO_LEADER)
+
+    def note_leaders(nodes: Any) -> None:  # the recording lacks a role that is no text
+        leaders.update(node.id for node in nodes if node_leads(node))
+
+    if missing:
+        values = [value for action in plan.requests for value in action.sent_values]
+        calm = play(replace(without_faults(plan, cluster, values[:1]), invariants=(note_leaders,))).cluster
+        missing = [text for text in missing if text in _missing(plan, calm) or (text == NO_LEADER and not leaders)]
+    return "\n".join(missing) or unanswered(plan, cluster, play) or unread_roles(plan, cluster)
+
+
+def _missing(plan: NodePlan, cluster: Cluster) -> list[str]:
+    missing = [NO_MESSAGE] if len(cluster) > 1 and not cluster.recorder.sent else []
+    return [*missing, NO_ANSWER] if plan.requests and not nodes_of(cluster).answers() else missing
 
 
 def unread_roles(plan: NodePlan, cluster: Cluster) -> str:
@@ -83,19 +122,20 @@ def unanswered(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]
     missing = [name for name in examples if not answered or name in NAMES - answered]
     if not missing:
         return ""
-    peers = [str(peer.id) for peer in cluster if hasattr(peer.node, "on_client_request")]
-    start = max(plan.length, 10.0)  # time for an election
-    # After the plan's own requests, send each missing one to each peer, one peer per second: (time, verb, peer, value).
-    more = [(start + place, "request", peer, examples[name]) for place, peer in enumerate(peers) for name in missing]
-    without_faults = replace(
-        plan, actions=plan.requests + as_actions(more), length=start + len(peers), invariants=(), settled=None
-    )
-    answered |= _answered(play(without_faults).cluster)
+    answered |= _answered(play(without_faults(plan, cluster, [examples[name] for name in missing])).cluster)
     never = sorted(NAMES.intersection(missing) - answered)
     if answered and not never:
         return ""
     requests = f"{never[0]!r} request" if answered else "request"
     return f"no {requests} was answered: call self.answer(request, value) in the node"
+
+
+def without_faults(plan: NodePlan, cluster: Cluster, values: list[Any]) -> NodePlan:
+    """Returns ``plan`` without faults and checks. After its own requests, each peer in turn gets these ``values``."""
+    peers = [str(peer.id) for peer in cluster if hasattr(peer.node, "on_client_request")]
+    start = max(plan.length, 10.0)  # time for an election
+    more = as_actions([(start + place, "request", peer, value) for place, peer in enumerate(peers) for value in values])
+    return replace(plan, actions=plan.requests + more, length=start + len(peers), invariants=(), settled=None)
 
 
 def only_writes(plan: Plan | NodePlan, cluster: Cluster, make_value: MakeValue | None) -> str:

@@ -1,0 +1,204 @@
+"""Storms over adapters, and what came with them for any nodes: idle nodes, real clocks, ``faults="tcp"``, floods."""
+
+import enum
+import random
+import runpy
+import warnings
+from itertools import product
+
+import pytest
+
+from groupkit import Adapter, Node, StormWarning, storm, textbook
+from groupkit.experiments.storm import flood
+from groupkit.invariants import RAFT_SAFETY, one_leader_a_term
+
+QUICK = {"seconds": 1, "faults": ["slow"], "shrink": False}
+Role = enum.Enum("Role", "FOLLOWER LEADER")
+
+
+def protocol(base, sends=True, answers=True, leads=True, start=0.01, roles=("follower", "leader")):
+    class Server(base):
+        role, term = roles[0], 1
+
+        def on_start(self):
+            self.after(start, self.work)
+
+        def work(self):
+            self.role = roles[leads and self.id == "a"]
+            self.send(self.others if sends else [], "hello")
+
+        def on_hello(self, sender):
+            pass
+
+        def on_client_request(self, request, value):
+            if answers and self.now > start:
+                self.answer(request)
+
+    return Server
+
+
+def warnings_of(**arguments):
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        result = storm(0, **{"invariants": [one_leader_a_term], "requests": lambda random: 1, **QUICK, **arguments})
+    assert result
+    assert {warning.category for warning in caught} <= {StormWarning}
+    return [line.partition(":")[0] for warning in caught for line in str(warning.message).splitlines()], result
+
+
+@pytest.mark.parametrize(("sends", "answers", "leads"), list(product([True, False], repeat=3)))
+def test_an_idle_adapter_is_warned_of_and_an_idle_node_gets_a_line(sends, answers, leads, caplog):
+    texts = {"no message was sent": sends, "no request was answered": answers, "no peer became the leader": leads}
+    expected = [text for text, happens in texts.items() if not happens]
+    assert warnings_of(node=protocol(Adapter, sends, answers, leads))[0] == expected
+    assert caplog.messages == []
+
+    plain = protocol(Node, sends, answers, leads)
+    for _ in range(2):
+        said, result = warnings_of(node=plain)
+        assert said == []
+        assert ("groupkit.Adapter" in str(result)) is not (sends and answers)
+    assert caplog.messages == ([] if sends and answers else [result.note])
+    assert (sends and answers) or result.note.startswith(f"Server: {expected[0]} in this storm")
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        {"node": protocol(Adapter, start=8)},  # the storm is over before that, but not the run without faults
+        {"node": protocol(Adapter, roles=list(Role))},
+        {"node": protocol(Adapter, leads=False), "invariants": [lambda nodes: len(nodes) < 9]},
+        {"node": protocol(Adapter, answers=False), "requests": None},
+        {"node": protocol(Adapter, sends=False), "peers": 1, "faults": ["drift"]},
+    ],
+)
+def test_an_adapter_that_does_what_is_asked_of_it_gets_no_warning(arguments):
+    assert warnings_of(**arguments)[0] == []
+
+
+def draw():
+    return random.random()
+
+
+@pytest.mark.parametrize("holds", [True, False])
+def test_each_result_names_the_helper_that_draws(holds, caplog):
+    class Draws(protocol(Node)):
+        def on_hello(self, sender):
+            self.drawn = draw()
+
+    def invariant(nodes):
+        return holds or not hasattr(nodes[0], "drawn")
+
+    line = f"Draws: draw in {__name__} uses random.random(), which is not simulated"
+    for seed in range(4):
+        assert line in str(storm(seed, node=Draws, invariants=[invariant], **QUICK))
+    assert len(caplog.messages) == 1
+
+
+# -- failures
+
+
+class Core:
+    def __init__(self, name):
+        self.term, self.entries = 3, [(1, "same" * 20)] * 40 + [(2, name)]
+
+
+class Diverges(Adapter):
+    durable = ("core.term",)
+    role, term, committed = "follower", 3, 0
+    log = property(lambda self: self.core.entries)
+
+    def __init__(self):
+        self.core = Core(self.id)
+        self.after(0.5, setattr, self, "committed", 41)
+
+
+def test_a_report_shows_properties_paths_and_the_entries_that_differ():
+    result = storm(0, node=Diverges, invariants=RAFT_SAFETY, **QUICK)
+    assert {"  core.term = 3", "  log[40:] = [(2, 'a')]", "  log[40:] = [(2, 'b')]"} <= set(result.states)
+    assert any(line.startswith("  log = [(1, 'same") for line in result.states)
+
+
+@pytest.mark.slow
+def test_the_script_and_another_process_repeat_a_failure(tmp_path, capsys):
+    result = storm(0, node=Diverges, invariants=RAFT_SAFETY, seconds=2)
+    assert storm(0, node=Diverges, invariants=RAFT_SAFETY, seconds=2, hash_seed=77).harm == result.harm
+    (tmp_path / "script.py").write_text(result.script, encoding="utf-8")
+    runpy.run_path(str(tmp_path / "script.py"), run_name="__main__")
+    assert "committed_entries_equal" in capsys.readouterr().out
+
+
+# -- tcp
+
+
+class NeedsOrder(Node):
+    durable = ("sent", "last")
+
+    def __init__(self):
+        self.sent, self.last = 0, dict.fromkeys(self.others, 0)
+
+    def on_start(self):
+        self.sent += 1
+        self.broadcast("number", number=self.sent)
+        self.after(0.05, self.on_start)
+
+    def on_number(self, sender, number):
+        assert number > self.last[sender]
+        self.last[sender] = number
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("deep", [False, True])
+def test_tcp_keeps_the_order_and_has_all_other_usual_faults(deep):
+    options = {"node": NeedsOrder, "invariants": [], "shrink": False, "deep": deep, "seconds": None if deep else 3}
+    usual, tcp = ([storm(seed, faults=faults, **options) for seed in range(15)] for faults in (None, "tcp"))
+    assert all(tcp)
+    assert not all(usual)
+    assert {kind for result in tcp for kind in result.plan.kinds} >= {"partition", "freeze", "drift", "restarts"}
+
+
+def test_tcp_goes_with_other_kinds_and_stays_in_the_line_that_repeats_it():
+    result = storm(1, node=textbook.Raft, seconds=1, invariants=[], faults=iter(["slow disk", "tcp"]))
+    assert "faults=['tcp', 'slow disk']" in result.replay_line
+    assert result.note == ""
+    with pytest.raises(ValueError, match=r"no kind of fault 'udp'; .*, tcp"):
+        storm(0, faults="udp")
+
+
+# -- floods
+
+
+@pytest.mark.parametrize("deep", [False, True])
+def test_a_flood_is_logged_and_then_ends_the_storm(deep, monkeypatch, caplog):
+    class Echo(Node):
+        def on_start(self):
+            self.broadcast("echo")
+            self.broadcast("hello")
+
+        def on_hello(self, sender):
+            pass
+
+        def on_echo(self, sender):
+            self.broadcast("echo")
+
+    monkeypatch.setattr(flood, "MANY_MESSAGES", 500)
+    monkeypatch.setattr(flood, "MOST_MESSAGES", 3000)
+    result = storm(0, node=Echo, invariants=[], faults=["drift"], deep=deep)
+    assert caplog.messages == ["Echo: 500 messages are on their way, mostly 'echo'. Does each cause more?"]
+    assert result.unknown
+    assert "a flood has ended the storm: 3,000 messages are on their way, mostly 'echo'" in str(result)
+
+
+def test_timers_are_no_flood(monkeypatch, caplog):
+    class Waits(protocol(Node)):
+        def on_hello(self, sender):
+            for _ in range(300):
+                self.after(100, self.work)
+            self.send(sender, "bye")
+
+        def on_bye(self, sender):
+            pass
+
+    monkeypatch.setattr(flood, "MANY_MESSAGES", 500)
+    assert storm(0, node=Waits, invariants=[], **QUICK)
+    assert caplog.messages == []
