@@ -23,7 +23,7 @@ class Folder:
 
     @cached_property
     def path(self) -> Path:
-        """The real folder. It is removed together with this object."""
+        """The real folder. It is removed with this object or at the exit, but stays if the process is killed."""
         root = Path(tempfile.mkdtemp(prefix="groupkit-"))
         weakref.finalize(self, shutil.rmtree, root, ignore_errors=True)
         for name, data in self._files.items():  # sorted, so a folder comes before its files

@@ -173,18 +173,19 @@ def last_arrivals(cluster: Cluster) -> list[tuple[float, str]]:
 
 def states_of(cluster: Cluster) -> tuple[str, ...]:
     """Returns lines with the attributes of the user's nodes or machines. Peers with equal ones share their lines."""
-    groups: dict[str, tuple[list[str], dict[str, Any]]] = {}  # by the whole text of a state, since the lines are cut
+    groups: dict[tuple[str, ...], list[str]] = {}  # by the whole text of a state, and its lines, which are cut
     for peer, process in run_of(cluster).world.processes.items():
         for host in process.hosts.values():
             state = attributes(host.replica.machine if isinstance(host, RaftHost) else host.node)
             if isinstance(host, NodeHost) and host.has_adapter:
                 state |= declared_state(host.node, (*host.durable, *host.recording.shows)) | _differing_entries(host)
             if state:
-                peers, _ = groups.setdefault(short_repr(state, sys.maxsize), ([], state))
+                texts = [f"  {named_value(name, value)}" for name, value in state.items()]
+                peers = groups.setdefault((short_repr(state, sys.maxsize), *texts), [])
                 peers.append(peer if process.alive else f"{peer} (down)")
     lines = []
-    for peers, state in list(groups.values())[:MOST_STATES]:
-        lines += [", ".join(peers), *[f"  {named_value(name, value)}" for name, value in state.items()]]
+    for (_, *texts), peers in list(groups.items())[:MOST_STATES]:
+        lines += [", ".join(peers), *texts]
     return tuple(lines)
 
 

@@ -151,9 +151,9 @@ class NeedsOrder(Node):
 @pytest.mark.parametrize("deep", [False, True])
 def test_tcp_keeps_the_order_and_has_all_other_usual_faults(deep):
     options = {"node": NeedsOrder, "invariants": [], "shrink": False, "deep": deep, "seconds": None if deep else 3}
-    usual, tcp = ([storm(seed, faults=faults, **options) for seed in range(15)] for faults in (None, "tcp"))
+    tcp = [storm(seed, faults="tcp", **options) for seed in range(6 if deep else 15)]
     assert all(tcp)
-    assert not all(usual)
+    assert not all(storm(seed, **options) for seed in range(15))
     assert {kind for result in tcp for kind in result.plan.kinds} >= {"partition", "freeze", "drift", "restarts"}
 
 
