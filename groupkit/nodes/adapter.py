@@ -24,13 +24,19 @@ class Adapter(Node):
     - Timers take any callable, and ``__init__`` may set them.
     - ``durable`` and ``shows`` take paths, such as ``"core.term"``. The files in ``self.folder`` are durable, too.
 
-    Notes
-    -----
     ``time.monotonic()`` shows ``self.now``, and ``time.time()`` begins at 1,700,000,000 in every run. Each reading is
     at least a microsecond later than the last. ``time.sleep`` raises an error, since no time passes in a handler.
 
     Threads, asyncio, sockets and compiled code stay real. So do ``time`` and ``random`` in properties, and in the
     arguments of a factory such as ``lambda: Server(Core())``. ``explore`` and ``Stepper`` refuse an adapter.
+
+    Examples
+    --------
+    >>> import time
+    >>> class Alarm(Adapter):
+    ...     def on_start(self): self.after(2, lambda: print(time.monotonic()))
+    >>> await Cluster(1, node=Alarm).clock.advance(3)
+    2.0
     """
 
     @given

@@ -35,9 +35,8 @@ class Folder:
 
     def save(self, disk: dict[str, Any]) -> None:
         """Writes what the files hold now to ``disk``."""
-        if "path" not in vars(self):
-            return
-        paths = sorted(self.path.rglob("*"))
-        files = {str(path.relative_to(self.path)): path.read_bytes() if path.is_file() else None for path in paths}
-        if files != self._files:
-            disk[FILES] = self._files = files
+        if "path" in vars(self):
+            paths = sorted(self.path.rglob("*"))
+            files = {str(path.relative_to(self.path)): path.read_bytes() if path.is_file() else None for path in paths}
+            if files != self._files:
+                disk[FILES] = self._files = files

@@ -39,6 +39,7 @@ from groupkit.internal.printing import silence
 from groupkit.internal.warning_types import StormWarning
 from groupkit.internal.whole_files import write_whole
 from groupkit.machines import Counter, KeyValue, Register
+from groupkit.nodes.adapter import Adapter
 from groupkit.nodes.node import Node
 from groupkit.raft.machine import NoOp, StateMachine
 from groupkit.runtime.notebook.interrupts import catch_interrupts
@@ -259,7 +260,7 @@ def _class_to_run(task: StormTask) -> type:
     named = [cls for cls in classes if cls.__name__ == name]
     # ``main`` stores the result's name in ``task.subject``. So later calls may ask for a KeyValue that the file lacks.
     if not named and task.subject in ("", "KeyValue") and ("setup" in task.names or _defines(module, "setup")):
-        imported = [cls for cls in classes if cls not in (Node, StateMachine)]
+        imported = [cls for cls in classes if cls not in (Node, Adapter, StateMachine)]
         if {*READY_MADE} <= {*imported}:  # from groupkit import *
             imported = [cls for cls in imported if cls not in READY_MADE]
         if len(imported) > 1:
