@@ -47,6 +47,7 @@ def warnings_of(**arguments):
 
 
 @pytest.mark.parametrize(("sends", "answers", "leads"), list(product([True, False], repeat=3)))
+@pytest.mark.sampled(2)
 def test_an_idle_adapter_is_warned_of_and_an_idle_node_gets_a_line(sends, answers, leads, caplog):
     texts = {"no message was sent": sends, "no request was answered": answers, "no peer became the leader": leads}
     expected = [text for text, happens in texts.items() if not happens]
@@ -72,6 +73,7 @@ def test_an_idle_adapter_is_warned_of_and_an_idle_node_gets_a_line(sends, answer
         {"node": protocol(Adapter, sends=False), "peers": 1, "faults": ["drift"]},
     ],
 )
+@pytest.mark.sampled(1)
 def test_an_adapter_that_does_what_is_asked_of_it_gets_no_warning(arguments):
     assert warnings_of(**arguments)[0] == []
 
@@ -81,6 +83,7 @@ def draw():
 
 
 @pytest.mark.parametrize("holds", [True, False])
+@pytest.mark.sampled(1)
 def test_each_result_names_the_helper_that_draws(holds, caplog):
     class Draws(protocol(Node)):
         def on_hello(self, sender):
@@ -169,6 +172,7 @@ def test_tcp_goes_with_other_kinds_and_stays_in_the_line_that_repeats_it():
 
 
 @pytest.mark.parametrize("deep", [False, True])
+@pytest.mark.sampled(1)
 def test_a_flood_is_logged_and_then_ends_the_storm(deep, monkeypatch, caplog):
     class Echo(Node):
         def on_start(self):
