@@ -168,8 +168,8 @@ def test_a_task_of_an_earlier_execution_does_not_end_the_newer_cluster_of_its_ce
 
 def test_a_plot_rests_until_a_page_shows_it(front):
     front.run("""
-from unittest.mock import patch
-quick = patch("groupkit_widgets.bindings.live_plot._render", lambda draw, size: draw(None) or b"")
+from unittest.mock import Mock, patch
+quick = patch("groupkit_widgets.bindings.live_plot._render", lambda draw, size: draw(Mock()) or b"")
 quick.start()
 drawn, more = [], asyncio.Event()
 plot = LivePlot(group.when().committed(), lambda ax: drawn.append(int(group.committed())) or more.set())
