@@ -158,7 +158,9 @@ def main() -> None:
         for name in rounds[0][0]:
             pairs = [(other[name], this[name]) for other, this in rounds]
             medians = "".join(f"{median(figures):8.3f}" for figures in zip(*pairs))
-            print(f"{name:<50}{medians}   {' '.join(f'{this / other:.2f}' for other, this in pairs if other)}", flush=True)
+            print(
+                f"{name:<50}{medians}   {' '.join(f'{this / other:.2f}' for other, this in pairs if other)}", flush=True
+            )
 
 
 if __name__ == "__main__":
