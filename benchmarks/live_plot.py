@@ -26,7 +26,7 @@ from groupkit import Cluster, Counter
 from groupkit_widgets import Dashboard, LivePlot
 
 CASES: Final = ("alone", "beside a dashboard", "with an app on wall time")
-KILLS: Final = 8
+KILLS: Final = 4
 APP_SLEEP: Final = 0.05  # seconds
 
 
@@ -73,6 +73,8 @@ async def measure(case: str, seed: int) -> dict[str, float]:
     cluster.client(every=0.2)
     await cluster.clock.advance(5)
     statuses, pictures = [], []  # a picture is the time at which it was ready, and the status in it
+    calls: list[tuple[float, float]] = []  # the start and the end of each call of ``draw``
+    savings: list[float] = []  # the seconds from such an end to the picture
     steps: list[float] = []  # the times of the dashboard's frames, or of the app's steps
 
     async def app(group: Any) -> None:
@@ -82,13 +84,16 @@ async def measure(case: str, seed: int) -> dict[str, float]:
 
     def draw(ax: Any) -> None:
         statuses.append(cluster.status())
+        called = now()
         cluster.timeline.committed().plot(ax=ax)
+        calls.append((called, now()))
 
     dashboard = show_dashboard(cluster, steps) if "dashboard" in case else None
     if "app" in case:
         cluster.on_each_peer(app)
     plot = LivePlot(cluster, draw)
     plot.observe(lambda _: pictures.append((now(), statuses[-1])))
+    plot.observe(lambda _: savings.append(now() - calls[-1][1]))
     await asyncio.sleep(8)  # the first picture is slow, and so its pause is long
 
     began, virtual_began, failovers = now(), cluster.clock.now, []
@@ -114,6 +119,8 @@ async def measure(case: str, seed: int) -> dict[str, float]:
         "from a kill to its picture, s": mean(to_kill),
         "from an election to its picture, s": mean(to_leader),
         "from a kill to the picture of the new leader, s": mean(whole),
+        "draw(ax), which is the same in both, s": median(end - start for start, end in calls),
+        "from its end to the picture, s": median(savings),
         "virtual / wall time": virtual_seconds / seconds,
         "stalls": float(((events.kind == "stall") & (events.time > virtual_began)).sum()),
     }
@@ -140,7 +147,7 @@ def main() -> None:
     """Measure and print."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.live_plot", description="Measure a LivePlot.")
     parser.add_argument("folder", type=Path, help="a checkout of the release to compare with")
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--case", choices=CASES, help="only this case")
     parser.add_argument("--seed", type=int, help=argparse.SUPPRESS)  # for ``measure_in``
     given = parser.parse_args()
