@@ -16,6 +16,7 @@ import selectors
 import subprocess
 import sys
 import time
+import warnings
 from itertools import pairwise
 from pathlib import Path
 from statistics import mean, median
@@ -154,6 +155,7 @@ def main() -> None:
     if not (given.folder / "groupkit" / "__init__.py").exists():
         parser.error(f"{given.folder} is no checkout of groupkit: make one with git worktree add")
     if given.seed is not None:
+        warnings.filterwarnings("ignore", "an app awaits asyncio.sleep")
         loop = SimulatedLoop()
         with patch("time.monotonic", loop.time):  # the dashboard reads it
             print(json.dumps(loop.run_until_complete(measure(given.case, given.seed))))
