@@ -125,11 +125,11 @@ def test_a_step_that_an_invariant_has_failed_with_an_exception_leaves_no_memory(
 
 @pytest.mark.parametrize("store", [list, lambda votes: {"all": [[vote] for vote in votes]}])
 def test_a_list_in_the_order_of_a_set_is_searched_in_one_order_and_named(store):
-    assumed = "Collects stores a list in the order of a set, and nothing depends on that order"
+    assumed = "Collects stores a list in the order of a set, and only one order was tried"
     result = search(partial(Collects, store, False, False), invariants=[lambda nodes: len(nodes["a"].votes) < 3])
-    assert result and assumed in result.assumptions and assumed in str(result)
+    assert result and f"assumed: {assumed}" in str(result)
     assert not search(partial(Collects, store, False, False), invariants=[lambda nodes: not nodes["a"].value])
-    assert assumed not in search(partial(Collects, sorted, False, False)).assumptions
+    assert assumed not in str(search(partial(Collects, sorted, False, False)))
 
 
 @pytest.mark.parametrize("store", [tuple, "".join, lambda votes: list(votes)[:1], lambda votes: [*votes, *votes][1:]])

@@ -1,10 +1,10 @@
-"""The report of a failure says if its cause may lie outside the run."""
+"""The report of a failure says if its cause may lie outside the run. A cache that an invariant fills is none."""
 
 from itertools import count
 
 import pytest
 
-from groupkit import Node, storm, textbook
+from groupkit import Node, StateMachine, storm, textbook
 from groupkit.invariants import stateless
 
 FIRST_LEADERS = {}
@@ -25,6 +25,40 @@ def test_a_failure_that_does_not_come_again_is_named(failing_runs):
     result = storm(0, node=Flaky, peers=1, seconds=5, requests=digit, invariants=[])
     assert not result and not result.shrunk()
     assert ("warning: the failure did not come again" in str(result)) == (failing_runs < 10)
+
+
+USED = set()
+
+
+@pytest.mark.parametrize("remembers", [True, False])
+def test_a_global_that_handlers_have_changed_is_named(remembers):
+    class Numbers(Node):
+        def on_client_request(self, request, value):
+            assert remembers and value not in USED
+            USED.add(value)
+
+    USED.clear()
+    result = storm(0, node=Numbers, peers=1, requests=digit, invariants=[], shrink=False)
+    assert not result and ("note: the nodes have changed USED, which all" in result.note) == remembers
+
+
+class Ledger(StateMachine):
+    def __init__(self):
+        self.amounts, self.memo = [], None
+
+    def apply(self, amount, ctx):
+        self.amounts, self.memo = [*self.amounts, amount], None
+
+    def total(self):
+        self.memo = sum(self.amounts) if self.memo is None else self.memo
+        return self.memo
+
+
+def test_an_invariant_may_fill_the_memo_of_the_leader():
+    def solvent(nodes):
+        return all(node.machine.total() >= 0 for node in nodes if node.role == "leader")
+
+    assert storm(0, machine=Ledger, peers=3, seconds=2, commands=digit, invariants=[solvent], shrink=False)
 
 
 def in_a_global(nodes):
