@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from matplotlib import rcParams
 from matplotlib.axes import Axes
 from matplotlib.colors import to_rgba
 from matplotlib.text import Text
@@ -20,12 +21,11 @@ def literal(text: str) -> str:
 
 
 def theme_of(ax: Axes) -> Theme:
-    """Returns the theme that suits the background of ``ax``, or that of its figure if ``ax`` is transparent."""
-    red, green, blue, opacity = to_rgba(ax.get_facecolor())
-    if opacity < 0.5:
-        red, green, blue, _ = to_rgba(ax.figure.get_facecolor())
-    brightness = 0.2126 * red + 0.7152 * green + 0.0722 * blue
-    return theme(dark=brightness < 0.5)
+    """Returns the theme that suits the background of ``ax`` or of its figure; if both are transparent, the text."""
+    opaque = [colour for colour in (ax.get_facecolor(), ax.figure.get_facecolor()) if to_rgba(colour)[3] >= 0.5]
+    red, green, blue, _ = to_rgba(opaque[0] if opaque else rcParams["text.color"])
+    is_dark = 0.2126 * red + 0.7152 * green + 0.0722 * blue < 0.5
+    return theme(dark=is_dark if opaque else not is_dark)
 
 
 def quiet_axes(ax: Axes, points: float = 0.75) -> None:

@@ -81,7 +81,7 @@ class Rows:
 
 def _style(bar: Bar) -> Style:
     """Returns the colours of a bar. Only a leader with a majority has the full colour of its term."""
-    full, pale = colour_of_leader(bar.term), colour_of_term(bar.term)
+    full, pale = colour_of_leader(bar.colour or bar.term), colour_of_term(bar.term)
     return {
         LEADS: Style(full, 1.0, "paper"),
         MINORITY: Style(full, 0.35, "ink"),

@@ -278,17 +278,17 @@ def _arrow_text(message: Any, kind: str, family: str, explained: Sequence[str]) 
         return f"snapshot up to {message.payload.get('index')}"
     if family == "refusal":
         index = message.payload.get("index")  # all logs match at index 0, so a refusal with 0 is about the term
-        return f"no match at #{index}" if index else "later term"
+        return f"no match at [{index}]" if index else "later term"
     return _entries_text(message) if family == "entries" else ""
 
 
 def _entries_text(message: Any) -> str:
-    """Returns the indexes of the entries in an append, such as "#5–7". Of another message it returns their number."""
+    """Returns the indexes of the entries in an append, as "[5–7]" ("#" stops LaTeX); of others, their number."""
     count = carried(message)
     if "prev_index" not in message.payload or not count:
         return str(count or "")
     first = message.payload["prev_index"] + 1
-    return f"#{first}" if count == 1 else f"#{first}–{first + count - 1}"
+    return f"[{first}]" if count == 1 else f"[{first}–{first + count - 1}]"
 
 
 def _heartbeats(scene: Scene, explained: Sequence[str]) -> set[str]:

@@ -10,7 +10,8 @@ from groupkit import Cluster, ConsensusConfig, Counter, fork, run, textbook
 from groupkit.timeline.figure.headline import headline_of
 from tests.timeline.eventful_runs import QUICK
 
-KINDS = ("raft", "slow", "no client", "random", "nodes", "fork")
+KINDS = ("raft", "slow", "no client", "random", "nodes", "fork", "two harms")
+HARMS = ("outage", "stuck", "slowdown")
 PAUSE = 0.1  # of each client, between an answer and its next call
 PLACES = {"east": ["a", "b"], "west": ["c", "d"], "north": ["e"]}
 
@@ -35,6 +36,7 @@ class Ledger:
         self.is_node = "protocol" in cluster.timeline.meta
         self.latency = self.links["a", "b"].latency
         self.looks, self.stood, self.clients, self.live = [], {}, [], []
+        self.harms = []  # (kind, start, end) of each that ``two_harms`` has done
         self.look()
 
     def look(self):
@@ -80,6 +82,12 @@ class Ledger:
         self.end, self.timeline = self.cluster.clock.now, self.cluster.timeline.until(self.cluster.clock.now)
         self.answers = [call for call in self.cluster.history() if call.ret is not None]
         return self
+
+    def missed_seconds(self, start, end):
+        """Returns how long the healthy cluster would have needed for the answers that are missing in this time."""
+        calm_end = self.harms[0][1]
+        usual = sum(calm_end - 2 < call.ret <= calm_end for call in self.answers) / 2
+        return end - start - sum(start < call.ret <= end for call in self.answers) / usual
 
     def at(self, time):
         return self.looks[bisect_right(self.looks, time, key=lambda look: look.time) - 1]
@@ -130,6 +138,8 @@ def make_fault(cluster, kind, random):
 async def play(cluster, kind, seed):
     random, ledger = Random(f"{kind} {seed}"), Ledger(cluster)
     cluster.clock.pause()
+    if kind == "two harms":
+        return await two_harms(ledger, random, *list(permutations(HARMS, 2))[seed % 6])
     await ledger.wait(random.choice([0, 1.5]))
     for peer in [] if kind == "no client" else random.choice([[None], [cluster.leader() or "a"], [None, "b"]]):
         ledger.clients.append((cluster.client(every=PAUSE, peer=peer).name, cluster.clock.now))
@@ -140,6 +150,32 @@ async def play(cluster, kind, seed):
             await ledger.wait(2)
         return ledger.close()
     return await disturb(ledger, kind, random)
+
+
+async def two_harms(ledger, random, larger, smaller):
+    """Does two harms, one after the other. The ``smaller`` one may last longer, if it hits few of the clients."""
+    cluster = ledger.cluster
+    await ledger.wait(1.5)
+    home = next(name for name in ledger.names if name != cluster.leader())
+    for peer in [home, *[cluster.leader()] * random.choice([1, 3])]:
+        ledger.clients.append((cluster.client(every=PAUSE, peer=peer).name, cluster.clock.now))
+    await ledger.wait(2.5)
+    for harm, cost in random.sample([(larger, random.uniform(3, 4)), (smaller, random.uniform(1, 1.3))], 2):
+        start = cluster.clock.now
+        if harm == "outage":
+            cluster.freeze(*(name for name in ledger.names if name != cluster.leader()))
+            await ledger.wait(cost - 0.6)  # an election follows
+        elif harm == "stuck":
+            cluster.kill(home)
+            await ledger.wait(cost * len(ledger.clients))
+        else:
+            cluster.set_latency(0.11)
+            await ledger.wait(cost / 0.65)
+        if not ledger.harms or random.random() < 0.6:
+            cluster.recover()
+            await ledger.wait(2.5)
+        ledger.harms.append((harm, start, cluster.clock.now))
+    return ledger.close()
 
 
 async def disturb(ledger, kind, random):

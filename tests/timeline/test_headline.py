@@ -56,6 +56,8 @@ class Reader:
         self.outages = self.reaching(outages)
         self.over = [(first, last) for first, last in self.outages if last < math.inf]
         self.waits = self.reaching(ledger.waits())
+        calls = ledger.timeline.commands().query("outcome not in ('committed', 'answered', 'pending')")
+        self.failed = sum(start <= time <= end for time in calls.submitted + calls.waited)
 
     def reaching(self, periods):
         return [(first, last) for first, last in periods if first <= self.end and last >= self.start]
@@ -67,14 +69,16 @@ class Reader:
                 rf"(?:(?:A|a) client was (?:stuck|failing)|, one client) for (at least )?{TIME}(?: at a stretch)?",
                 self.waited,
             ),
-            (rf"(?:A|a) client has been (?:stuck|failing) since {TIME}( or earlier)?", self.waits_since),
+            (rf"(?:A|a) client has been (?:stuck|failing) for (at least )?{TIME} so far", self.waits_still),
+            (r"([\d,]+) calls? failed", lambda count: int(count) == self.failed),
+            (r"It happened during ([^.]*)", self.overlapped),
             (r"a client is still (?:stuck|failing)", lambda: any(last == math.inf for _, last in self.waits)),
             (r"The leader (\w) was one of (\d) peers that failed; a majority was left", self.failed_together),
-            (rf"(?:The cluster has been out of|No) service since {TIME}( or earlier)?", self.out_since),
+            (rf"(?:The cluster has been out of|No) service for (at least )?{TIME} so far", self.is_still_out),
             (rf"(An|\d+) earlier outages? lasted (at least )?{TIME}(?: in all)?", self.total),
             (rf"(\w+) outages, (at least )?{TIME} in all", self.total),
             (rf"(An|The) (?:outage of|cluster was out of service for) (at least )?{TIME}", self.total),
-            (rf"^(.*) stopped the cluster for {TIME}(?: in all)?", self.stopped),
+            (rf"(\w[^.]*) stopped the cluster for {TIME}(?: in all)?", self.stopped),
             (r"(It|The outage|The longest outage) began (when|at the start:|before this recording)([^.]*)", self.began),
             (r"Its peer (\w) ([^.]*)", self.peer_was),
             (r"A client (is|was) (?:stuck|failing): its peer (\w) ([^.]*)", self.waited_at),
@@ -94,18 +98,25 @@ class Reader:
             return self.known_from and any(last - first >= seconds - 0.05 for first, last in self.waits)
         return any(rounds_to(text, last - first) for first, last in self.waits)
 
-    def waits_since(self, text, or_earlier):
-        return any(last == math.inf and self.is_start(text, first, or_earlier) for first, last in self.waits)
+    def waits_still(self, at_least, text):
+        return any(last == math.inf and self.has_lasted(first, at_least, text) for first, last in self.waits)
 
-    def is_start(self, text, start, or_earlier):
-        return rounds_to(text, start) or (or_earlier and self.known_from and start < float(text.split()[0]))
+    def has_lasted(self, start, at_least, text):
+        if at_least:
+            seconds = float(text.split()[0]) / (1000 if "ms" in text else 1)
+            return self.known_from and self.ledger.end - start >= seconds - 0.05
+        return rounds_to(text, self.ledger.end - start)
+
+    def overlapped(self, faults):
+        waits = [(max(first, self.known_from), last - 1e-9) for first, last in self.waits]
+        return any(self.had(faults, self.ledger.between(*wait)) for wait in waits if wait[1] - wait[0] > 0.05)
 
     def is_idle(self, first, last):
         return not any(first < call.call and call.ret < last for call in self.ledger.answers)
 
-    def out_since(self, text, or_earlier):
+    def is_still_out(self, at_least, text):
         first, last = self.outages[-1]
-        return last == math.inf and self.is_start(text, first, or_earlier) and self.is_idle(first, last)
+        return last == math.inf and self.has_lasted(first, at_least, text) and self.is_idle(first, last)
 
     def total(self, count, at_least, text):
         count = int(count) if count.isdigit() else COUNTS.get(count, 1)
@@ -137,7 +148,7 @@ class Reader:
         return before.serving == {leader} <= failed and len(failed) == int(count) and is_majority_left
 
     def began(self, which, how, why):
-        is_open = self.outages[-1][1] == math.inf
+        is_open = which == "It"
         first, _ = (
             self.outages[-1] if is_open else max(self.over, key=lambda one: one[1] - max(one[0], self.known_from))
         )
@@ -190,21 +201,43 @@ class Reader:
         return all(bool(re.search(words, faults)) == is_there for words, is_there in kinds.items())
 
     def read_slowdown(self, headline):
-        (usual, slow), ledger = headline.rates, self.ledger
-        assert self.start <= usual.start < usual.end <= slow.start < slow.end <= self.end and not self.outages
-        before, during = (
-            (ledger.at(end).committed - ledger.at(start).committed) / (end - start) for start, end, _ in (usual, slow)
-        )
-        assert during <= before / 2
-        looks = ledger.between(slow.start, slow.end - 1e-9)
+        ledger, looks = self.ledger, self.ledger.between(headline.moment, self.end)
+        pattern, values = r"Calls slowed from (.*) to (\S+ m?s)(?: (?:during|with) (.*))?", []
+        if headline.rates:
+            (usual, slow), pattern = (
+                headline.rates,
+                r"Commits fell from (\S+) to (\S+) per second(?: (?:during|with) (.*))?",
+            )
+            assert self.start <= usual.start < usual.end <= slow.start < slow.end <= self.end
+            values = [
+                (ledger.at(end).committed - ledger.at(start).committed) / (end - start)
+                for start, end, _ in headline.rates
+            ]
+            assert values[1] < values[0] * 2 / 3
+            looks = ledger.between(slow.start, slow.end - 1e-9)
         for text in headline.texts[:-1]:
-            high, low, fault = re.fullmatch(
-                r"Commits fell from (\S+) to (\S+) per second(?: (?:during|with) (.*))?", text
-            ).groups()
-            assert rounds_to(high, before) and rounds_to(low, during), text
-            if fault and fault[0].isdigit():
-                for look in looks:
-                    assert fault.replace("the leader", "".join(look.leaders)) in look.settings, text
+            *numbers, faults = re.fullmatch(pattern, text).groups()
+            assert all(map(rounds_to, numbers, values)), text
+            for number in [] if values else numbers:  # a median of many is the time of a call, or between two
+                seconds = float(number.split()[0]) / (1000 if "ms" in number else 1)
+                assert any(abs(call.ret - call.call - seconds) < 0.2 * seconds for call in ledger.answers), text
+            assert not (faults and values) or self.had(faults, looks), text
+            for setting in re.findall(r"\d+ (?:% packet loss|ms latency)(?: at (?:the leader|\w))?", faults or ""):
+                assert any(setting.replace("the leader", "".join(look.leaders)) in look.settings for look in looks), (
+                    text
+                )
+
+    def stuck_seconds(self):
+        """Returns the seconds for which clients have had no success in long waits while the group worked, for each."""
+        seconds = 0.0
+        for first, last in self.waits:
+            first, last = max(first, self.start, self.first_served), min(last, self.end)
+            rest = last - first - self.out_seconds(first, last)
+            seconds += rest if rest > 1.1 * self.election else 0.0
+        return seconds / max(1, len(self.ledger.clients))
+
+    def out_seconds(self, start, end):
+        return sum(max(0.0, min(last, end) - max(first, start)) for first, last in self.outages)
 
     def read_ending(self, text):
         look = self.ledger.at(self.end)
@@ -230,14 +263,24 @@ def check(ledger, kind, timeline, start, end):
     reader.read(headline.cause)
     reader.read_ending(headline.ending)
     assert headline.protocol == f"Raft, {len(ledger.names)} peers"
-    assert (headline.kind == "outage") == bool(reader.outages)
+    out = reader.out_seconds(start, end)
+    assert bool(re.search(r"calls? failed\.", headline.cause)) == bool(reader.failed)
+    if headline.kind == "outage":  # the largest harm
+        assert reader.outages and out >= 0.9 * reader.stuck_seconds()
+    elif reader.outages:
+        assert headline.kind != "none" and re.search(
+            "stopped the|out of service|outages", headline.texts[0] + headline.cause
+        )
+        if headline.kind == "stuck":
+            waited = sum(min(last, end) - max(first, start) for first, last in reader.waits if last - first > 0.1)
+            assert waited / len(ledger.clients) >= 1.5 * out
     if headline.kind == "outage" and not headline.lasts and not timeline.start and kind != "slow":
         back = ledger.outages()[-1][1]  # a wait that goes on after the last outage is said
         if any(
             last == math.inf and max(first + reader.election, back + reader.election / 2) < ledger.end
             for first, last in reader.waits
         ):
-            assert "since" in headline.texts[0]
+            assert "so far" in headline.texts[0]
     if headline.kind == "none":  # no long wait is kept quiet
         first_calm = max(reader.first_served, timeline.start, *(last for _, last in ledger.outages() if last < start))
         assert all(min(last, ledger.end) - max(first, first_calm) < 3 * reader.election for first, last in reader.waits)
@@ -253,6 +296,19 @@ def test_each_claim_about_a_run_or_a_window_is_in_the_ledger(kind, seed):
     check(ledger, kind, ledger.timeline, 0, ledger.end)
     for _ in range(6):
         check(ledger, kind, ledger.timeline, *sorted(random.uniform(0, ledger.end) for _ in range(2)))
+
+
+@pytest.mark.parametrize(
+    "seed", [seed if seed == 4 else pytest.param(seed, marks=pytest.mark.long) for seed in range(36)]
+)
+def test_the_headline_names_the_harm_that_cost_the_most_answers(seed):
+    ledger = ledger_of("two harms", seed)
+    (less, _), (more, kind) = sorted((ledger.missed_seconds(start, end), kind) for kind, start, end in ledger.harms)
+    assert more > 1.2 * less, "the harms are of different sizes"
+    assert headline_of(ledger.timeline).kind == kind
+    for kind, start, end in ledger.harms:
+        if kind != "slowdown":  # that needs the calm time before it
+            assert headline_of(ledger.timeline, start, end).kind == kind
 
 
 @RUNS
@@ -330,7 +386,7 @@ async def test_a_leader_that_goes_on_without_a_majority_has_not_stopped():
         await cluster.clock.advance(2)
         cluster.kill(*others(cluster, cluster.leader()))
         await cluster.clock.advance(2)
-        assert headline_of(cluster.timeline).texts[0].startswith("No leader has had a majority since")
+        assert headline_of(cluster.timeline).texts[0].startswith("No leader has had a majority for 2 s so far")
 
 
 @virtual

@@ -23,6 +23,7 @@ class Present:
         run = Recording(recorder)
         self.state = RunState(run.peers, Latencies.of_run(run.meta))
         self.committed = {peer: Steps([run.start], [0]) for peer in run.peers}
+        self.kept = {peer: Steps([run.start], [0]) for peer in run.peers}  # ``reached``, while that is higher
         self.group = Steps([run.start], [0])
         self.branches = Branches(self.group)
         self._left: set[str] = set()
@@ -40,6 +41,8 @@ class Present:
             time, _, peer, role, term, leader = row
             if peer in self.committed and shown_role(peer, role, leader) == "leader":
                 self._elected.append((time, term or 0, peer))
+        if own := self.state.peers.get(row[PEER]):
+            self.kept[row[PEER]].put(row[TIME], int(own.reached) if own.reached > own.committed else 0)
         if row[KIND] in INDEX_KINDS:
             time, peer = row[TIME], row[PEER]
             if peer in self.committed:

@@ -217,7 +217,9 @@ class Unavailability:
         if is_silence:
             return causes.of_silence(leader, lasting)
         if self.fatal_faults:
-            return causes.of_fatal_faults(leader, tuple(self.fatal_faults), lasting, self._has_majority())
+            killed = {fault.peer for fault in self.fatal_faults if fault.verb == "kill"}  # they may run again already
+            is_left = all(2 * len(killed.intersection(voters)) < len(voters) for voters in leader.voter_sets)
+            return causes.of_fatal_faults(leader, tuple(self.fatal_faults), lasting, is_left and self._has_majority())
         return causes.of_protocol(leader, self._moment, self._election, lasting)
 
     def _may_be_first_election(self, time: float) -> bool:
