@@ -71,7 +71,7 @@ class Reader:
             ),
             (rf"(?:A|a) client has been (?:stuck|failing) for (at least )?{TIME} so far", self.waits_still),
             (r"([\d,]+) calls? failed", lambda count: int(count) == self.failed),
-            (r"It happened during ([^.]*)", self.overlapped),
+            (r"It coincided with ([^.]*)", self.overlapped),
             (r"a client is still (?:stuck|failing)", lambda: any(last == math.inf for _, last in self.waits)),
             (r"The leader (\w) was one of (\d) peers that failed; a majority was left", self.failed_together),
             (rf"(?:The cluster has been out of|No) service for (at least )?{TIME} so far", self.is_still_out),
@@ -274,7 +274,7 @@ def check(ledger, kind, timeline, start, end):
         if headline.kind == "stuck":
             waited = sum(min(last, end) - max(first, start) for first, last in reader.waits if last - first > 0.1)
             assert waited / len(ledger.clients) >= 1.5 * out
-    if headline.kind == "outage" and not headline.lasts and not timeline.start and kind != "slow":
+    if headline.kind == "outage" and not headline.lasts and not timeline.start and not ledger.looks[-1].settings:
         back = ledger.outages()[-1][1]  # a wait that goes on after the last outage is said
         if any(
             last == math.inf and max(first + reader.election, back + reader.election / 2) < ledger.end

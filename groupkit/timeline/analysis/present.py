@@ -41,7 +41,7 @@ class Present:
             time, _, peer, role, term, leader = row
             if peer in self.committed and shown_role(peer, role, leader) == "leader":
                 self._elected.append((time, term or 0, peer))
-        if own := self.state.peers.get(row[PEER]):
+        if row[KIND] in ("state", "committed", "log", "reached") and (own := self.state.peers.get(row[PEER])):
             self.kept[row[PEER]].put(row[TIME], int(own.reached) if own.reached > own.committed else 0)
         if row[KIND] in INDEX_KINDS:
             time, peer = row[TIME], row[PEER]
