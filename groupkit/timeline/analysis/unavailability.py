@@ -217,8 +217,9 @@ class Unavailability:
         if is_silence:
             return causes.of_silence(leader, lasting)
         if self.fatal_faults:
-            killed = {fault.peer for fault in self.fatal_faults if fault.verb == "kill"}  # they may run again already
-            is_left = all(2 * len(killed.intersection(voters)) < len(voters) for voters in leader.voter_sets)
+            # Peers that were killed and restarted at this moment have a majority again, and yet have taken it away.
+            cycled = {fault.peer for fault in self.fatal_faults if fault.verb == "kill" and not fault.open}
+            is_left = not any(2 * len(cycled.intersection(voters)) >= len(voters) for voters in leader.voter_sets)
             return causes.of_fatal_faults(leader, tuple(self.fatal_faults), lasting, is_left and self._has_majority())
         return causes.of_protocol(leader, self._moment, self._election, lasting)
 

@@ -1,0 +1,314 @@
+"""What heads the figure: safety first, then the largest cost. The answers come from the live cluster."""
+
+import re
+from random import Random
+
+import pytest
+
+from groupkit import Cluster, ConsensusConfig, Counter, Node, NodeFailed, textbook
+from groupkit.timeline.figure import findings
+from groupkit.timeline.figure.headline import SAFE, headline_of
+from tests.helpers import others, virtual
+from tests.timeline.eventful_runs import QUICK, cluster_of, disturb
+
+
+def seeds(count, main=(0,)):
+    return pytest.mark.parametrize(
+        "seed", [seed if seed in main else pytest.param(seed, marks=pytest.mark.long) for seed in range(count)]
+    )
+
+
+def quick(peers=3, seed=1, **options):
+    return Cluster(peers, machine=Counter, config=ConsensusConfig(**QUICK), seed=seed, **options)
+
+
+class VotesForAnyLog(textbook.Raft):
+    def grants_vote(self, candidate, term, last_index, last_term):
+        return term == self.term and self.vote in (None, candidate)
+
+
+class Replica(Node):
+    """A backup takes over when it has not heard of a primary for a second. Of two that meet, the later name yields."""
+
+    def __init__(self):
+        self.role = "primary" if self.id == self.peers[0] else "backup"
+
+    def on_start(self):
+        self.beat() if self.role == "primary" else self.wait()
+
+    def wait(self):
+        self.after(1.0 + self.peers.index(self.id) / 4, self.beat)
+
+    def beat(self):
+        self.role = "primary"
+        self.broadcast("alive")
+        self.after(0.125, self.beat)
+
+    def on_alive(self, sender):
+        if self.role == "backup" or sender < self.id:
+            self.role = "backup"
+            self.wait()
+
+
+@seeds(20, main=(2, 4))
+@virtual
+async def test_a_leader_lacks_the_acknowledged_writes_that_are_not_in_its_log(seed):
+    random = Random(seed)
+    async with Cluster(3, node=VotesForAnyLog, seed=seed) as cluster:
+        leader, written = await cluster.when().leader_elected(), range(1, random.randint(3, 7))
+        behind = random.choice(written)
+        for value in written:
+            if value == behind:
+                cluster.isolate(others(cluster, leader)[0])
+            await cluster[leader].request(value)
+        cluster.kill(leader)
+        cluster.heal()
+        await cluster.clock.advance(2)
+        missing = set(written) - {value for _, value in cluster[cluster.leader()].node.log}
+        headline = headline_of(cluster.timeline)
+        assert (headline.safe == SAFE) == (not missing)
+        if missing:
+            assert re.fullmatch(
+                f"The leader {cluster.leader()} lacks {len(missing)} acknowledged writes?", headline.texts[0]
+            )
+            assert f"from index {min(missing)} on" in headline.cause
+
+
+@seeds(18, main=(2,))
+@virtual
+async def test_correct_raft_never_lacks_a_write_or_has_two_leaders_also_with_snapshots(seed):
+    kind, random = ("members", "nodes")[seed % 2], Random(seed)
+    async with cluster_of(kind, seed) as cluster:
+        cluster.client(every=0.05)
+        for step in range(80):
+            if step % 8 == 7:
+                disturb(cluster, kind, random)
+            await cluster.clock.advance(0.125)
+            headline = headline_of(cluster.timeline)
+            assert not headline.red and "lacks" not in headline.cause
+
+
+@seeds(12, main=(0, 1))
+@virtual
+async def test_primaries_are_a_split_brain_for_as_long_as_they_overlap(seed):
+    random, looks = Random(seed), []
+    async with Cluster(2 + seed % 3, node=Replica, seed=seed) as cluster:
+        await cluster.clock.advance(1)
+        cluster.partition(*({peer.id} for peer in cluster)) if seed % 2 else cluster.isolate("a")
+        for step in range(random.randint(100, 130)):
+            if step == 110:
+                cluster.heal()
+            await cluster.clock.advance(0.05)
+            looks.append({peer.id for peer in cluster if peer.node.role == "primary"})
+        text = headline_of(cluster.timeline).texts[0]
+    names, seconds = re.fullmatch(r"Split brain: (.*) (?:were|have) .*primary for (\S+) s(?: so far)?", text).groups()
+    named = set(re.findall(r"\b[a-d]\b", names))
+    assert named == max(looks, key=len) and text.endswith("so far") == (named <= looks[-1])
+    assert float(seconds) == pytest.approx(0.05 * sum(named <= look for look in looks), abs=0.11)
+
+
+@virtual
+async def test_a_primary_that_yields_as_soon_as_it_can_is_no_second_one():
+    async with Cluster(2, node=Replica, seed=1) as cluster:
+        cluster.kill("a")
+        await cluster.clock.advance(3)
+        cluster.restart("a")
+        await cluster.clock.advance(1)
+        assert headline_of(cluster.timeline).kind == "none"
+
+
+@virtual
+async def test_two_leaders_under_bonded_quorum_are_a_split_brain_without_any_write():
+    async with quick(4, quorum="bonded") as cluster:
+        await cluster.clock.advance(2)
+        cluster.partition({"a", "b"})
+        await cluster.clock.advance(4)
+        cluster.heal()
+        await cluster.clock.advance(2)
+        headline = headline_of(cluster.timeline)
+    assert re.fullmatch(r"Split brain: [ab] and [cd] were both leader for [23](\.\d)? s", headline.texts[0])
+    assert headline.cause.startswith("It coincided with a network split.")
+
+
+@seeds(6)
+@virtual
+async def test_a_slowdown_names_all_faults_that_overlap_it_and_is_not_stretched_by_a_harmless_one(seed):
+    async with quick(5, seed) as cluster:
+        cluster.client(every=0.05)
+        await cluster.clock.advance(3)
+        cluster.kill(others(cluster, cluster.leader())[-1])
+        await cluster.clock.advance(1)
+        cluster.set_latency(0.1)
+        await cluster.clock.advance(4)
+        headline = headline_of(cluster.timeline)
+    assert headline.texts[0].endswith("per second during a crash and 100 ms latency")
+    assert headline.rates[1].start == pytest.approx(4)
+
+
+@virtual
+async def test_calls_that_are_only_slower_are_a_finding_if_nothing_else_is():
+    async with quick() as cluster:
+        cluster.client(rate=10)
+        await cluster.clock.advance(3)
+        cluster.set_latency(0.08)
+        await cluster.clock.advance(3)
+        calls, text = cluster.timeline.commands(), headline_of(cluster.timeline).texts[0]
+        medians = [1000 * calls[part].waited.median() for part in (calls.submitted < 3, calls.submitted > 3)]
+        said = re.fullmatch(r"Calls slowed from (\d+) ms to (\d+) ms during 80 ms latency", text).groups()
+        assert list(map(int, said)) == pytest.approx(medians, rel=0.15)
+        cluster.recover()
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(2)
+        assert headline_of(cluster.timeline).kind == "outage"
+
+
+@virtual
+async def test_a_failure_after_a_clean_transfer_is_not_charged_to_it():
+    async with Cluster(3, machine=Counter, seed=3) as cluster:
+        await cluster.clock.advance(3)
+        home, target = others(cluster, cluster.leader())
+        cluster.client(rate=50, peer=home)
+        await cluster.clock.advance(1)
+        await cluster[cluster.leader()].group.transfer_leadership(target)
+        await cluster.clock.advance(1)
+        cluster.kill(home)
+        cluster.restart(home)
+        await cluster.clock.advance(1)
+        headline, outcomes = headline_of(cluster.timeline), cluster.timeline.commands().outcome
+    assert headline.texts[0].startswith("No outage, but a client was")
+    assert (
+        f"{sum(~outcomes.isin(['committed', 'pending']))} calls failed. No write failed in 1 planned" in headline.cause
+    )
+
+
+@virtual
+async def test_an_open_outage_heads_the_figure_once_it_is_longer_than_the_earlier_ones():
+    async with quick() as cluster:
+        await cluster.clock.advance(2)
+        for seconds in 2, 0.5:
+            cluster.recover()
+            await cluster.clock.advance(2)
+            cluster.kill(*others(cluster, cluster.leader()))
+            await cluster.clock.advance(seconds)
+        headline = headline_of(cluster.timeline)
+        assert "stopped the cluster for 2" in headline.texts[0]
+        assert headline.cause == "The cluster has been out of service for 500 ms so far."
+        assert "for under 1 s so far" in headline_of(cluster.timeline, is_live=True).cause
+        await cluster.clock.advance(18.25)
+        assert headline_of(cluster.timeline).texts[0] == "The cluster has been out of service for 18.8 s so far"
+        assert headline_of(cluster.timeline, is_live=True).texts[0].endswith("for 18 s so far")
+
+
+@virtual
+async def test_a_window_has_its_own_times_and_nothing_that_only_touches_it():
+    async with quick() as cluster:
+        await cluster.clock.advance(13)
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(2)
+    assert headline_of(cluster.timeline, 12.1, 12.4).texts == ["No outage from 12.10 s to 12.40 s"]
+    assert headline_of(cluster.timeline, 11.5, 13).texts == ["No outage from 11.5 s to 13.0 s"]
+    assert headline_of(cluster.timeline, cluster.timeline.outages().end[0], 15).kind == "none"
+
+
+@pytest.mark.parametrize(("peers", "killed"), [(3, 3), (3, 2), (5, 3), (5, 1)])
+@virtual
+async def test_a_power_cycle_is_a_leader_crash_only_if_a_majority_stayed_up(peers, killed):
+    async with quick(peers) as cluster:
+        await cluster.clock.advance(2)
+        names = [cluster.leader(), *others(cluster, cluster.leader())][:killed]
+        cluster.kill(*names)
+        cluster.restart(*names)
+        await cluster.clock.advance(2)
+    culprit, _ = headline_of(cluster.timeline).texts[0].split(" stopped")
+    assert set(re.findall(r"\b[a-e]\b", culprit)) == (set(names) if killed > 1 else set())
+
+
+@virtual
+async def test_the_wait_of_a_client_of_a_users_raft_is_named_and_its_first_search_is_not():
+    async with Cluster(3, node=textbook.Raft, seed=1) as cluster:
+        await cluster.clock.advance(1)
+        cluster.client(every=0.1)
+        await cluster.clock.advance(1)
+        assert headline_of(cluster.timeline).kind == "none"
+        cluster.isolate(cluster.leader())
+        await cluster.clock.advance(2)
+    longest = cluster.timeline.outages(clients=True).duration.max()
+    assert headline_of(cluster.timeline).texts[0].endswith(f", one client for {longest:.1f} s")
+
+
+@virtual
+async def test_a_peer_that_was_removed_and_switched_off_is_not_counted():
+    async with quick(4) as cluster:
+        await cluster.clock.advance(2)
+        removed = others(cluster, cluster.leader())[0]
+        await cluster[cluster.leader()].group.remove_voter(removed)
+        cluster.kill(removed)
+        await cluster.clock.advance(1)
+        headline = headline_of(cluster.timeline)
+    assert headline.protocol == "Raft, 3 peers" and headline.ending.endswith("all are up")
+
+
+class Raises(textbook.Raft):
+    def on_client_request(self, request, command):
+        raise KeyError(command)
+
+
+@virtual
+async def test_a_peer_that_an_exception_has_stopped_says_so():
+    with pytest.raises(NodeFailed):
+        async with Cluster(3, node=Raises, seed=1) as cluster:
+            leader = await cluster.when().leader_elected()
+            await cluster[leader].request("x")
+    assert (
+        f"Peer {leader} stopped by itself: on_client_request raised KeyError"
+        in headline_of(cluster.timeline).cause
+    )
+
+
+class Successor(Node):
+    """The peers lead in the order of their names, without any vote."""
+
+    def __init__(self):
+        self.leader = None
+
+    def on_start(self):
+        self.after(0.5 * (1 + self.peers.index(self.id)), self.lead)
+
+    def lead(self):
+        self.leader = self.id
+        self.broadcast("leads")
+        self.after(0.1, self.lead)
+
+    def on_leads(self, sender):
+        self.leader = sender
+        self.on_start()
+
+
+@virtual
+async def test_an_election_without_votes_has_no_word_of_a_majority_after_a_crash_of_its_leader():
+    async with Cluster(3, node=Successor, seed=1) as cluster:
+        await cluster.clock.advance(1)
+        cluster.kill("a")
+        await cluster.clock.advance(0.5)
+        assert headline_of(cluster.timeline).texts == ["No leader has worked for 500 ms so far"]
+        await cluster.clock.advance(1)
+        assert headline_of(cluster.timeline).texts[0].startswith("No leader worked for")
+
+
+@virtual
+async def test_a_live_update_reads_nothing_old_whatever_the_finding(monkeypatch):
+    async with quick() as cluster:
+        cluster.client(every=0.1)
+        await cluster.clock.advance(3)
+        cluster.set_latency(0.1)
+        for _ in range(5):
+            cluster.kill(leader := cluster.leader() or "a")
+            cluster.restart(leader)
+            await cluster.clock.advance(3)
+        before, starts = headline_of(cluster.timeline), []
+        for name in "outages_since", "client_outages_since", "bars_between":
+            real = getattr(findings, name)
+            monkeypatch.setattr(
+                findings, name, lambda run, start, *more, real=real: starts.append(start) or real(run, start, *more)
+            )
+        assert headline_of(cluster.timeline) == before and min(starts) >= cluster.clock.now - 1.001
