@@ -26,7 +26,7 @@ def test_the_lane_holds_the_group_and_each_fall(seed):
     group = Steps(list(range(30)), [max(line.at(time) for line in peers.values()) for time in range(30)])
     for _ in range(30):
         start, end = sorted(random.sample(range(30), 2))
-        low, high = index_range(Commits(group, peers, [], falls), start, end)
+        low, high = index_range(Commits(group, peers, {}, falls), start, end)
         shown = group.values[start : end + 1]
         shown += [index for time, _, *indexes, _ in falls if start <= time <= end for index in indexes]
         assert low < min(shown) and max(shown) < high
@@ -35,7 +35,7 @@ def test_the_lane_holds_the_group_and_each_fall(seed):
 @pytest.mark.parametrize("before, after", [(100, 0), (80, 30), (50, 40), (50, 49)])
 def test_the_arrow_of_a_fall_ends_at_the_new_index_unless_it_would_be_too_short_to_see(before, after):
     line = Steps([0.0, 5.0], [before, after])
-    commits = Commits(line, {"a": line}, [], [Fall(5.0, "a", before, after)])
+    commits = Commits(line, {"a": line}, {"a": Steps([0.0], [0])}, [Fall(5.0, "a", before, after)])
     layout = Layout(Content(None, commits, [], 10), Scale(0, 10, 0, 100), 100, lambda text, size: len(text) * size)
     (head,) = (one for one in layout.commits(Scale(0, 100, 100, 0)) if isinstance(one, Area) and one.colour == "red")
     assert head.points[-1] == pytest.approx((50, 100 - min(after, before - 7)), abs=1.01)

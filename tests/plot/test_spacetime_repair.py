@@ -30,7 +30,7 @@ def repair():
 def test_each_refusal_and_each_retry_has_its_indexes(repair):
     timeline, healed = repair
     ax = plot.spacetime(timeline, start=healed, end=healed + 0.12)
-    labels = sorted((text for text in ax.texts if "#" in text.get_text()), key=lambda text: text.xy[0])
+    labels = sorted((text for text in ax.texts if "[" in text.get_text()), key=lambda text: text.xy[0])
     in_order = list(dict.fromkeys(text.get_text() for text in labels))
     assert in_order == ["no match at [5]", "[4–5]", "no match at [3]", "[2–5]"]
 

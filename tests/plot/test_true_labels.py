@@ -167,12 +167,16 @@ def test_a_leader_is_pale_while_the_running_cluster_gives_it_no_majority(seed):
     timeline, styles = generated(seed)
     pale = 0
     for drawing in drawings(seed):
-        bars = drawing.areas("leader")
+        bars, met = drawing.areas("leader"), set()
         for style in styles:
+            own = [colour for colour, _ in style.leaders]  # of their terms. One that has met a rival's may differ
+            met = set(own) if len(set(own)) < len(own) or met.intersection(own) else set()
             x = drawing.time.pixel(style.time) - 1e-6
             if 2 < x < WIDTH - 2 and all(abs(x - edge) > 2 for left, right, _ in bars for edge in (left, right)):
                 shown = sorted((area.colour, area.opacity == 1) for left, right, area in bars if left < x < right)
-                assert shown == style.leaders, style.time
+                assert met or shown == style.leaders, style.time
+                assert sorted(strong for _, strong in shown) == sorted(strong for _, strong in style.leaders)
+                assert len({colour for colour, _ in shown}) == len(own), style.time
                 pale += not all(strong for _, strong in shown)
     assert pale
     committed = timeline.committed(corners=False)

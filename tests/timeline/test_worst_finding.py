@@ -259,10 +259,7 @@ async def test_a_peer_that_an_exception_has_stopped_says_so():
         async with Cluster(3, node=Raises, seed=1) as cluster:
             leader = await cluster.when().leader_elected()
             await cluster[leader].request("x")
-    assert (
-        f"Peer {leader} stopped by itself: on_client_request raised KeyError"
-        in headline_of(cluster.timeline).cause
-    )
+    assert f"Peer {leader} stopped by itself: on_client_request raised KeyError" in headline_of(cluster.timeline).cause
 
 
 class Successor(Node):

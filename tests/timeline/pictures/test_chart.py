@@ -82,10 +82,12 @@ def test_a_short_transfer_has_a_band_only_if_a_write_failed(loses_a_write):
             await cluster.clock.advance(3)
             target = min(set(cluster.timeline.peers) - {cluster.leader()})
             moved = group.transfer_leadership(target)
-            await cluster.when().leader_changed()
-            await moved
+            while cluster.leader():
+                await cluster.clock.advance(0.001)
+            await cluster.clock.advance(0.001)
             write = group.execute(Counter.Increment(1), timeout=0.0001 if loses_a_write else None)
             await asyncio.gather(write, return_exceptions=True)
+            await moved
             await cluster.clock.advance(5)
             return target, cluster.timeline
 
