@@ -74,7 +74,7 @@ async def test_a_leader_lacks_the_acknowledged_writes_that_are_not_in_its_log(se
             assert f"from index {min(missing)} on" in headline.cause
 
 
-@seeds(18, main=(2,))
+@seeds(18, main=())
 @virtual
 async def test_correct_raft_never_lacks_a_write_or_has_two_leaders_also_with_snapshots(seed):
     kind, random = ("members", "nodes")[seed % 2], Random(seed)
