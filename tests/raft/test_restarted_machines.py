@@ -174,5 +174,7 @@ def test_machines_equal_names_the_attribute_both_values_and_the_query(items, sai
             return cluster.violations
 
     (violation,) = run(main)
-    assert all(part in violation.text for part in [*said, "A query may have changed it"]), violation.text
+    assert all(part in violation.text for part in [*said, "A query or an invariant may have changed it"]), (
+        violation.text
+    )
     assert Timeline.load(tmp_path / "run").violations[0].text == violation.text

@@ -1,10 +1,10 @@
-"""The report of a failure says if its cause may lie outside the run. A cache that an invariant fills is none."""
+"""The report of a failure says if its cause may lie outside the run."""
 
 from itertools import count
 
 import pytest
 
-from groupkit import Node, StateMachine, storm, textbook
+from groupkit import Node, storm, textbook
 from groupkit.invariants import stateless
 
 FIRST_LEADERS = {}
@@ -40,25 +40,6 @@ def test_a_global_that_handlers_have_changed_is_named(remembers):
     USED.clear()
     result = storm(0, node=Numbers, peers=1, requests=digit, invariants=[], shrink=False)
     assert not result and ("note: the nodes have changed USED, which all" in result.note) == remembers
-
-
-class Ledger(StateMachine):
-    def __init__(self):
-        self.amounts, self.memo = [], None
-
-    def apply(self, amount, ctx):
-        self.amounts, self.memo = [*self.amounts, amount], None
-
-    def total(self):
-        self.memo = sum(self.amounts) if self.memo is None else self.memo
-        return self.memo
-
-
-def test_an_invariant_may_fill_the_memo_of_the_leader():
-    def solvent(nodes):
-        return all(node.machine.total() >= 0 for node in nodes if node.role == "leader")
-
-    assert storm(0, machine=Ledger, peers=3, seconds=2, commands=digit, invariants=[solvent], shrink=False)
 
 
 def in_a_global(nodes):
