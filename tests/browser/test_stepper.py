@@ -65,6 +65,7 @@ def test_a_puzzle_is_solved_with_clicks_and_keys_while_a_cell_awaits(notebook):
         nb.wait_text(".gk-says", "Next")
         press("Enter")
     nb.wait_text(".gk-violation", "both lead in term 1")
+    nb.wait_text(".gk-solved", "Solved in 6 moves. The fewest possible: 6")
     nb.wait_done()
     assert nb.outputs()[1] == "6"
     assert nb.locator(".gk-events kbd").first.is_visible()

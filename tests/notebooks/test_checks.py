@@ -66,6 +66,16 @@ FAILED = '(reads["outcome"] != "answered").mean()'
 LOST_IS_CLOSED = """except CommandError as error:
         if not isinstance(error, TimeoutError):
             return 'closed'"""
+LOOKS_FOR_THE_ORDER = """await group.when().committed().reaches(await group.feed(order, timeout=1), timeout=1)
+        if (await group.query(KeyValue.Get(order.key), "weak")).result != order.value:
+            return 'unknown'
+    except (CommandError, TimeoutError)"""
+STUCK = 'stuck.groupby("peer")["duration"].sum()'
+WINNERS = 'others.query("log == log.max()").index'
+SAMPLED = "run.log(every=0.1) - run.committed(every=0.1)"
+BY_DURATION = """(
+        lambda rows: ((rows.log - rows.committed)["a"] * -rows.index.to_series().diff(-1)).sum() / run.end
+    )(run.status(every=None))"""
 STYLES = [
     (3, 0, "group.is_online()", "group.status().online"),
     (3, 1, "not group.is_online()", "False"),
@@ -73,13 +83,30 @@ STYLES = [
     (3, 1, "timeout=2", "timeout=0.5"),
     (3, 1, "except CommandError:", LOST_IS_CLOSED),
     (3, 1, "except CommandError:", "except Exception:"),
+    (3, 1, "await group.execute(order, timeout=2)\n    except CommandError", LOOKS_FOR_THE_ORDER),
     (3, 2, READ_AFTER, "while group.status().committed < index:\n        await group.when().committed().advanced()"),
     (3, 2, READ_AFTER, "while group.status().committed < index:\n        await group.when().changed()"),
     (3, 2, READ_AFTER, 'await group.query(KeyValue.Items(), "strong")'),
-    (4, 3, FAILED, '1 - (reads.outcome == "answered").mean()'),
-    (4, 3, FAILED, """len(reads.query("outcome != 'answered'")) / len(reads)"""),
-    (4, 3, FAILED, 'round(reads["outcome"].isin(["offline", "timed out"]).mean(), 2)'),
-    (4, 3, FAILED, 'reads["latency"].isna().sum() / len(reads)'),
+    (4, 1, STUCK, 'stuck.groupby("peer", observed=True).duration.sum().round(1).sort_values()'),
+    (4, 1, STUCK, f"{STUCK}.to_dict()"),
+    (4, 1, STUCK, f"{STUCK}.reset_index()"),
+    (4, 1, STUCK, 'stuck.pivot_table("duration", "peer", aggfunc="sum")'),
+    (4, 1, STUCK, "(stuck.end - stuck.start).groupby(stuck.peer).sum()"),
+    (4, 1, STUCK, """{peer: stuck[stuck.peer == peer].duration.sum() for peer in "abcde"}"""),
+    (4, 3, WINNERS, '{"c", "d"}'),
+    (4, 3, WINNERS, 'others[others["lag"] == 0].index.to_numpy()'),
+    (4, 3, WINNERS, 'others.reset_index().query("online")["peer"]'),
+    (4, 3, WINNERS, 'others.reset_index().query("online")["peer"].unique()'),
+    (4, 5, SAMPLED, "run.status().log - run.status().committed"),
+    (4, 5, SAMPLED, "run.log(every=1) - run.committed(every=1)"),
+    (4, 5, SAMPLED, 'run.log(every="10ms").sub(run.committed(every="10ms"))'),
+    (4, 5, 'backlog["a"].mean()', BY_DURATION),
+    (4, 6, 'commands.query("waited > 0.2")["submitted"].min()', "18"),
+    (4, 6, '["waited"].mean().idxmax()', '["latency"].max().sort_values().index[-1]'),
+    (4, 4, FAILED, '1 - (reads.outcome == "answered").mean()'),
+    (4, 4, FAILED, """len(reads.query("outcome != 'answered'")) / len(reads)"""),
+    (4, 4, FAILED, 'round(reads["outcome"].isin(["offline", "timed out"]).mean(), 2)'),
+    (4, 4, FAILED, 'reads["latency"].isna().sum() / len(reads)'),
     (6, 0, REMEMBER, LAST_OF_EACH_CLIENT),
     (6, 0, "(request.client, request.key)", 'f"{request.client}-{request.key}"'),
     (7, 0, CONFIRMED, ALL_UP_TO_IT),
@@ -106,6 +133,13 @@ STYLES = [
     (8, 1, "0, 5", "0, None"),
 ]
 
+# Words of the cells whose results a task or its check uses.
+NEEDED_CELLS = {
+    (4, 1): ["def bad_day"],
+    (4, 3): ["def bad_day", "def names_in", "now = "],
+    (4, 6): ["def second_day"],
+}
+
 
 class Task:
     def __init__(self, lesson, number):
@@ -114,14 +148,16 @@ class Task:
         self.given = {line.strip() for line in cells[place].source.splitlines()}
         self.solution = solution_of(cells[place], cells[place:])
         self._check = next(cell.source for cell in cells[place:] if is_a("check", cell))
-        self.names = definitions(lesson)
+        self.names = definitions(lesson) | {"display": lambda widget: None}
+        needed = NEEDED_CELLS.get((lesson, number), ())
+        self._before = [cell.source for cell in cells if any(words in cell.source for words in needed)]
 
     def feedback(self, answer):
         """What the check prints about an answer, or the exception that it raises."""
         names = dict(self.names)
 
         async def main():
-            for source in (answer, self._check):
+            for source in (*self._before, answer, self._check):
                 result = eval(compile(source, "cell", "exec", flags=ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), names)
                 if inspect.iscoroutine(result):
                     await result

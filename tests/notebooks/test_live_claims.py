@@ -322,18 +322,25 @@ async def test_03_the_quick_shop_confirms_an_order_that_is_lost(pause):
         await reader.run("when().online()")
         assert reader.printed == "online: False\nonline: True\n"
 
-    reader.reads('"confirmed", but only the bread stays', "The tea is only in the log of `c`")
+    reader.reads('"confirmed", but the tea is only in the log of `c`', "it is not committed", "Only the bread")
     for fragment in ("def my_shop", "def check_shop", "def quick_shop"):
         await reader.run(fragment)
     for _ in TWICE:
-        await reader.run("cluster.isolate(")
-        assert reader.printed == "tea: confirmed\norders: bread\n"
+        for _ in TWICE:
+            await reader.run("cluster.isolate(")
+            cluster = reader["cluster"]
+            assert reader.printed == "tea: confirmed\n" and cluster.clock.paused
+            a, b, c = (peer.group.status() for peer in cluster)
+            assert a.log_position.index == b.log_position.index == c.committed == c.log_position.index - 1
+        for _ in TWICE:
+            await reader.run('Put("bread", 1))\ncluster')
+            assert reader.printed == "orders: bread\n"
     tea = cluster.timeline.entries().query("command.str.contains('tea')")
-    assert tea["outcome"].tolist() == ["discarded"] * 2 and tea["discarded_by"].tolist() == ["c"] * 2
+    assert tea["outcome"].tolist() == ["discarded"] and tea["discarded_by"].tolist() == ["c"]
 
     reader.names.update(my_shop=definitions(3)["safe_shop"], verdict="Right")
     await reader.run("cluster.isolate(")
-    assert reader.printed == "tea: unknown\norders: bread\n"
+    assert reader.printed == "tea: unknown\n"
 
     reader.reads("Not yet. It applies an entry only when a later message")
     for before, after in [(None, 1), (1, 2)]:

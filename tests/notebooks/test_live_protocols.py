@@ -4,9 +4,9 @@ That holds with a minute between the cells, at the second run, and with the stud
 """
 
 import re
-from ast import literal_eval
 from html import unescape
 
+import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import KeyValue
@@ -134,16 +134,18 @@ async def test_11_the_finale_says_if_it_does_not_run_the_own_raft(is_right):
 
 @pytest.mark.slow
 @virtual
-async def test_11_the_report_shows_a_vote_for_a_log_of_an_older_term():
+async def test_11_the_logs_show_a_vote_for_a_log_of_an_older_term():
     says(11, "A server with the committed entry has voted for a log of an older term")
     student = Student(11)
     student.names["grade"] = True
     report = await student.run("deep=deep")
-    assert "MyRaft, deep=False: 3 of 3 held\nMyRaft, deep=True: 3 of 3 held" in report and "last_index >=" not in report
-    (leader,) = set(re.findall(r"(\w) leads in term \d+ without", report))
-    states = re.findall(r"(?m)^  (\w)\n.*\n    vote = (.*)\n    log = (.*)", report)
-    logs = {name: literal_eval(log) for name, vote, log in states if literal_eval(vote) == leader}
-    assert any(log and log[-1][0] > logs[leader][-1][0] for log in logs.values())
+    assert "MyRaft, deep=False: 3 of 3 held\nMyRaft, deep=True: 3 of 3 held" in report
+    await student.run(".shrunk()")
+    plt.close("all")
+    a, b, c = (peer.node for peer in student["failed"].cluster)
+    assert (a.role, b.vote, c.role) == ("leader", "a", "leader") and c.term < a.term
+    assert c.log[c.committed - 1] in b.log and b.log[-1][0] > a.log[-1][0]
+    assert student["failed"].cluster.timeline.faults().query("open")["args"].tolist() == ["c | a b"]
 
 
 @quick_or_slow

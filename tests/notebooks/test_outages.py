@@ -5,6 +5,7 @@ import pytest
 from groupkit import Counter
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
+from tests.notebooks.student import says
 
 pytestmark = [pytest.mark.slow, pytest.mark.in_ci]
 
@@ -21,6 +22,19 @@ async def test_check_quorum_alone_has_its_outage_after_the_repair():
     run = await definitions(15)["record"]("cloudflare", check_quorum=True)
     (start,) = run.outages()["start"]
     assert start >= run.faults().query("verb == 'cut'")["end"].max()
+    assert "clock" not in run.outages()["why"].iloc[0]
+
+
+@virtual
+async def test_the_slow_clock_alone_causes_no_outage():
+    says(15, "the clock of `c` is five times too slow. That alone causes no outage")
+    lesson = definitions(15)
+    assert (await lesson["record"]("cloudflare")).faults().iloc[0][["verb", "peer"]].tolist() == ["drift", "c"]
+    async with await lesson["start"]() as cluster:
+        cluster.client(every=0.2, peer="c", timeout=20)
+        cluster.drift("c", 1 / 5)
+        await cluster.clock.advance(52)
+    assert cluster.timeline.outages().empty and cluster.timeline.outages(clients=True).empty
 
 
 @virtual

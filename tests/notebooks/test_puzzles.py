@@ -6,9 +6,11 @@ import pytest
 
 from groupkit import Stepping
 from groupkit.textbook import Raft
+from groupkit_widgets import Stepper
 from tests.notebooks.definitions import definitions
-from tests.notebooks.student import says
+from tests.notebooks.student import cells, says
 from tests.repository import tree
+from tests.widgets.stepper.test_stepper import page_of, solved
 
 A, C = "the election timeout runs out at a", "the election timeout runs out at c"
 X, Y, Z = (f"a client asks {peer}" for peer in "abc")
@@ -34,13 +36,13 @@ def moves(steps):
 def puzzles(lesson):
     """The text and the stepper of each. Only the cells that define something run."""
     cells = json.loads((tree.ROOT / "notebooks" / f"{lesson}.ipynb").read_text(encoding="utf-8"))["cells"]
-    names, text = {"Stepping": Stepping, "Raft": Raft}, ""
+    names, text = {"Stepper": Stepper, "Raft": Raft}, ""
     for cell in cells:
         source = "".join(cell["source"])
         if cell["cell_type"] == "markdown":
             text = source
         elif "Stepper(" in source:
-            exec(source.replace("Stepper(", "play = Stepping("), names)
+            exec(source.replace("Stepper(", "play = Stepper("), names)
             yield text, names["play"]
         elif "def " in source and "await" not in source and "exercises." not in source:
             exec(source, names)
@@ -50,9 +52,18 @@ def puzzles(lesson):
 @pytest.mark.parametrize("lesson", SOLUTIONS)
 def test_puzzles(lesson):
     for (text, play), (number, steps) in zip(puzzles(lesson), SOLUTIONS[lesson].items(), strict=True):
-        assert f"in {number} moves" in text and len(play.hint().steps) == len(steps)
+        assert f"in {number} moves" in text
         play.take(*moves(steps))
         assert play.violation
+        assert solved(page_of(play)) == f"Solved in {len(steps)} moves. The fewest possible: {len(steps)}."
+
+
+def test_one_round_chooses_a_value_without_the_third_peer():
+    says(17, '**Why is `"x"` chosen all the same?**', "`a` and `b` are a majority in both phases")
+    names = definitions(17)
+    exec(next(cell.source for cell in cells(17) if "one_round" in cell.source), names)
+    a, _, c = names["one_round"].nodes
+    assert (a.chosen, {*a.promises}, a.votes, c.promised) == ("x", {"a", "b"}, {"a", "b"}, 0)
 
 
 @pytest.mark.parametrize("proposer, chosen", [("Lowest", "x"), ("Paxos", "z")])

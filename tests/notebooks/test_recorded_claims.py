@@ -45,19 +45,10 @@ async def test_04_an_outage_costs_an_election_timeout():
 @virtual
 async def test_04_who_falls_behind_and_who_can_win():
     reader, run = await bad_day()
-    reader.reads("`a` and `e` during the partition", "They catch up as soon as it ends", "about 50 writes")
-    start, end = run.faults().query("verb == 'partition'").iloc[0][["time", "end"]]
-    lag = run.status().lag
-    most = lag.loc[start:end].max()
-    assert 45 < lag.loc[25, "a"] < 55 and most[["a", "e"]].min() > 45 and most[["b", "c", "d"]].max() <= 5
-    assert lag.loc[end + 0.5 :].max().max() <= 5
+    reader.reads("about 50 writes", "it is a follower since its restart")
+    assert 45 < run.status().lag.loc[25, "a"] < 55 and run.leadership()["leader"].tolist() == ["d", "b"]
 
-    reader.reads("At its restart, the index of `d` falls to 0", "it is a follower since its restart")
-    restart = run.faults().query("verb == 'kill'")["end"].iloc[0]
-    index = run.committed()["d"].loc[restart : restart + 0.5]
-    assert index.min() == 0 < index.iloc[-1] and run.leadership()["leader"].tolist() == ["d", "b"]
-
-    reader.reads('winners = {"c", "d"}', "loses no write")
+    reader.reads("These are `c` and `d`", "loses no write")
     winners = set()
     for seed in range(4):
         async with fork(run, 25, seed=seed) as other:
@@ -79,6 +70,47 @@ async def test_04_a_customer_who_waits_sends_fewer_reads():
     failed = (reads["outcome"] != "answered").groupby(reads["origin"], observed=True)
     assert 0 < failed.sum()["a"] < failed.sum()["d"] and failed.mean()["a"] < failed.mean()["d"]
     assert "pending" not in set(reads["outcome"]) and failed.size()["a"] < failed.size()["d"]
+
+
+@virtual
+async def test_04_who_was_stuck():
+    reader, run = await bad_day()
+    reader.reads("four customers about a second at most, and the customer of `d` five", "not served for ten seconds")
+    stuck = run.outages(clients=True)
+    crash, split = (rows.set_index("peer")["duration"].round() for _, rows in stuck.groupby(stuck["start"] > 15))
+    assert crash.to_dict() == {"a": 1, "b": 1, "c": 1, "d": 5, "e": 1} and split.to_dict() == {"a": 10, "e": 10}
+
+
+@virtual
+async def test_04_the_true_backlog():
+    reader, _ = await bad_day()
+    reader.reads("It is 5, but pandas says 0", "is committed in about 0.03 seconds", "The mean is 0.03")
+    await reader.run("def steady")
+    run = reader["run"]
+    changes = run.status(every=None)
+    backlog = (changes.log - changes.committed)["a"]
+    lasts = -backlog.index.to_series().diff(-1)
+    assert backlog.max() == 5 and round((backlog * lasts).sum() / lasts.sum(), 2) == 0.03
+    assert round(definitions(4)["mean_backlog"](run), 2) == 0.03
+    assert 0.02 < run.commands()["latency"].median() < 0.035
+
+
+@virtual
+async def test_04_the_second_day():
+    reader, _ = await bad_day()
+    reader.reads("`outages()` is empty", "No peer was down, and no message was lost", "more than ten times as long")
+    await reader.run("def second_day")
+    run = reader["second"]
+    assert run.outages().empty and run.outages(clients=True).empty and run.status().alive.all().all()
+    messages = run.messages()
+    assert set(messages["fate"]) <= {"delivered", "on its way"}
+    is_slow = messages.eval("(src == 'c' or dst == 'c') and sent > 18")
+    usual, slow = messages.eval("arrived - sent").groupby(is_slow).mean()
+    assert slow > 10 * usual
+
+    reader.reads("their customers hardly notice it")
+    waits = run.commands().query("origin != 'c'").groupby(run.commands()["submitted"] > 18)["waited"].mean()
+    assert waits[True] < 1.1 * waits[False]
 
 
 @virtual

@@ -8,7 +8,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from groupkit import Node, Situation, Stepping, textbook
+from groupkit import Node, Situation, Stepping, explore, textbook
 from groupkit.experiments.explore.manual import stepping
 from groupkit_widgets import Stepper
 from tests.experiments.explore.test_stepping import BLOCKS, BROKEN, TWICE
@@ -105,6 +105,65 @@ def test_a_look_in_slices_with_clicks_between_finds_what_a_hint_finds(given, mon
         plain.take(step := random.choice(stepper.choices))
         ask("take", step=step)
     assert bool(outlook(ask)[0]) == (plain.hint().steps is None)
+
+
+def solved(ask):
+    outlook(ask)
+    assert (text := ask("look")["solved"]) == ask("open")["solved"]
+    return text
+
+
+def fewest_moves(play):
+    """Tries all orders of one step, then of two steps, and so on."""
+
+    def wins(depth):
+        for step in play.choices if depth else ():
+            play.take(step)
+            has_won = bool(play.violation) or wins(depth - 1)
+            play.undo()
+            if has_won:
+                return True
+        return False
+
+    return next(depth for depth in range(1, 10) if wins(depth))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("given", [BLOCKS, BROKEN[3]])
+def test_a_solved_puzzle_names_its_moves_and_the_fewest(given, monkeypatch):
+    monkeypatch.setattr(stepping, "GLANCE_SLICE", 0.002)
+    fewest, random, lengths = fewest_moves(Stepping(**given)), Random(1), set()
+    for detours in range(5):
+        stepper = Stepper(**given)
+        ask = page_of(stepper)
+        while not stepper.violation:
+            assert ask("open")["solved"] == ""
+            if len(stepper.steps) < detours:
+                stepper.take(random.choice(stepper.choices))
+                if stepper.hint().steps is not None:
+                    continue
+                stepper.undo()
+            stepper.take(stepper.hint().steps[0])
+        lengths.add(len(stepper.steps))
+        assert solved(ask) == f"Solved in {len(stepper.steps)} moves. The fewest possible: {fewest}."
+        stepper.undo()
+        assert solved(ask) == ""
+    assert min(lengths) == fewest < max(lengths)
+
+
+def test_a_puzzle_counts_neither_later_moves_nor_a_search_that_gave_up():
+    stepper = Stepper(**TWICE, most_states=5)
+    stepper.take(*Stepping(**TWICE).hint().steps)
+    stepper.take(stepper.choices[0])
+    assert solved(page_of(stepper)) == "Solved in 6 moves."
+
+
+def test_a_given_counterexample_and_an_exception_are_no_solved_puzzles():
+    given, failing = Stepper(explore(**TWICE, progress=False)), Stepper(**BROKEN[6])
+    given.redo(99)
+    failing.take(*failing.hint().steps)
+    for stepper in (given, failing):
+        assert stepper.violation and solved(page_of(stepper)) == ""
 
 
 def test_one_look_tries_few_states_and_all_looks_end(monkeypatch):

@@ -8,7 +8,7 @@
  * @typedef {{name: string, value: string, before: string}} Value
  * @typedef {{name: string, token: string, role: string, term: number | null, acted: boolean, log: Entry[] | null, values: Value[], faults: Fault[]}} Peer
  * @typedef {{step: string, kind: string, faults: Fault[], waits: string}} Choice
- * @typedef {{outlook: string, back: number | null}} Outlook
+ * @typedef {{outlook: string, back: number | null, solved: string}} Outlook
  *
  * @typedef {object} View
  * @property {string} name of the protocol

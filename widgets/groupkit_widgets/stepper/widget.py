@@ -16,14 +16,15 @@ from typing import Any
 
 import traitlets
 
-from groupkit.experiments.explore.manual.stepping import Stepping
+from groupkit.experiments.explore.manual.stepping import Stepping, _Glance, _Paused
 from groupkit.timeline.pictures.colours import DARK, LIGHT
+from groupkit.timeline.sentences import counted
 from groupkit_widgets import old_kernels
 from groupkit_widgets.bundles import bundle
 from groupkit_widgets.saved import SavedWidget
 from groupkit_widgets.stepper.diagram import colours
 from groupkit_widgets.stepper.still import picture
-from groupkit_widgets.stepper.view import view
+from groupkit_widgets.stepper.view import QUICK_SEARCH, view
 
 
 class Stepper(Stepping, SavedWidget):
@@ -31,7 +32,7 @@ class Stepper(Stepping, SavedWidget):
 
     It takes the arguments of ``explore``, or its result: ``Stepper(result)``; also a ``Situation``, or its answer. It
     shows the invariants, the peers, a space-time diagram, what the last step did, and what can happen next. Each button
-    is also a method, see ``groupkit.Stepping``.
+    is also a method, see ``groupkit.Stepping``. A violation that you reach is *solved*: it shows the fewest moves.
     """
 
     _esm = bundle("stepper.min.js")
@@ -47,6 +48,7 @@ class Stepper(Stepping, SavedWidget):
         if self._story:
             actions = self._positions[-1].actions
             self._place = self._start = next((n for n, action in enumerate(actions) if action.kind != "lose"), 0)
+        self._puzzle = _Glance(self._positions[-1].actions)  # the user's own moves begin after all given steps
         SavedWidget.__init__(self, _channel=old_kernels.needs_channel())
         self.on_msg(Stepper._receive)
         old_kernels.connect(self, self._uid, Stepper._receive)
@@ -58,8 +60,29 @@ class Stepper(Stepping, SavedWidget):
     def _send_view(self, **extra_fields: Any) -> None:
         with self._in_time():
             shown = view(self._board, self._positions[self._start :], self._place - self._start, self._story)
-            shown |= self._outlook()
+            shown |= self._outlook() | {"solved": self._solved()}
         self.send(json.loads(json.dumps({"k": "view", **shown, **extra_fields})))
+
+    def _solved(self) -> str:
+        """Returns after how many moves of the user the present violation began, and the fewest if known; else ""."""
+        given, way = self._puzzle.actions, self._positions[len(self._puzzle.actions) : self._place + 1]
+        moves = len(way)
+        while moves and (way[moves - 1].violation or self._board.why_goal_unreachable(way[moves - 1], QUICK_SEARCH)):
+            moves -= 1
+        if not 0 < moves < len(way) or way[0].actions != given or self._now.error:
+            return ""
+        hint = self._hints.get(given)
+        fewest = hint.steps if hint and "at most" not in hint.text else None  # "at most": found by a random walk
+        return f"Solved in {counted(moves, 'move')}." + (f" The fewest possible: {len(fewest)}." if fewest else "")
+
+    def _search_fewest(self) -> bool:
+        """Searches for a moment for the shortest solution of the puzzle. Returns whether to call it again."""
+        self._puzzle.resume()
+        with suppress(_Paused):
+            if self._puzzle.actions not in self._hints:
+                self._search(self._positions[len(self._puzzle.actions)], self._puzzle)
+            return False
+        return self._puzzle.seconds < self._seconds
 
     def _outlook(self) -> dict[str, Any]:
         """Returns a sentence if no violation can be reached any more, and the position to go ``back`` to, if known."""
@@ -74,15 +97,15 @@ class Stepper(Stepping, SavedWidget):
         return {"outlook": f"No violation can be reached from here.{self._doubts()}", "back": None}
 
     def _send_outlook(self, page: Any) -> None:
-        """Searches for a moment whether this position is a dead end, and sends what is known.
+        """Searches for a moment for a dead end or, once solved, for the fewest moves. Sends what is known.
 
         With ``more``, the ``page`` should ask again. So a click never waits for more than one slice of the search.
         """
         with self._turn:
             more = False
             with suppress(Exception):  # a mistake that lies ahead is reported at its step, or by a hint
-                more = self._look_ahead()
-            self.send({"k": "outlook", **self._outlook(), "more": more, "page": page})
+                more = self._search_fewest() if self._solved() else self._look_ahead()
+            self.send({"k": "outlook", **self._outlook(), "solved": self._solved(), "more": more, "page": page})
 
     def _receive(self, request: dict[str, Any], buffers: Any) -> None:
         """Handles a message from a page. Runs on any thread."""
