@@ -32,7 +32,7 @@ ONE = Counter.Increment(1)
 async def begin(lesson, pause):
     """Runs the first cell of a lesson. Returns the reader and the cluster."""
     reader = SlowReader(lesson, pause)
-    await reader.run("def repair" if lesson == 2 else "cluster = Cluster(")
+    await reader.run({2: "def repair", 3: "import inf"}.get(lesson, "cluster = Cluster("))
     return reader, reader["cluster"]
 
 

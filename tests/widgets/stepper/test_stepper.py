@@ -109,7 +109,8 @@ def test_a_look_in_slices_with_clicks_between_finds_what_a_hint_finds(given, mon
 
 def solved(ask):
     outlook(ask)
-    assert (text := ask("look")["solved"]) == ask("open")["solved"]
+    text = ask("look")["solved"]
+    assert text == ask("open")["solved"]
     return text
 
 
