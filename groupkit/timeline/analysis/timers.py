@@ -133,6 +133,22 @@ def _timer_row(recorder: Recorder, time: float, peer: str, timer: _ElectionTimer
     return time, "timer", peer, (timer.due, longest * recorder.waits[peer].factor / timer.peer.rate)
 
 
+def resets_after(recorder: Recorder, start: float, peers: Mapping[str, Any], most: int) -> list[Row] | None:
+    """Returns a row "timer" for each reset after ``start``, in order; None if there are more than ``most``.
+
+    ``peers`` are those of ``network.view()``. The cost does not grow with the length of the run.
+    """
+    rows: list[Row] = []
+    for name, (factor, times) in recorder.waits.items():
+        timer = peers[name]["timer"] if name in peers else None
+        longest = timer[-1] if timer else max(election_timeouts(recorder.meta)) * factor
+        for position in reversed(range(0, len(times), 2)):
+            if times[position] <= start or len(rows) > most:
+                break
+            rows.append((times[position], "timer", name, (times[position + 1], longest)))
+    return None if len(rows) > most else sorted(reversed(rows), key=itemgetter(TIME))
+
+
 def newest_timers_from(recorder: Recorder, end: float, most: int) -> float:
     """Returns the time from which on at most ``most`` election timers were reset, up to ``end`` (virtual seconds)."""
     newest: list[float] = []

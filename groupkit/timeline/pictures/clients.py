@@ -5,12 +5,14 @@ A client has the number of its ``cluster.client()``. All other calls, such as th
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable
+from bisect import bisect_left
+from collections.abc import Container, Iterable, Sequence
+from operator import itemgetter
 from typing import Any, Final, NamedTuple
 
 from groupkit.sim.recorder import Input, Row
 from groupkit.timeline.figure.shapes import duration_text
-from groupkit.timeline.schema import KIND
+from groupkit.timeline.schema import CALLED_AT, KIND
 from groupkit.timeline.sentences import reason_code
 
 CLIENT_KINDS: Final = frozenset({"caller", "command", "call", "query", "answer", "unanswered"})
@@ -57,9 +59,15 @@ class ClientSign(NamedTuple):
 
 
 class Clients:
-    """A reader for ``states``: the state of each client that has made a call, by its number."""
+    """A reader for ``states``: the state of each client that has made a call, by its number.
 
-    def __init__(self) -> None:
+    ``inputs`` are the recorded calls of the run. Only they show that a call is a ``feed``, which ends with its index.
+    """
+
+    def __init__(self, inputs: Sequence[Input]) -> None:
+        self.inputs = inputs
+        self._next_input = 0  # the position of the first one that no row has been matched with
+        self._feeds: set[tuple[str, int]] = set()  # (peer, number) of the open ones
         self.states: dict[int, ClientState] = {}
         self._callers: dict[tuple[str, int], int] = {}  # (peer, number) of an open call -> its client
 
@@ -72,11 +80,15 @@ class Clients:
         if row[KIND] not in CLIENT_KINDS:
             return None
         match row:
-            case (_, "command", _, _, "indexed", _):
-                pass
+            case (_, "command", peer, number, "indexed", _):
+                return self._end(peer, number, succeeded=True) if (peer, number) in self._feeds else None
             case (_, "caller", peer, number, client):
                 self._callers[peer, number] = client
-            case (time, "command" | "call", peer, number, "submitted", _) | (time, "query", peer, number, _, _):
+            case (time, "command" | "call", peer, number, "submitted", _):
+                if (peer, number) not in self._callers and self._is_feed(time, peer):
+                    self._feeds.add((peer, number))
+                return self._begin(time, peer, number)
+            case (time, "query", peer, number, _, _):
                 return self._begin(time, peer, number)
             case (_, "call", peer, number, "pending", (time, _, _, _)):
                 return self._begin(time, peer, number)
@@ -86,6 +98,18 @@ class Clients:
                 if reason_code(why) != "closed":  # the end of a run is no failure
                     return self._end(peer, number, succeeded=False)
         return None
+
+    def _is_feed(self, time: float, peer: str) -> bool:
+        """Whether the next command that ``peer`` has received at ``time`` comes from ``feed`` or ``feed_many``."""
+        first = max(self._next_input, bisect_left(self.inputs, time, key=itemgetter(CALLED_AT)))
+        for position in range(first, len(self.inputs)):
+            _, called_at, verb, *arguments = self.inputs[position]
+            if called_at > time:
+                break
+            if verb == "submit" and arguments[0] == peer:
+                self._next_input = position + 1
+                return arguments[1] in ("feed", "feed_many")
+        return False
 
     def _begin(self, time: float, peer: str, number: int) -> int:
         client = self._callers.setdefault((peer, number), 0)
@@ -97,6 +121,7 @@ class Clients:
         return client
 
     def _end(self, peer: str, number: int, succeeded: bool) -> int | None:
+        self._feeds.discard((peer, number))
         client = self._callers.pop((peer, number), 0)
         state = self.states.get(client)
         if state is None or number not in state.calls.get(peer, ()):  # such as an answer after the timeout

@@ -236,7 +236,7 @@ class RowWriter:
     """
 
     def __init__(self, recorder: Recorder) -> None:
-        self.clients = Clients()
+        self.clients = Clients(recorder.inputs)
         self.health = HealthReader(recorder)
         self._group = GroupIndex()
         self._written: Health | None = None
@@ -258,7 +258,7 @@ class RowWriter:
 
     def copy(self) -> RowWriter:
         """Returns a copy that takes further rows independently."""
-        return deepcopy(self, {id(self.health.meta): self.health.meta})
+        return deepcopy(self, {id(shared): shared for shared in (self.health.meta, self.clients.inputs)})
 
     def first_rows(self, time: float) -> list[list[Any]]:
         """Returns rows of the moment ``time`` for the health, and for the clients that have made calls before."""

@@ -1,0 +1,42 @@
+// The value in the circle of each peer: its counter, or else its committed index, as "#12". `ring_labels.js` describes a peer.
+
+import { hasValue } from "./drawing.js";
+import { FULL_SPEED } from "./ring_drawing.js";
+import { isBehind } from "./ring_labels.js";
+
+/** @typedef {{text: string, look: "newest" | "late" | "behind"}} Value a peer is "late" while the news is on its way to it */
+/** @typedef {{values: Map<string, Value>, isCounter: boolean, key: string}} Values `key` says what they are, below the ring */
+
+const MOST_WITH_VALUES = 9; // peers; with more, only those that differ have one
+export const LEAST_WITH_VALUE = 10; // the radius of a peer
+
+/** @type {(peer: any) => string | undefined} the state of a machine that is one short number */
+const counterOf = ({ machine = [] }) => (machine.length === 1 && !machine[0][0] && /^-?[\d.]{1,7}$/.test(machine[0][1]) ? machine[0][1] : undefined);
+
+/** @type {(cluster: any) => any[]} */
+const runningOf = ({ peers }) => [...peers.values()].filter(({ role, committed }) => role !== "down" && role !== "left" && hasValue(committed));
+
+/** @type {(store: any, cluster: any) => Values} */
+export function valuesOf(store, cluster) {
+  const running = runningOf(cluster);
+  const newest = running.toSorted((one, other) => other.committed - one.committed)[0];
+  // The present decides, since the machines of the past arrive a moment later.
+  const isCounter = runningOf(store.latest).some(counterOf) && running.every((peer) => counterOf(peer) || !peer.machine?.length);
+  const textOf = (/** @type {any} */ peer) => (isCounter ? (counterOf(peer) ?? "") : `#${peer.committed}`);
+  const isCrowd = cluster.peers.size > MOST_WITH_VALUES;
+  /** @type {Map<string, Value>} */
+  const values = new Map();
+  for (const peer of running) {
+    const isLate = peer.committed < newest.committed && store.rate < FULL_SPEED; // at full speed it would flicker
+    const look = isBehind(store, peer) ? "behind" : isLate ? "late" : "newest";
+    const differs = textOf(peer) !== textOf(newest) && (look !== "newest" || peer.committed === newest.committed);
+    if (textOf(peer) && (!isCrowd || differs || look === "behind")) values.set(peer.name, { text: textOf(peer), look });
+  }
+  if (!newest || !textOf(newest)) return { values, isCounter, key: "" };
+  const noun = isCounter ? (store.meta.machine === "Counter" ? "counter" : "value") : "committed index";
+  const usual = `${noun}: ${textOf(newest)} in ${values.size ? "the other peers" : "every peer"}`;
+  // Entries without a command count as commits, and a command may add more than 1.
+  const index = isCounter && textOf(newest) !== String(newest.committed) ? ` (${textOf(newest)} after ${newest.committed} commits)` : "";
+  const why = !store.isLive && store.meta.records.includes("applied") ? " (a recording holds no values)" : "";
+  return { values, isCounter, key: (isCrowd ? usual : `in each peer: its ${noun}${index}`) + why };
+}
