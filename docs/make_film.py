@@ -2,58 +2,72 @@
 
     python docs/make_film.py [file]
 
-It plays the page of ``timeline.to_html`` in headless Chromium. The script moves the browser's clock, so a slow computer
-makes the same film.
+It shows a dashboard with slow motion in headless Chromium. The script moves the wall clocks of the cluster and of the
+browser, so a slow computer makes the same film.
 """
 
+import asyncio
 import io
+import json
 import sys
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 from PIL import Image
 from playwright.sync_api import Page, sync_playwright
 
-from groupkit import Cluster, ConsensusConfig, Counter, Timeline, run
+from groupkit import Cluster, Counter
+from groupkit_widgets import Dashboard
 from tests.browser.chromium import CHROMIUM_FLAGS, find_chromium
+from tests.fake_time import in_wall_time
 
-BRISK = ConsensusConfig(heartbeat_interval=0.1, election_timeout=0.5, election_timeout_jitter=0.3)
 WIDTH = 880  # pixels
 MILLISECONDS = 100  # of each picture
-SLOW, FAST = 3, 5  # places in the page's list of speeds: 1/20 and 1/5
+BEFORE, AFTER = 15, 175  # pictures, around the kill
 COLOURS = 255
-LARGE_RING = ".gk-replay .gk-body { grid-template-columns: 7fr 6fr !important }"
+STYLE = "body { margin: 0 } .gk-stage { flex-grow: 9 !important }"
+MOUNT = """async (state) => {
+  const listeners = [];
+  window.fromKernel = (frame) => listeners.forEach((listener) => listener(frame));
+  const on = (name, listener) => name === "msg:custom" && listeners.push(listener);
+  const module = await import(URL.createObjectURL(new Blob([state._esm], { type: "text/javascript" })));
+  await module.default.render({ model: { get: (name) => state[name], on, off() {}, send() {} }, el: document.body });
+}"""
 
 
-async def story() -> Timeline:
-    """Writes, a dead leader, an election, more writes."""
-    async with Cluster(5, machine=Counter, config=BRISK, seed=7) as cluster:
-        leader = await cluster.when().leader_elected()
-        for n in (1, 2, 3):
-            await cluster[leader].group.execute(Counter.Increment(n))
-            await cluster.clock.sleep(0.05)
-        cluster.kill(leader)
-        leader = await cluster.when().leader_changed()
-        for n in (4, 5, 6):
-            await cluster[leader].group.execute(Counter.Increment(n))
-            await cluster.clock.sleep(0.05)
-        return cluster.timeline
+def story() -> tuple[dict[str, Any], list[Any]]:
+    """Returns the state of the widget, and a frame for each picture: writes, a dead leader, an election, writes."""
+    state: dict[str, Any] = {}
+    frames: list[Any] = []
+
+    async def main(_: object) -> None:
+        async with Cluster(5, machine=Counter, seed=7, pace=1) as cluster:
+            cluster.clock.pause()
+            cluster.client(every=0.2)
+            await cluster.clock.advance(3)
+            dashboard = Dashboard(cluster, slow_motion=True)
+            state.update(json.loads(json.dumps(dashboard.get_state(), default=str)))
+            dashboard.send = lambda content, buffers=None: frames.append(json.loads(json.dumps(content)))  # type: ignore[method-assign]
+            cluster.clock.resume()
+            for picture in range(BEFORE + AFTER):
+                if picture == BEFORE:
+                    cluster.kill(str(cluster.leader()))
+                dashboard._send_full()
+                await asyncio.sleep(MILLISECONDS / 1000)
+
+    in_wall_time(main)
+    return state, frames
 
 
-def play(page: Page, kill: float, won: float) -> Iterator[Image.Image]:
-    """The pictures up to the end of the run: slow while messages are on their way, fast while timers run out."""
-    replay, ring = page.locator(".gk-replay"), page.locator(".gk-left").bounding_box()
-    line = page.locator(".gk-health").bounding_box()
-    assert ring and line
-    clip = {"x": 0, "y": line["y"], "width": WIDTH, "height": ring["y"] + ring["height"] - line["y"]}
-    page.locator("[data-do=play]").dispatch_event("click")
-    while replay.get_attribute("data-state") != "ended":
-        now = float(replay.get_attribute("data-now") or 0)
-        page.locator("[data-do=speed]").select_option(index=FAST if kill + 0.03 < now < won - 0.1 else SLOW)
+def play(page: Page, frames: list[Any]) -> Iterator[Image.Image]:
+    for frame in frames:
+        page.evaluate("frame => fromKernel(frame)", frame)
+        page.locator(".gk:not([hidden])").wait_for()
         page.clock.run_for(MILLISECONDS)
-        shot = page.screenshot(clip=clip)
-        yield Image.open(io.BytesIO(shot)).convert("RGB")
+        if page.locator(".gk[data-theme]").count():  # it is drawn once the browser has found it in view
+            shot = page.screenshot(clip=page.locator(".gk").bounding_box())
+            yield Image.open(io.BytesIO(shot)).convert("RGB")
 
 
 def with_one_palette(pictures: list[Image.Image]) -> list[Image.Image]:
@@ -67,19 +81,16 @@ def with_one_palette(pictures: list[Image.Image]) -> list[Image.Image]:
 
 
 def main(path: Path) -> None:
-    timeline = run(story, seed=7)
-    kill, won = timeline.faults()["start"].iloc[0], timeline.leadership()["start"].iloc[-1]
-    with tempfile.TemporaryDirectory() as folder, sync_playwright() as playwright:
-        file = Path(folder) / "run.html"
-        timeline.to_html(file, at=kill - 0.1)
+    state, sent = story()
+    with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=find_chromium(), args=CHROMIUM_FLAGS)
-        page = browser.new_page(viewport={"width": WIDTH, "height": 780})
+        page = browser.new_page(viewport={"width": WIDTH, "height": 660})
         page.clock.install(time=0)
-        page.goto(file.as_uri())
-        page.locator(".gk-replay[data-state=paused]").wait_for()
-        page.add_style_tag(content=LARGE_RING)
+        page.set_content("<!DOCTYPE html><body></body>")
+        page.add_style_tag(content=state["_css"] + STYLE)
         page.clock.pause_at(3600)
-        pictures = list(play(page, kill, won))
+        page.evaluate(MOUNT, state)
+        pictures = list(play(page, sent))
         browser.close()
     frames = with_one_palette(pictures)
     frames[0].save(path, save_all=True, append_images=frames[1:], duration=MILLISECONDS, loop=0, optimize=True)

@@ -18,7 +18,7 @@ from tests.browser.notebook import Notebook
 DOCS = Path(__file__).parent
 CELLS = [
     "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
-    "cluster = Cluster(5, machine=Counter, seed=7)\ncluster.client(every=0.2)\nDashboard(cluster)",
+    "cluster = Cluster(5, machine=Counter, seed=7)\ncluster.client(every=0.2)\nDashboard(cluster, slow_motion=True)",
     "cluster.kill(cluster.leader())",
     "await cluster.when().leader_changed()",
     "cluster.timeline.plot(figsize=(6, 2.5));",

@@ -24,7 +24,11 @@ import { healthOf } from "$JS/health_line.js";
 import { columnsOf, firstDifference, piecesOf } from "$JS/log_columns.js";
 import { rowsOf } from "$JS/log_rows.js";
 import { linkItems } from "$JS/menu.js";
+import { wordOf } from "$JS/message_words.js";
+import { timerLook } from "$JS/ring.js";
 import { votersAreChanging, wordsOf } from "$JS/ring_labels.js";
+import { layoutRing } from "$JS/ring_layout.js";
+import { valuesOf } from "$JS/ring_values.js";
 import { Scale } from "$JS/shapes.js";
 import { isOdd, sidesOf } from "$JS/state.js";
 import { Store } from "$JS/store.js";
@@ -39,11 +43,13 @@ const menuOf = ({ meta }, peer) =>
   Object.fromEntries(faultItems({ meta, call: (...call) => call }, peer).map(([text, choose]) => [text, choose()]));
 const periods = (found) => found.map(({ peer, start, end }) => [peer ?? "", start, end === Infinity ? null : end]);
 const measure = (text, size) => 0.6 * size * text.length;
-const chartOf = (store, [start, end, width, height, detailed]) => {
+const chartOf = (store, [start, end, width, height, detailed, shownTime]) => {
   const content = contentOf(store, store.time);
   const bands = store.history.bands.map((band) => bandUntil(band, store.time));
-  const chart = new Chart(content, bands, new Scale(start, end, 0, width), height, measure, Boolean(detailed));
-  const plot = content.commits ? new Plot(chart, content.commits).shapes(store.history.headline.rates, true) : [];
+  const time = new Scale(start, end, 0, width);
+  const chart = new Chart(content, bands, time, height, measure, Boolean(detailed), (store.seenLanes[0] ??= []));
+  const { rates } = store.history.headline;
+  const plot = content.commits ? new Plot(chart, content.commits).shapes(rates, true, shownTime) : [];
   return { shapes: [...chart.shapes(), ...plot], plot, lanes: chart.lanes };
 };
 const logsOf = ({ peers }, [struck, widths, focus]) => {
@@ -54,6 +60,15 @@ const logsOf = ({ peers }, [struck, widths, focus]) => {
   const [rows, busyRows] = [Infinity, 1].map((recent) => rowsOf(logs, difference, recent));
   return { difference, columns, pieces, rows, busyRows };
 };
+const valuesIn = (store, cluster) => {
+  const inside = valuesOf(store, cluster);
+  const { beside, shared } = wordsOf(store, cluster, true, false, inside);
+  return { values: Object.fromEntries(inside.values), beside: Object.fromEntries(beside), below: shared };
+};
+const layoutOf = (wanted) => {
+  const ring = layoutRing({ widest: 8, widestName: 0.7, hasPlaces: false, ...wanted });
+  return { ...ring, spots: Object.fromEntries(ring.spots) };
+};
 const pastOf = (store, [time, ...answers]) => at(store, time, () => {
   const look = () => [store.cluster(), store.inFlight(time, 0)];
   store.query = ({ do: name }, callback) => answers.filter(({ k }) => k === name).forEach(callback);
@@ -62,7 +77,9 @@ const pastOf = (store, [time, ...answers]) => at(store, time, () => {
   return {
     roles: Object.fromEntries([...cluster.peers].map(([name, { role }]) => [name, role])),
     messages: messages.map(({ number }) => number), changing: votersAreChanging(store, cluster),
-    shared: wordsOf(store, cluster, true, false).shared,
+    shared: wordsOf(store, cluster, true, false).shared, peers: Object.fromEntries(cluster.peers),
+    inside: valuesIn(store, cluster),
+    timed: [...cluster.peers.values()].filter((peer) => timerLook(store, cluster, peer, time)).map(({ name }) => name),
   };
 });
 createInterface({ input: process.stdin }).on("line", (line) => {
@@ -83,6 +100,8 @@ createInterface({ input: process.stdin }).on("line", (line) => {
     words: Object.fromEntries(words.beside), shared: words.shared, bands: history.bands, sentence: history.sentence,
     feed: mergeWrites(store.sentences, 5), counted: mergeRepeated(store.sentences),
     pasts: frame?.pasts?.map((question) => pastOf(store, question)),
+    inside: valuesIn(store, latest), layouts: frame?.layouts?.map(layoutOf),
+    said: store.inFlight(time, 0).map((message) => wordOf(message, store, latest)),
     sides: sidesOf(latest), titled: history.titled, first: history.first,
     indexes: frame?.indexes?.map((moment) => indexAt(history.group, moment)),
     original: frame?.original?.map((moment) => indexAt(contentOf(store, time).commits.original, moment)),
@@ -136,6 +155,8 @@ class Page:
     ``changing``, for the words while the voters change; ``pasts``, a list of (time, *answers of the kernel), for what
     the ring has then. ``counted`` is the feed with its repetitions merged. ``odd`` has the dashed links.
     ``reset``, two peers, gives the request of the last item in the menu of their link.
+    ``inside`` has the ``values`` in the peers, and the words ``beside`` and ``below`` them that remain. ``said``: the
+    words of the messages on their way. ``layouts``, a list of arguments of ``layoutRing``, gives its results.
     These take times, and give what is so then: ``signs`` of the clients, ``healths``,
     committed ``indexes``, and those of a fork's ``original``."""
 

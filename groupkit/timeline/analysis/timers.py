@@ -12,7 +12,7 @@ from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from heapq import merge
-from operator import itemgetter
+from operator import attrgetter, itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from groupkit.sim.places import Latencies
@@ -64,7 +64,7 @@ def timer_settings(recorder: Recorder) -> list[TimerSetting]:
             position = bisect_left(election_times, due)  # a frozen peer may start its election after it was due
             ran_out = position < len(election_times) and election_times[position] <= set_again
             settings.append(TimerSetting(time, peer, due, ran_out))
-    return sorted(settings)
+    return sorted(settings, key=attrgetter("time", "peer"))  # of two at one moment, the last one holds
 
 
 class _ElectionTimer:
@@ -133,20 +133,16 @@ def _timer_row(recorder: Recorder, time: float, peer: str, timer: _ElectionTimer
     return time, "timer", peer, (timer.due, longest * recorder.waits[peer].factor / timer.peer.rate)
 
 
-def resets_after(recorder: Recorder, start: float, peers: Mapping[str, Any], most: int) -> list[Row] | None:
-    """Returns a row "timer" for each reset after ``start``, in order; None if there are more than ``most``.
-
-    ``peers`` are those of ``network.view()``. The cost does not grow with the length of the run.
-    """
+def resets_after(recorder: Recorder, start: float, view: Mapping[str, Any], most: int) -> list[Row] | None:
+    """Returns a row "timer" for each reset after ``start``, in order; None if there are more than ``most``."""
     rows: list[Row] = []
     for name, (factor, times) in recorder.waits.items():
-        timer = peers[name]["timer"] if name in peers else None
+        timer = view["peers"].get(name, {}).get("timer")
         longest = timer[-1] if timer else max(election_timeouts(recorder.meta)) * factor
-        for position in reversed(range(0, len(times), 2)):
-            if times[position] <= start or len(rows) > most:
-                break
-            rows.append((times[position], "timer", name, (times[position + 1], longest)))
-    return None if len(rows) > most else sorted(reversed(rows), key=itemgetter(TIME))
+        places = range(0, len(times), 2)
+        new = places[bisect_right(places, start, key=times.__getitem__) :]
+        rows += [(times[place], "timer", name, (times[place + 1], longest)) for place in new[: most + 1]]
+    return None if len(rows) > most else sorted(rows, key=itemgetter(TIME))
 
 
 def newest_timers_from(recorder: Recorder, end: float, most: int) -> float:

@@ -5,10 +5,10 @@ import { firstAfter } from "./drawing.js";
 import { builtLatency } from "./state.js";
 
 // A message that was lost when it was sent has no arrival. It is drawn as if it took as long as others.
-export function readMessage([number, sent, arrival, src, dst, kind, term, good, entries, brief], meta) {
+export function readMessage([number, sent, arrival, src, dst, kind, term, good, entries, brief, isPre], meta) {
   const [low, high] = builtLatency(meta, src, dst);
   const expected = arrival ?? sent + (low + high) / 2;
-  return { number, sent, arrival: expected, src, dst, kind, term, good, entries, brief, delays: [] };
+  return { number, sent, arrival: expected, src, dst, kind, term, good, entries, brief, isPre: isPre || kind === "prevote", delays: [] };
 }
 
 // Which part of its way a message has covered, from 0 to 1. It moves evenly, but for the places where it was delayed.

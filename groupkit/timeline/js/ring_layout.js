@@ -21,25 +21,23 @@ export function layoutRing({ width, height, names, groups, widest, widestName, h
   const big = count <= 12;
   const size = Math.min(width * 0.66, height);
   const seat = (Math.PI * Math.hypot(width - (big ? 150 : 50), Math.min(width, height) - 50)) / Math.SQRT2 / count; // about its length
-  const radius = count <= 5 && height >= 140 ? clamp(size * 0.11, LEAST_RADIUS, 30) : clamp(Math.min(seat * 0.39, size * 0.115), 3, 24);
+  const radius = count <= 5 && height >= 140 ? clamp(size * 0.11, LEAST_RADIUS, 30) : clamp(Math.min(seat * (count > 20 ? 0.39 : 0.36), size * (big ? 0.115 : 0.1)), 3, 24);
   const nameSize = Math.min(clamp(radius * 0.95, 9, 21), (1.7 * radius) / widestName);
   const namesInside = radius >= 5.5 && nameSize >= (big ? 10 : 8);
   const above = radius + (!big && !namesInside ? 36 : height < 200 || !big ? 18 : 25); // for a crown or words
   const below = radius + (hasPlaces ? 12 : 9);
-  const beside = radius + (big ? 10 + clamp(widest, width * (count > 5 ? 0.1 : 0.15), width * 0.2) : namesInside ? 16 : 40);
-  // The first place lies level, and a pair stands side by side.
-  const first = count === 2 ? -0.25 : hasPlaces ? -Math.max(0, groups[0].length - 1) / 2 / count : 0;
+  const beside = radius + (big ? 10 + clamp(widest, width * (count > 5 ? 0.1 : 0.115), width * 0.2) : namesInside ? 16 : 40);
+  const first = count === 2 ? -0.25 : hasPlaces ? -Math.max(0, groups[0].length - 1) / 2 / count : 0; // a pair, or the first place, lies level
   const turns = names.map((_, number) => first + number / count); // clockwise from the top
-  /** @type {(angleAt: (turn: number) => number) => number[]} none may be at the very top or bottom */
-  const reach = (angleAt) => [-1, 1].map((sign) => (count > 2 ? Math.max(...turns.map((turn) => sign * Math.sin(angleAt(turn)))) : 1));
   const room = height - above - below;
-  const rx = Math.max(40, Math.min(width / 2 - beside, Math.max(4.3 * radius, room * (count > 3 ? 2.4 : 1))));
-  const angleAt = evenAngles(count > 5 ? rx : room / 2, room / 2); // few peers keep clear of the links of others
-  const [highest, lowest] = reach(angleAt);
+  const rx = Math.max(40, Math.min(width / 2 - beside, Math.max(4.3 * radius, room * (count > 3 ? 2.4 : 1.2))));
+  const angleAt = evenAngles(count > 5 ? rx : (rx + room) / 3, room / 2); // few peers keep clear of the links of others
+  const sines = count > 2 ? turns.map((turn) => Math.sin(angleAt(turn))) : [-1, 1];
+  const [highest, lowest] = [-Math.min(...sines), Math.max(...sines)]; // none may be at the very top or bottom
   const ry = Math.max(32, Math.min(room / (highest + lowest), rx * (width < 340 || widest > 80 ? 1.35 : 1.05)));
   const [cx, cy] = [width / 2, above + ry * highest + (room - ry * (highest + lowest)) / 2];
   const far = count > 1 ? 1 : 0; // a single peer stands in the middle
-  const order = seated(names, groups);
+  const order = seated(names, groups, hasPlaces);
   const spots = new Map(order.map((name, number) => {
     const angle = angleAt(turns[number]);
     return [name, { angle, x: cx + far * rx * Math.cos(angle), y: cy + far * ry * Math.sin(angle) }];
@@ -67,12 +65,13 @@ function evenAngles(rx, ry) {
 
 /**
  * The names in the order of their seats. The groups go round in their order or against it, and begin at any seat.
- * @type {(names: string[], groups: string[][]) => string[]}
+ * @type {(names: string[], groups: string[][], hasPlaces: boolean) => string[]}
  */
-function seated(names, groups) {
+function seated(names, groups, hasPlaces) {
   const wanted = names.map((name) => groupOf(groups, name));
   const changes = wanted.filter((group, seat) => group !== wanted.at(seat - 1)).length;
   if (changes <= groups.length) return names;
+  if (hasPlaces) return groups.flat(); // a place has one background, from its first peer to its last
   const round = wanted.toSorted((one, other) => one - other);
   const plans = [round, round.toReversed()].flatMap((plan) => plan.map((_, first) => [...plan.slice(first), ...plan.slice(0, first)]));
   const moves = plans.map((plan) => plan.filter((group, seat) => group !== wanted[seat]).length);

@@ -1,8 +1,8 @@
 // The value in the circle of each peer: its counter, or else its committed index, as "#12". `ring_labels.js` describes a peer.
 
-import { hasValue } from "./drawing.js";
+import { hasValue, plural } from "./drawing.js";
 import { FULL_SPEED } from "./ring_drawing.js";
-import { isBehind } from "./ring_labels.js";
+import { isBehind, usualOf } from "./ring_labels.js";
 
 /** @typedef {{text: string, look: "newest" | "late" | "behind"}} Value a peer is "late" while the news is on its way to it */
 /** @typedef {{values: Map<string, Value>, isCounter: boolean, key: string}} Values `key` says what they are, below the ring */
@@ -19,24 +19,24 @@ const runningOf = ({ peers }) => [...peers.values()].filter(({ role, committed }
 /** @type {(store: any, cluster: any) => Values} */
 export function valuesOf(store, cluster) {
   const running = runningOf(cluster);
-  const newest = running.toSorted((one, other) => other.committed - one.committed)[0];
+  const [newest, ...others] = running.toSorted((one, other) => other.committed - one.committed);
   // The present decides, since the machines of the past arrive a moment later.
   const isCounter = runningOf(store.latest).some(counterOf) && running.every((peer) => counterOf(peer) || !peer.machine?.length);
   const textOf = (/** @type {any} */ peer) => (isCounter ? (counterOf(peer) ?? "") : `#${peer.committed}`);
-  const isCrowd = cluster.peers.size > MOST_WITH_VALUES;
   /** @type {Map<string, Value>} */
   const values = new Map();
-  for (const peer of running) {
-    const isLate = peer.committed < newest.committed && store.rate < FULL_SPEED; // at full speed it would flicker
-    const look = isBehind(store, peer) ? "behind" : isLate ? "late" : "newest";
-    const differs = textOf(peer) !== textOf(newest) && (look !== "newest" || peer.committed === newest.committed);
-    if (textOf(peer) && (!isCrowd || differs || look === "behind")) values.set(peer.name, { text: textOf(peer), look });
-  }
   if (!newest || !textOf(newest)) return { values, isCounter, key: "" };
+  const [isCrowd, isSlow] = [cluster.peers.size > MOST_WITH_VALUES, store.rate < FULL_SPEED];
+  const usual = usualOf(others.filter((peer) => !isBehind(store, peer)).map(textOf)) ?? textOf(newest);
+  for (const peer of running.filter(textOf)) {
+    const look = isBehind(store, peer) ? "behind" : isSlow && peer.committed < newest.committed ? "late" : "newest";
+    const differs = look === "behind" || (isSlow && textOf(peer) !== usual); // at full speed it would flicker
+    if (differs || !isCrowd) values.set(peer.name, { text: textOf(peer), look });
+  }
   const noun = isCounter ? (store.meta.machine === "Counter" ? "counter" : "value") : "committed index";
-  const usual = `${noun}: ${textOf(newest)} in ${values.size ? "the other peers" : "every peer"}`;
   // Entries without a command count as commits, and a command may add more than 1.
-  const index = isCounter && textOf(newest) !== String(newest.committed) ? ` (${textOf(newest)} after ${newest.committed} commits)` : "";
+  const index = isCounter && textOf(newest) !== String(newest.committed) ? ` (${textOf(newest)} after ${plural(newest.committed, "commit")})` : "";
+  const each = isCounter ? `in each peer: its ${noun}${index}` : `#: ${noun}`;
   const why = !store.isLive && store.meta.records.includes("applied") ? " (a recording holds no values)" : "";
-  return { values, isCounter, key: (isCrowd ? usual : `in each peer: its ${noun}${index}`) + why };
+  return { values, isCounter, key: (isCrowd ? `${noun}: ${usual} in ${values.size ? "the other peers" : "every peer"}` : each) + why };
 }

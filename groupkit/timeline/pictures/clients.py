@@ -5,7 +5,7 @@ A client has the number of its ``cluster.client()``. All other calls, such as th
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections.abc import Container, Iterable, Sequence
 from operator import itemgetter
 from typing import Any, Final, NamedTuple
@@ -59,13 +59,10 @@ class ClientSign(NamedTuple):
 
 
 class Clients:
-    """A reader for ``states``: the state of each client that has made a call, by its number.
-
-    ``inputs`` are the recorded calls of the run. Only they show that a call is a ``feed``, which ends with its index.
-    """
+    """A reader for ``states``: the state of each client that has made a call, by its number."""
 
     def __init__(self, inputs: Sequence[Input]) -> None:
-        self.inputs = inputs
+        self.inputs = inputs  # the recorded calls: only they show that one is a ``feed``, which ends with its index
         self._next_input = 0  # the position of the first one that no row has been matched with
         self._feeds: set[tuple[str, int]] = set()  # (peer, number) of the open ones
         self.states: dict[int, ClientState] = {}
@@ -85,7 +82,7 @@ class Clients:
             case (_, "caller", peer, number, client):
                 self._callers[peer, number] = client
             case (time, "command" | "call", peer, number, "submitted", _):
-                if (peer, number) not in self._callers and self._is_feed(time, peer):
+                if (peer, number) not in self._callers and self._next_method(time, peer).startswith("feed"):
                     self._feeds.add((peer, number))
                 return self._begin(time, peer, number)
             case (time, "query", peer, number, _, _):
@@ -99,17 +96,15 @@ class Clients:
                     return self._end(peer, number, succeeded=False)
         return None
 
-    def _is_feed(self, time: float, peer: str) -> bool:
-        """Whether the next command that ``peer`` has received at ``time`` comes from ``feed`` or ``feed_many``."""
-        first = max(self._next_input, bisect_left(self.inputs, time, key=itemgetter(CALLED_AT)))
-        for position in range(first, len(self.inputs)):
-            _, called_at, verb, *arguments = self.inputs[position]
-            if called_at > time:
-                break
-            if verb == "submit" and arguments[0] == peer:
-                self._next_input = position + 1
-                return arguments[1] in ("feed", "feed_many")
-        return False
+    def _next_method(self, time: float, peer: str) -> str:
+        """Returns the method, such as "execute", by which ``peer`` has received its next command at ``time``."""
+        first = bisect_left(self.inputs, time, lo=self._next_input, key=itemgetter(CALLED_AT))
+        for position in range(first, bisect_right(self.inputs, time, key=itemgetter(CALLED_AT))):
+            match self.inputs[position]:
+                case (_, _, "submit", name, method, *_) if name == peer:
+                    self._next_input = position + 1
+                    return str(method)
+        return ""
 
     def _begin(self, time: float, peer: str, number: int) -> int:
         client = self._callers.setdefault((peer, number), 0)

@@ -397,12 +397,13 @@ def message_as_json(record: Sent, recorder: Recorder, brief: bool) -> list[Any]:
     """Returns ``[number, sent, arrival, source, destination, kind, term, answer, number of entries, text]``.
 
     The answer is yes or no. In a message of a user's protocol, it is the only field that is true or false. The text is
-    "" unless ``brief`` is set.
+    "" unless ``brief`` is set. The answer to a pre-vote has a further item, True.
     """
     number, sent, arrival, source, destination, message = record
     term, answer, text = recorded(recorder).outline(message, brief)
     route = [number, round(sent, 6), None if arrival is None else round(arrival, 6), source, destination]
-    return [*route, kind_of(message), term, answer, carried(message), text]
+    is_pre = message.kind == "vote_reply" and message.payload.get("pre") is True
+    return [*route, kind_of(message), term, answer, carried(message), text, *([True] if is_pre else [])]
 
 
 def late_as_json(rows: Iterable[Row]) -> list[list[Any]]:

@@ -4,43 +4,48 @@ from __future__ import annotations
 
 import cmath
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain, combinations
 
 from groupkit.timeline.analysis.links import Links
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.state import PeerState
+from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.figure import svg
 from groupkit.timeline.figure.bars import short_name
 from groupkit.timeline.figure.shapes import Area, Label, Line, Point, Shape, colour_of_leader, colour_of_term
 from groupkit.timeline.pictures.clients import ClientSign
 from groupkit.timeline.pictures.feed import QUIET_ROLES
 from groupkit.timeline.pictures.health import Health
+from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.short_texts import value_text
+
+Counters = Mapping[str, str]  # the counter of each peer, as text
 
 # Pixels. A point is a complex number: x + y·i.
 HEIGHT = 320  # of the whole picture, at least
 RING = 300  # the width of the ring's part
 CENTRE = complex(RING / 2, 176)
-RADIUS = 78.0  # of the ring
+RADIUS, CROWD_RADIUS = 78.0, 106.0  # of the ring; a crowd needs no room for words
 LINE = 12  # the height of a line of text
 
 MOST_LINKS = 30  # peers: between more of them links are not drawn
-MOST_WITH_WORDS = 12  # peers
+MOST_WITH_WORDS, MOST_WITH_VALUES = 12, 9  # peers
 MOST_CLIENTS = 2  # lines about them
 CROWN = (-0.9, -1.1 - 0.95j, -0.48 - 0.5j, -1.2j, 0.48 - 0.5j, 1.1 - 0.95j, 0.9)
 
 
-def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientSign]) -> list[str]:
-    """Returns the peers at the end of the run, with their links. A line below them names the clients."""
+def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientSign], counters: Counters) -> list[str]:
+    """Returns the peers at the end of the run, with their links. Each has its counter, or else its committed index."""
     present = present_of(timeline.recorder)
     peers, links = present.peers(), present.state.links
     count, sides = len(peers), _sides(list(peers), links)
-    radius = max(2.5, min(22.0, RADIUS * math.sin(math.pi / max(2, count)) * 0.7))
+    size = RADIUS if count <= MOST_WITH_WORDS else CROWD_RADIUS
+    radius = max(2.5, min(22.0, size * math.sin(math.pi / max(2, count)) * (0.7 if size == RADIUS else 0.85)))
     spots = {}
     for number, name in enumerate(name for side in sides for name in side):
-        spots[name] = CENTRE + cmath.rect(RADIUS if count > 1 else 0, 2 * math.pi * number / count - math.pi / 2)
+        spots[name] = CENTRE + cmath.rect(size if count > 1 else 0, 2 * math.pi * number / count - math.pi / 2)
     elements = [f'<rect class="fill-card" x="4" y="38" width="{RING - 8}" height="{HEIGHT - 42}" rx="10"/>']
     for first, *_ in sides if len(sides) > 1 else ():  # a wall from the centre, just before each side
         outwards = (spots[first] - CENTRE) * cmath.rect(1.3, -math.pi / count)
@@ -50,12 +55,20 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
             leader = next((peers[name] for name in health.leaders if name in (a, b)), None)
             elements += map(svg.element, _link(links, a, b, spots, leader))
     inside = radius >= 5.5 and all(svg.text_width(name, 10) <= 2 * radius for name in peers)
+    recent = min(present.group.at(timeline.end - 0.75 * election_time(timeline.meta)), present.group.values[-1])
+    has_values = radius >= 10 and "committed" in attributes_of(timeline.recorder)
     for name, peer in peers.items():
         leads = name in health.leaders
         elements += _peer(peer, spots[name], radius, leads)
         elements += map(svg.element, _words(name, peers, health, spots[name], radius, with_name=not inside))
+        is_behind = peer.committed < recent  # as ``isBehind`` in js/ring_labels.js
+        has_value = has_values and peer.role != "down" and (is_behind or count <= MOST_WITH_VALUES)
+        if has_value:
+            elements += _value(counters.get(name, f"#{peer.committed}"), spots[name], is_behind, leads)
         if inside:
-            elements.append(svg.element(_name(name, peer, spots[name], radius, leads)))
+            elements.append(svg.element(_name(name, peer, spots[name] - 0.45j * radius * has_value, radius, leads)))
+    if has_values and count <= MOST_WITH_VALUES:
+        elements.append(svg.element(Label("counters" if counters else "#: committed index", 60, 50, "quiet")))
     for row, sign in enumerate(sorted(clients, key=lambda sign: -sign.waited)[:MOST_CLIENTS]):
         elements.append(svg.element(Label(sign.text, 12, HEIGHT - 14 - LINE * row, "quiet", "left", 10.5)))
     return elements
@@ -115,7 +128,14 @@ def _peer(peer: PeerState, spot: complex, radius: float, leads: bool) -> Iterato
 
 def _name(name: str, peer: PeerState, spot: complex, radius: float, leads: bool) -> Label:
     ink = "paper" if leads else "quiet" if peer.role == "down" else "ink"
-    return Label(name, *_xy(spot), ink, size=15 if len(name) < 3 and radius > 12 else 10, bold=leads)
+    return Label(name, *_xy(spot), ink, size=15 if len(name) < 3 and radius > 15 else 10, bold=leads)
+
+
+def _value(text: str, spot: complex, is_behind: bool, leads: bool) -> Iterator[str]:
+    (x, y), width = _xy(spot), 6 * len(text) + 6
+    if is_behind:
+        yield f'<rect class="fill-amber" x="{x - width / 2:.1f}" y="{y:.1f}" width="{width}" height="13" rx="6"/>'
+    yield svg.element(Label(text, x, y + 7, "on_term" if is_behind else "paper" if leads else "ink", bold=True))
 
 
 def _facts(name: str, peers: dict[str, PeerState], health: Health) -> Iterator[tuple[str, str]]:

@@ -50,7 +50,7 @@ def test_the_lanes_have_each_outage_and_each_peer_that_is_down_and_no_labels_tou
     for time in (step + 0.123 for step in range(int(timeline.end))):
         down = sorted(kills[(kills.start <= time) & (time < kills.end)].peer)
         shown = [piece["texts"][0] for piece in lanes.get("Down", []) if piece["start"] <= time < piece["end"]]
-        assert shown == ([", ".join(down) if len(down) <= 3 else f"{len(down)} peers"] if down else [])
+        assert shown == ([", ".join(down) + " down" if len(down) <= 3 else f"{len(down)} peers"] if down else [])
     for view in {}, {"width": 800, "height": 260}, {"window": (11.3, 27.1), "height": 150, "detailed": True}:
         page = chart_of(timeline, **view)
         assert all(lane["pieces"] for lane in page.lanes)
@@ -67,7 +67,10 @@ def test_the_lanes_have_each_outage_and_each_peer_that_is_down_and_no_labels_tou
 def test_kinds_of_faults_share_a_lane_only_if_room_is_short():
     timeline = story(10, lambda c: c.freeze("c"), 12, lambda c: c.isolate("c"), 40, lambda c: c.recover(), end=60)
     high, low = (lanes_of(chart_of(timeline, height=height)) for height in (200, 130))
-    assert [[piece["texts"][0] for piece in high[name]] for name in ("Frozen", "Isolated")] == [["c"], ["c"]]
+    assert [[piece["texts"][0] for piece in high[name]] for name in ("Frozen", "Isolated")] == [
+        ["c frozen"],
+        ["c isolated"],
+    ]
     assert [piece["texts"][0] for piece in low["Faults"]] == ["c frozen", "c frozen; c isolated"]
 
 
@@ -112,7 +115,7 @@ def test_a_second_peer_that_believes_it_leads_has_a_lane_and_a_warning():
     old, new, timeline = run(main, seed=1)
     page = chart_of(timeline)
     names = {name: [piece["texts"][0] for piece in pieces] for name, pieces in lanes_of(page).items()}
-    assert names["Leader"] == [f"{old} · term 1", f"{new} · term 2"] and names["No majority"] == [f"{old}: no majority"]
+    assert names["Leader"] == [f"{old} · term 1", f"{new} · term 2"] and names["Old leader"] == [f"{old}: no majority"]
     assert page.health["phrases"] == [[f"{old} is cut off", "fault"], [f"{old} still believes it leads", "warning"]]
 
 
@@ -178,5 +181,5 @@ def test_the_bar_of_a_silent_leader_is_pale_from_the_start_of_the_outage():
     timeline = run(main, seed=12)
     (start,) = timeline.outages().start
     lanes = lanes_of(chart_of(timeline))
-    (strong,), (pale,) = lanes["Leader"], lanes["No majority"]
+    (strong,), (pale,) = lanes["Leader"], lanes["Old leader"]
     assert strong["end"] == pale["start"] == pytest.approx(start, abs=1e-5) and "no majority" in pale["texts"][0]

@@ -42,7 +42,9 @@ def test_a_picture_reads_only_new_rows_and_equals_one_that_reads_all():
                 now, history = cluster.clock.now, periods_of(cluster.recorder)
                 copy = cluster.timeline.until(now)
                 since = min(now - 60, start_of_newest(copy))
-                assert dashboard._still()[1] == still(copy, ring=True, since=since)
+                peers = cluster.view()["peers"]
+                counters = {name: text for name, peer in peers.items() for _, text in peer["machine"]}
+                assert dashboard._still()[1] == still(copy, ring=True, since=since, counters=counters)
                 recent = [one for one in history.by_number if one.end is None or one.end >= now - 20]
                 assert list(history.since(now - 20).values()) == recent
             assert cluster.recorder.dropped_rows
