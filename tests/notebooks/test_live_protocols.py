@@ -127,9 +127,28 @@ async def test_11_the_finale_says_if_it_does_not_run_the_own_raft(is_right):
     student.names["grade"] = is_right
     for _ in range(2):
         printed = await student.run("Replicated = ")
-        assert re.search(r"(\w) is behind, and (?!\1)\w wins\nanswers: 8 9", printed)
+        assert student.shown is student["cluster"] and max(peer.node.value for peer in student.shown) == 7
         assert issubclass(student["Replicated"], student["MyRaft"]) == is_right
         assert ("finished Raft runs instead" in printed) != is_right
+
+
+@pytest.mark.parametrize("reading", [0.1, 0.37, 1.3, 6])
+@virtual
+async def test_11_only_the_server_that_was_never_killed_can_win(reading):
+    says(11, "Only the server that was never killed", "The restarted server applies it again")
+    student = Student(11, reading)
+    student.names["grade"] = True
+    await student.run("Replicated = ")
+    cluster = student["cluster"]
+    cluster.kill(old := cluster.leader())
+    await student.run(".request(1)")
+    cluster.kill(new := student["leader"])
+    cluster.restart(old)
+    assert cluster[old].node.value == 0
+    cluster.timeout_now(old)
+    await cluster.clock.advance(3)
+    assert cluster.leader() not in (None, old, new)
+    assert [peer.node.value for peer in cluster if peer.alive] == [8, 8]
 
 
 @pytest.mark.slow
