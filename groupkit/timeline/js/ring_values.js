@@ -30,7 +30,7 @@ export function valuesOf(store, cluster) {
   const usual = usualOf(others.filter((peer) => !isBehind(store, peer)).map(textOf)) ?? textOf(newest);
   for (const peer of running.filter(textOf)) {
     const look = isBehind(store, peer) ? "behind" : isSlow && peer.committed < newest.committed ? "late" : "newest";
-    const differs = look === "behind" || (isSlow && textOf(peer) !== usual); // at full speed it would flicker
+    const differs = look === "behind" || (isSlow ? textOf(peer) !== usual : peer.committed === newest.committed && textOf(peer) !== textOf(newest)); // a lag would flicker
     if (differs || !isCrowd) values.set(peer.name, { text: textOf(peer), look });
   }
   const noun = isCounter ? (store.meta.machine === "Counter" ? "counter" : "value") : "committed index";
