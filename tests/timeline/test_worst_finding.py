@@ -74,7 +74,7 @@ async def test_a_leader_lacks_the_acknowledged_writes_that_are_not_in_its_log(se
             assert f"from index {min(missing)} on" in headline.cause
 
 
-@seeds(18, main=(2,))
+@seeds(18, main=())
 @virtual
 async def test_correct_raft_never_lacks_a_write_or_has_two_leaders_also_with_snapshots(seed):
     kind, random = ("members", "nodes")[seed % 2], Random(seed)
@@ -259,10 +259,7 @@ async def test_a_peer_that_an_exception_has_stopped_says_so():
         async with Cluster(3, node=Raises, seed=1) as cluster:
             leader = await cluster.when().leader_elected()
             await cluster[leader].request("x")
-    assert (
-        f"Peer {leader} stopped by itself: on_client_request raised KeyError"
-        in headline_of(cluster.timeline).cause
-    )
+    assert f"Peer {leader} stopped by itself: on_client_request raised KeyError" in headline_of(cluster.timeline).cause
 
 
 class Successor(Node):
