@@ -18,7 +18,7 @@ from tests.browser.notebook import Notebook
 DOCS = Path(__file__).parent
 CELLS = [
     "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
-    "cluster = Cluster(5, machine=Counter, seed=7)\ncluster.client(every=0.2)\nDashboard(cluster)",
+    "cluster = Cluster(5, machine=Counter, seed=7)\ncluster.client(every=0.2)\nDashboard(cluster, slow_motion=True)",
     "cluster.kill(cluster.leader())",
     "await cluster.when().leader_changed()",
     "cluster.timeline.plot(figsize=(6, 2.5));",
@@ -44,10 +44,10 @@ def beside_the_cells(lab: Lab, path: Path) -> None:
     notebook.command("application:toggle-left-area")
     notebook.run_cell(0)
     notebook.locator(".gk[data-leader]:not([data-leader=''])").wait_for()
-    lab.page.wait_for_timeout(2000)  # the client writes
+    lab.page.wait_for_timeout(5000)  # the heartbeats arrive, and the client writes
     notebook.run_cell(1, wait=False)  # or the election may be over before the next cell awaits it
     notebook.run_cell(2)
-    lab.page.wait_for_timeout(1500)
+    lab.page.wait_for_timeout(3500)
     notebook.run_cell(3)
     notebook.outputs()  # waits until they are drawn
     lab.page.mouse.move(0, 0)

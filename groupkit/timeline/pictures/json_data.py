@@ -236,7 +236,7 @@ class RowWriter:
     """
 
     def __init__(self, recorder: Recorder) -> None:
-        self.clients = Clients()
+        self.clients = Clients(recorder.inputs)
         self.health = HealthReader(recorder)
         self._group = GroupIndex()
         self._written: Health | None = None
@@ -258,7 +258,7 @@ class RowWriter:
 
     def copy(self) -> RowWriter:
         """Returns a copy that takes further rows independently."""
-        return deepcopy(self, {id(self.health.meta): self.health.meta})
+        return deepcopy(self, {id(shared): shared for shared in (self.health.meta, self.clients.inputs)})
 
     def first_rows(self, time: float) -> list[list[Any]]:
         """Returns rows of the moment ``time`` for the health, and for the clients that have made calls before."""
@@ -397,12 +397,13 @@ def message_as_json(record: Sent, recorder: Recorder, brief: bool) -> list[Any]:
     """Returns ``[number, sent, arrival, source, destination, kind, term, answer, number of entries, text]``.
 
     The answer is yes or no. In a message of a user's protocol, it is the only field that is true or false. The text is
-    "" unless ``brief`` is set.
+    "" unless ``brief`` is set. The answer to a pre-vote has a further item, True.
     """
     number, sent, arrival, source, destination, message = record
     term, answer, text = recorded(recorder).outline(message, brief)
     route = [number, round(sent, 6), None if arrival is None else round(arrival, 6), source, destination]
-    return [*route, kind_of(message), term, answer, carried(message), text]
+    is_pre = message.kind == "vote_reply" and message.payload.get("pre") is True
+    return [*route, kind_of(message), term, answer, carried(message), text, *([True] if is_pre else [])]
 
 
 def late_as_json(rows: Iterable[Row]) -> list[list[Any]]:
