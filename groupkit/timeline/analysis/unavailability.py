@@ -142,7 +142,7 @@ class Unavailability:
                 return Fault("leave", peer, (), time, time, open=False)
             # ``False``: it is no pre-vote. The fault "timeout_now" makes a peer's election timer run out at once.
             case (_, "election", peer, term, False, why) if self._election is None or term > self._election.term:
-                self._election = Election(peer, term, why, self._last_timeout_now.get(peer))
+                self._election = Election(peer, term, why, self._last_timeout_now.get(peer), self.faults.lasting)
         return None
 
     def open_period(self) -> UnavailablePeriod | None:
