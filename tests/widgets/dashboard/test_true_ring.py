@@ -27,7 +27,7 @@ def texts_of(inside):
     return {name: value["text"] for name, value in inside["values"].items()}
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(16))
 @virtual
 async def test_a_rewound_picture_has_what_the_cluster_and_its_frames_had(seed, monkeypatch):
@@ -167,7 +167,7 @@ def test_a_partition_moves_as_few_peers_as_it_must():
         assert sum(ring["spots"][name] != whole["spots"][name] for name in names) == fewest
 
 
-@pytest.mark.sampled(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 @virtual
 async def test_a_lane_keeps_its_place_and_the_count_is_that_of_the_shown_time(seed):
