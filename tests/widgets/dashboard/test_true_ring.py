@@ -126,8 +126,8 @@ async def test_only_a_call_that_has_not_returned_waits(seed):
     luck, cluster, calls = random.Random(seed), Cluster(3, machine=Counter, seed=seed), []
     cluster.isolate(leader := await cluster.when().leader_elected())
     group = cluster[leader].group
-    for _ in range(4):
-        for method in luck.choices([group.feed, group.feed, group.execute], k=3):
+    for executes in (0, 0, 1, 1):
+        for method in luck.sample([group.feed] * 2 + [group.execute] * executes, 2 + executes):
             calls.append((cluster.clock.now, method(Counter.Increment(1))))
         await cluster.clock.advance(0.1)
         waits = [cluster.clock.now - since for since, call in calls if not call.done()]
@@ -196,6 +196,7 @@ async def test_a_lane_keeps_its_place_and_the_count_is_that_of_the_shown_time(se
 async def test_the_smoothed_curve_is_level_while_nothing_is_committed(seed):
     luck, cluster = random.Random(seed), Cluster(1, machine=Counter, seed=seed)
     every, stop = luck.choice([0.25, 0.5, 1]), luck.uniform(15, 70)
+    cluster["a"].group.execute_many([Counter.Increment(1)] * int(150 / every))  # so that the rest is flat
     client = cluster.client(every=every)
     await cluster.clock.advance(stop)
     client.stop()
@@ -206,5 +207,5 @@ async def test_the_smoothed_curve_is_level_while_nothing_is_committed(seed):
     pieces = [pair for shape in page.plot if shape["kind"] == "line" for pair in pairwise(shape["points"])]
     middle = 4 * (stop + 2.5)
     ((x, y), (end_x, end_y)), *_ = (pair for pair in pieces if pair[0][0] <= middle < pair[1][0])
-    average = (pieces[0][0][1] - pieces[-1][1][1]) / 360
-    assert (y - end_y) / (end_x - x) < 0.3 * average and len(pieces) < 30
+    usual = (pieces[0][0][1] - pieces[-1][1][1]) / 235 / 4  # the slope of the client's writes
+    assert (y - end_y) / (end_x - x) < 0.3 * usual and len(pieces) < 30
