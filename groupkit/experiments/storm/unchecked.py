@@ -35,6 +35,7 @@ ONLY_WRITES: Final = "no answer has shown the state, so a system that stores not
 NO_MESSAGE: Final = "no message was sent: start the timers of your code, and pass its messages to self.send"
 NO_ANSWER: Final = "no request was answered: call self.answer(request, value) in the node"
 NO_LEADER: Final = "no peer became the leader: check that the timers of your code run, and that role becomes 'leader'"
+NO_COMMIT: Final = "no entry was checked, although requests were answered: see what log and committed return"
 # These calls never count as reads, even if they change nothing, as a "delete" of a missing key does.
 CHANGES: Final = frozenset({"write", "put", "delete", "reset"})
 FURTHER_VALUES: Final = 200  # that are drawn to see whether the clients of other seeds read
@@ -71,7 +72,16 @@ def node_doubt(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]
         values = [value for action in plan.requests for value in action.sent_values]
         calm = play(replace(without_faults(plan, cluster, values[:1]), invariants=(note_leaders,))).cluster
         missing = [text for text in missing if text in _missing(plan, calm) or (text == NO_LEADER and not leaders)]
-    return "\n".join(missing) or unanswered(plan, cluster, play) or unread_roles(plan, cluster)
+    doubt = "\n".join(missing) or unanswered(plan, cluster, play) or unread_roles(plan, cluster)
+    return doubt or _unread_logs(plan, cluster)
+
+
+def _unread_logs(plan: NodePlan, cluster: Cluster) -> str:
+    """Returns a warning if adapters have answered requests, but show the invariants of Raft no committed entry."""
+    nodes = [host.node for host in nodes_of(cluster).hosts.values() if host.has_adapter]
+    logs = [list(node.log)[: node.committed] for node in nodes if hasattr(node, "log") and hasattr(node, "committed")]
+    is_checked = any(check in RAFT_SAFETY and check is not one_leader_a_term for check in plan.invariants)
+    return NO_COMMIT if is_checked and logs and not any(logs) and nodes_of(cluster).answers() else ""
 
 
 def _missing(plan: NodePlan, cluster: Cluster) -> list[str]:

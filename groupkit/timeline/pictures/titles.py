@@ -42,4 +42,5 @@ def title_bars(run: Recording, end: float) -> list[Bar]:
     if "leader" in attributes_of(run.recorder):
         return []
     titles = _TITLES.of(run.recorder)
-    return [*titles.ended[-MAX_ENDED_BARS:], *(bar._replace(end=end) for bar in titles.lasting.values())]
+    bars = [*titles.ended[-MAX_ENDED_BARS:], *(bar._replace(end=end) for bar in titles.lasting.values())]
+    return [bar._replace(colour=bar.term or run.peers.index(bar.subject) + 1) for bar in bars]  # so that rivals differ

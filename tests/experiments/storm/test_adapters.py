@@ -37,6 +37,15 @@ def protocol(base, sends=True, answers=True, leads=True, start=0.01, roles=("fol
     return Server
 
 
+@pytest.mark.parametrize(("entries", "count"), list(product([0, 1], repeat=2)))
+def test_an_adapter_that_answers_but_shows_no_committed_entry_is_warned_of(entries, count):
+    class Server(protocol(Adapter)):
+        log, committed = property(lambda self: [(1, "x")] * entries), property(lambda self: count)
+
+    said, _ = warnings_of(node=Server, invariants=RAFT_SAFETY)
+    assert said == ([] if entries and count else ["no entry was checked, although requests were answered"])
+
+
 def warnings_of(**arguments):
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")

@@ -272,6 +272,7 @@ def test_a_protocol_keeps_its_own_words():
         assert line(cluster) == ("stopped", "a and b are both primary", "split a | b")
         bars = Page(whole_run(cluster.timeline)).titled
         assert [(peer, end) for peer, _, end, *_ in bars] == [("a", None), ("b", None)] and 3 < bars[1][1] < 4.1
+        assert len({colour for *_, colour in bars}) == 2
         assert ">a is primary<" in still(cluster.timeline) and ">b is primary<" in still(cluster.timeline)
         plain = Cluster(3, node=Node)
         assert line(plain) == ("well", "All 3 up", "")

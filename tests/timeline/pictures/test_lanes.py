@@ -145,6 +145,24 @@ def test_of_two_histories_the_one_that_survives_is_solid(every, seed):
     assert page.health["phrases"] == [[f"{len(lost)} writes lost", "damage"]] and " leads " in page.health["present"]
 
 
+@pytest.mark.parametrize("wipe", [False, True])
+def test_the_line_of_a_restarted_peer_falls_only_if_it_has_lost_its_data(wipe):
+    async def main():
+        async with Cluster(5, machine=Counter, seed=7) as cluster:
+            cluster.client(peer="c")
+            await cluster.clock.advance(8)
+            cluster.isolate("a")
+            await cluster.clock.advance(4)
+            cluster.kill("a")
+            cluster.restart("a", wipe=wipe)
+            await cluster.clock.advance(4)
+            return cluster.timeline
+
+    shapes = chart_of(run(main), window=(0, 16), detailed=True).plot
+    heights = [[y for _, y in shape["points"]] for shape in shapes if shape["kind"] == "line"]
+    assert any(line != sorted(line, reverse=True) for line in heights) == wipe
+
+
 def test_only_a_close_up_has_the_peers_that_are_behind():
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
