@@ -34,6 +34,17 @@ def test_the_switch_slows_a_write_of_a_cell_and_the_pace_stays(notebook):
     nb.wait_text(".gk-shared", r"its counter \(3 after 1 commit\)")
 
 
+def test_the_sentences_are_seen_while_the_pointer_rests_on_the_killed_leader(notebook):
+    nb = led_dashboard(notebook)
+    nb.click_on(SWITCH)
+    wait_attribute(nb, SWITCH, "aria-checked", "true")
+    nb.locator("[data-peer=d]").hover()
+    nb.wait_text(".gk-hint", "d: click to kill")
+    nb.locator("[data-peer=d]").click()
+    nb.wait_text(".gk-change", "No heartbeats come")
+    assert nb.locator(".gk-change").evaluate("line => line.checkVisibility({ opacityProperty: true })")
+
+
 def test_no_button_flashes_and_neither_buttons_nor_the_top_line_move(notebook):
     nb = notebook([PAUSED, 'cluster.kill("b", "c")\nawait cluster.clock.advance(1)'], shared=True)
     nb.page.evaluate(COUNT_UNDRAWN)

@@ -103,7 +103,7 @@ INSIDE = "called by the group, with what the group itself made"
 LEFT_OUT: dict[Any, str] = {
     **dict.fromkeys((groupkit.Peer, groupkit.Group, groupkit.When, groupkit.CursorWatcher, groupkit.Bond), NOT_MADE),
     **dict.fromkeys((groupkit.Bonds, groupkit.Timeline, groupkit.QueryResult, groupkit.Storm), NOT_MADE),
-    **dict.fromkeys((groupkit.Exploration, groupkit.Node, groupkit.textbook.Raft), NOT_MADE),
+    **dict.fromkeys((groupkit.Exploration, groupkit.Node, groupkit.Adapter, groupkit.textbook.Raft), NOT_MADE),
     **{one: "see tests/exercises" for one in vars(exercises).values() if isinstance(one, type)},
     **dict.fromkeys((groupkit.Violation, check.LinearizabilityResult, check.Undecided), NOT_MADE),
     **dict.fromkeys((groupkit.App, groupkit.Status, groupkit.ClusterStatus, groupkit.Context), NOT_MADE),
