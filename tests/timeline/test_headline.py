@@ -403,7 +403,7 @@ async def test_a_client_at_a_leader_without_a_majority_has_its_whole_wait():
         cluster.heal()
         await cluster.clock.advance(2)
     assert re.fullmatch(
-        r"A network split stopped the cluster for \S+ s, one client for (14\.[7-9]|15\S*) s",
+        r"A network split stopped the cluster for \S+ s, a client for (14\.[7-9]|15\S*) s",
         headline_of(cluster.timeline).texts[0],
     )
     whys = [why.split(" while ")[0] for why in cluster.timeline.outages(clients=True).why]
