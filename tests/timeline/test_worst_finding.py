@@ -194,7 +194,9 @@ async def test_an_open_outage_heads_the_figure_once_it_is_longer_than_the_earlie
         assert "stopped the cluster for 2" in headline.texts[0]
         assert headline.cause == "The cluster has been out of service for 500 ms so far."
         assert "for under 1 s so far" in headline_of(cluster.timeline, is_live=True).cause
-        await cluster.clock.advance(18.25)
+        await cluster.clock.advance(1.4)
+        assert "for about 2 s so far" in str(headline_of(cluster.timeline, is_live=True))
+        await cluster.clock.advance(16.87)
         assert headline_of(cluster.timeline).texts[0] == "The cluster has been out of service for 18.8 s so far"
         assert headline_of(cluster.timeline, is_live=True).texts[0].endswith("for 18 s so far")
 
