@@ -158,11 +158,13 @@ def call_watched(found: dict[str, str], function: Callable[..., Any], *arguments
     """Returns ``function(*arguments)``. Unless a profiler runs, ``found`` gets what is real in it, with its caller."""
     if sys.getprofile() is not None:
         return function(*arguments)
+    profile = partial(_profile_handler, found)
     try:
-        sys.setprofile(partial(_profile_handler, found))
+        sys.setprofile(profile)
         return function(*arguments)
     finally:
-        sys.setprofile(None)
+        if sys.getprofile() is profile:  # a handler may have started a profiler of its own
+            sys.setprofile(None)
 
 
 def _profile_handler(found: dict[str, str], frame: FrameType, event: str, value: Any) -> None:

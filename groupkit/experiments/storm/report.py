@@ -71,7 +71,11 @@ def _outside_memories(run: Storm) -> Iterator[str]:
     """Yields a hint if the violated invariant uses a variable outside itself, in which it may remember earlier runs."""
     for check in run.plan.invariants:
         is_violated = run.harm.startswith(f"{name_of(check)} violated") and package_of(check) != "groupkit"
-        if is_violated and not hasattr(check, DECLARED_STATELESS) and (names := Outside([check]).names):
+        names = []
+        if is_violated and not hasattr(check, DECLARED_STATELESS):
+            with suppress(Exception):  # a global may be anything, such as a proxy
+                names = Outside([check]).names
+        if names:
             yield (
                 f"note: {name_of(check)} uses {', '.join(names)}, which outlives a run. If it remembers something "
                 "there, an earlier run may have caused this failure: keep its memory in an object with __call__"

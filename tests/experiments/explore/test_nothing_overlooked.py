@@ -157,6 +157,20 @@ class Ballot(NamedTuple):
     peer: str
 
 
+NO_BALLOT = Ballot(0, "")
+
+
+def test_a_global_named_tuple_keeps_its_identity():
+    class Acceptor(Node):
+        def __init__(self):
+            self.promised, self.was_first = NO_BALLOT, False
+
+        def on_client_request(self, request, value):
+            self.was_first = self.promised is NO_BALLOT
+
+    assert not search(Acceptor, requests={"a": 1}, invariants=[lambda nodes: not nodes["a"].was_first])
+
+
 def test_one_named_tuple_in_two_durable_attributes_is_no_set():
     class Acceptor(Node):
         durable = ("promised", "accepted")

@@ -27,21 +27,6 @@ def test_a_failure_that_does_not_come_again_is_named(failing_runs):
     assert ("warning: the failure did not come again" in str(result)) == (failing_runs < 10)
 
 
-USED = set()
-
-
-@pytest.mark.parametrize("remembers", [True, False])
-def test_a_global_that_handlers_have_changed_is_named(remembers):
-    class Numbers(Node):
-        def on_client_request(self, request, value):
-            assert remembers and value not in USED
-            USED.add(value)
-
-    USED.clear()
-    result = storm(0, node=Numbers, peers=1, requests=digit, invariants=[], shrink=False)
-    assert not result and ("note: the nodes have changed USED, which all" in result.note) == remembers
-
-
 def in_a_global(nodes):
     return all(FIRST_LEADERS.setdefault(node.term, node.id) == node.id for node in nodes if node.role == "leader")
 

@@ -148,8 +148,7 @@ def seen_objects(seen: Mapping[Any, Any]) -> dict[int, Any]:
 
 def _may_change(value: Any) -> bool:
     """Whether an object can change, so that it matters whether two places hold the same one or equal ones."""
-    is_named_tuple = isinstance(value, tuple) and not getattr(value, "__dict__", None)
-    return not (isinstance(value, Enum | Request) or is_named_tuple or _is_frozen(type(value)))
+    return not isinstance(value, Enum | Request) and not _is_frozen(type(value))
 
 
 def _parts(value: Any) -> list[Any]:
