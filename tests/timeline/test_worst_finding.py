@@ -107,6 +107,36 @@ async def test_primaries_are_a_split_brain_for_as_long_as_they_overlap(seed):
     assert float(seconds) == pytest.approx(0.05 * sum(named <= look for look in looks), abs=0.11)
 
 
+@pytest.mark.parametrize("node", [Replica, textbook.Raft])
+@virtual
+async def test_the_leaders_of_named_groups_are_no_rivals(node):
+    async with Cluster({"one": dict.fromkeys("abc", node), "two": dict.fromkeys("def", node)}, seed=1) as cluster:
+        await cluster.clock.advance(2)
+        for peer in "ad" if node is textbook.Raft else "":
+            cluster.client(every=0.2, peer=peer)
+        await cluster.clock.advance(3)
+        assert not headline_of(cluster.timeline).red
+
+
+class TwoSpeeds(Node):
+    def on_client_request(self, request, value):
+        self.after({"read": 0.002, "write": 0.02}[value], self.done, request)
+
+    def done(self, request):
+        self.answer(request)
+
+
+@virtual
+async def test_another_mix_of_reads_and_writes_is_no_slowdown():
+    async with Cluster(2, node=TwoSpeeds, seed=1) as cluster:
+        for mix in ["read", "write", "read", "write", "read"], ["write", "read", "write", "read", "write"]:
+            for value in mix * 15:
+                await cluster["a"].request(value)
+                await cluster.clock.advance(0.1)
+            cluster.kill("b")
+        assert headline_of(cluster.timeline).kind == "none"
+
+
 @virtual
 async def test_a_primary_that_yields_as_soon_as_it_can_is_no_second_one():
     async with Cluster(2, node=Replica, seed=1) as cluster:

@@ -78,10 +78,11 @@ def node_doubt(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]
 
 def _unread_logs(plan: NodePlan, cluster: Cluster) -> str:
     """Returns a warning if adapters have answered requests, but show the invariants of Raft no committed entry."""
+    if not any(check in RAFT_SAFETY and check is not one_leader_a_term for check in plan.invariants):
+        return ""
     nodes = [host.node for host in nodes_of(cluster).hosts.values() if host.has_adapter]
-    logs = [list(node.log)[: node.committed] for node in nodes if hasattr(node, "log") and hasattr(node, "committed")]
-    is_checked = any(check in RAFT_SAFETY and check is not one_leader_a_term for check in plan.invariants)
-    return NO_COMMIT if is_checked and logs and not any(logs) and nodes_of(cluster).answers() else ""
+    shown = [bool(node.committed and node.log) for node in nodes if hasattr(node, "log") and hasattr(node, "committed")]
+    return NO_COMMIT if shown and not any(shown) and nodes_of(cluster).answers() else ""
 
 
 def _missing(plan: NodePlan, cluster: Cluster) -> list[str]:
