@@ -98,7 +98,7 @@ STYLES = [
     (4, 3, WINNERS, 'others.reset_index().query("online")["peer"]'),
     (4, 3, WINNERS, 'others.reset_index().query("online")["peer"].unique()'),
     (4, 5, SAMPLED, "run.status().log - run.status().committed"),
-    (4, 5, SAMPLED, "run.log(every=1) - run.committed(every=1)"),
+    (4, 5, SAMPLED, "run.log(every=0.25) - run.committed(every=0.25)"),
     (4, 5, SAMPLED, 'run.log(every="10ms").sub(run.committed(every="10ms"))'),
     (4, 5, 'backlog["a"].mean()', BY_DURATION),
     (4, 6, 'commands.query("waited > 0.2")["submitted"].min()', "18"),
