@@ -65,6 +65,7 @@ IN_THE_PRESENT = {
     "Pause": "pause",
     "Step": "step",
     "Next change": "next_change",
+    "Slow motion": "slow_motion (True|False)",
     "Write": "write None",
     "Write a command here": "write .",
     "Recover": "recover",
