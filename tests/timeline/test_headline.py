@@ -66,7 +66,7 @@ class Reader:
         rest = text
         for pattern, check in (
             (
-                rf"(?:(?:A|a) client was (?:stuck|failing)|, (?:one|a) client) for (at least )?{TIME}(?: at a stretch)?",
+                rf"(?:[Aa] client was (?:stuck|failing)|, (?:one|a) client) for (at least )?{TIME}(?: at a stretch)?",
                 self.waited,
             ),
             (rf"(?:A|a) client has been (?:stuck|failing) for (at least )?{TIME} so far", self.waits_still),
