@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from groupkit import Cluster, SafetyViolated, StateMachine, Timeline, fork, replay
+from groupkit import Cluster, ConsensusConfig, SafetyViolated, StateMachine, Timeline, fork, replay
 from tests.helpers import virtual
 
 
@@ -154,3 +154,74 @@ async def test_an_invariant_or_a_condition_may_fill_a_cache_and_hides_no_differe
         await cluster.clock.advance(1)
     assert [violation.property for violation in cluster.violations] == ["Machines Equal"]
     waiting.cancel()
+
+
+class Memo(StateMachine):
+    """Its queries fill a cache, which each command clears. It is right while all peers apply with the same ``step``."""
+
+    step = 1
+
+    def __init__(self):
+        self.total, self.memo = 0, None
+
+    def apply(self, command, ctx):
+        self.total, self.memo = self.total + (self.step if command == "write" else 1), None
+
+    def query(self, query):
+        self.memo = self.total
+
+
+@pytest.mark.parametrize("seed", range(12))
+@virtual
+async def test_the_no_op_of_a_new_leader_clears_no_cache_and_hides_no_difference(seed, monkeypatch):
+    random = Random(seed)
+    cluster = Cluster(3, machine=Memo, seed=seed)
+    old = cluster[await cluster.when().leader_elected()]
+    await old.group.execute_many(["write"] * 256)
+    for _ in range(2 * random.randint(1, 40)):  # so the no-op has an odd index, which is not among the usual ones
+        await old.group.execute("write")
+        await (old.group.query("read", "weak") if seed % 3 else cluster.when().holds(fills_the_leader))
+    cluster.timeout_now(random.choice([peer.id for peer in cluster if peer is not old]))
+    await cluster.clock.advance(0.3)
+    await cluster[cluster.leader()].group.query("read")
+    assert old.group.committed() == old.node.machine.total + 1 and not cluster.violations
+    await cluster[cluster.leader()].group.execute("write")
+    monkeypatch.setattr(Memo, "step", 1 + seed % 2)  # only the leader has applied it
+    await cluster.when().converged()
+    assert [violation.property for violation in cluster.violations] == ["Machines Equal"] * (seed % 2)
+
+
+def fills_the_leader(nodes):
+    return [node.machine.query("read") for node in nodes if node.role == "leader"]
+
+
+@virtual
+async def test_a_query_before_a_restart_hides_no_difference_after_it(monkeypatch):
+    cluster = Cluster(3, machine=Memo, seed=1)
+    leader = await cluster.when().leader_elected()
+    await cluster[leader].group.execute_many(["other"] * 300 + ["write"])
+    follower = next(peer for peer in cluster if peer.id != leader)
+    await follower.group.query("read")
+    cluster.kill(follower.id)
+    monkeypatch.setattr(Memo, "step", 2)
+    cluster.restart(follower.id)
+    await cluster.when().converged()
+    assert [violation.property for violation in cluster.violations] == ["Machines Equal"]
+
+
+@virtual
+async def test_a_query_before_a_snapshot_arrives_hides_no_wrong_restore():
+    class Forgets(Memo):
+        def restore(self, data):
+            self.total, self.memo = 0, None
+
+    cluster = Cluster(3, machine=Forgets, seed=1, config=ConsensusConfig(snapshot_every=20))
+    leader = cluster[await cluster.when().leader_elected()]
+    follower = next(peer for peer in cluster if peer is not leader)
+    await leader.group.execute_many(["write"] * 301)
+    await follower.group.query("read")
+    cluster.isolate(follower.id)
+    await leader.group.execute_many(["write"] * 20)
+    cluster.heal()
+    await cluster.when().converged()
+    assert [violation.property for violation in cluster.violations] == ["Machines Equal"]
