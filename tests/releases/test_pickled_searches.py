@@ -1,0 +1,53 @@
+"""A result of ``explore`` that 0.13.0 has pickled opens, and its hosts run further events as new ones do."""
+
+import gzip
+import pickle
+
+import cloudpickle
+import pytest
+
+from groupkit import explore
+from tests.data.write_searches import FOLDER, SEARCHES, search, two_receipts_at_most
+from tests.helpers import virtual
+
+
+def stored(name):
+    return pickle.loads(gzip.decompress((FOLDER / f"{name}.pickle.gz").read_bytes()))
+
+
+def stored_again(name):
+    return pickle.loads(cloudpickle.dumps(stored(name)))
+
+
+def facts(result):
+    return result.verdict, result.states, result.steps, result.unused
+
+
+@pytest.mark.parametrize("name", SEARCHES)
+def test_it_has_the_result_of_a_new_search(name):
+    old = stored(name)
+    assert facts(old) == facts(search(name))
+    assert all(step in repr(old) for step in old.steps)
+
+
+@pytest.mark.parametrize("load", [stored, stored_again])
+@pytest.mark.parametrize("name", ["gave_up", "textbook"])
+def test_a_search_that_gave_up_goes_on(name, load):
+    begun = load(name)
+    ended = explore(start=begun, progress=False)
+    assert (begun.verdict, ended.verdict) == ("gave up", "holds")
+    assert facts(ended) == facts(explore(start=search(name), progress=False))
+
+
+def test_a_search_goes_on_from_its_violation():
+    options = {"timers": 1, "crashes": 1, "invariants": [two_receipts_at_most], "progress": False}
+    ended = explore(start=stored("broken"), **options)
+    assert ended.verdict == "broken"
+    assert facts(ended) == facts(explore(start=search("broken"), **options))
+
+
+@virtual
+async def test_its_violation_runs_in_a_cluster():
+    old = stored("broken")
+    assert old.cluster["b"].node.paid == 2
+    assert old.timeline.digest() == search("broken").timeline.digest()
