@@ -286,7 +286,11 @@ def raft_payload(kind: str, values: dict[str, Any]) -> dict[str, Any]:
 
 
 def meta(value: Any) -> dict[str, Any]:
-    """Checks and returns the ``meta`` of a run. Keys that are not in ``META`` are kept, and nothing reads them."""
+    """Checks and returns the ``meta`` of a run.
+
+    Keys that are not in ``META`` are kept, and need only hold plain data. So the readers of ``torn``, ``excerpt`` and
+    ``strict_swaps`` cannot rely on their types.
+    """
     if type(value) is not dict or not _is_plain(value):
         raise wrong(value, "plain data about the run")
     for key, check in META.items():
