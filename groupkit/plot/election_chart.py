@@ -20,7 +20,8 @@ from groupkit.plot.scene import (
     height_of,
     make_scene,
 )
-from groupkit.timeline.analysis.periods import Election, periods_of
+from groupkit.timeline.analysis.elections import Election
+from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.pictures.colours import leader_colour, term_colour
 
 if TYPE_CHECKING:

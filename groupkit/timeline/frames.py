@@ -18,11 +18,13 @@ from groupkit.sim.places import Latencies
 from groupkit.timeline import schema, status_frame, wide_frame
 from groupkit.timeline.analysis import spans
 from groupkit.timeline.analysis.derived_rows import applied_of, discards_of, entries_of, leaders_of, losses_of
+from groupkit.timeline.analysis.elections import ELECTION_OUTCOMES, Election
 from groupkit.timeline.analysis.entries import ENTRY_OUTCOMES
 from groupkit.timeline.analysis.faults import faults as recorded_faults
+from groupkit.timeline.analysis.leaderships import LeaderSpan
 from groupkit.timeline.analysis.majority import event_texts
 from groupkit.timeline.analysis.outages import outages_of
-from groupkit.timeline.analysis.periods import ELECTION_OUTCOMES, Election, LeaderSpan, periods_of
+from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.reads import READ_OUTCOMES, reads
 from groupkit.timeline.analysis.state import committed_steps, log_steps
 from groupkit.timeline.analysis.steps import Steps

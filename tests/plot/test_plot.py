@@ -19,7 +19,7 @@ from groupkit import Cluster, ConsensusConfig, Counter, Node, Timeline, plot
 from groupkit import run as play
 from groupkit.plot import election_chart, log_chart, spacetime
 from groupkit.raft.messages import Append, Vote
-from groupkit.timeline.figure.bars import short_names
+from groupkit.timeline.figure.names import short_names
 from groupkit.timeline.pictures import still
 from groupkit.timeline.pictures.colours import DARK, LIGHT
 

@@ -6,7 +6,8 @@ from random import Random
 import pytest
 
 from groupkit import Cluster, Counter, replay
-from groupkit.timeline.analysis.periods import CUT, periods_of
+from groupkit.timeline.analysis.period_log import CUT
+from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.figure.bars import LEADS, MARK, VIOLATION, Bar
 from groupkit.timeline.figure.content import content_of
 from groupkit.timeline.figure.layout import Layout

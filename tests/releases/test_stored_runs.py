@@ -129,7 +129,7 @@ def test_a_stored_storm_has_its_cell(release: str) -> None:
         ("nodes.host", "Operation", "nodes.requests"),
         ("nodes.host", "Request", "nodes.requests"),
         ("plain", "Packed", "plain.pickles"),
-        ("timeline.history", "Finding", "timeline.analysis.periods"),
+        ("timeline.history", "Finding", "timeline.analysis.period_log"),
     ],
 )
 def test_a_class_that_has_moved_is_not_taken_for_another_of_its_name(old: str, name: str, new: str) -> None:

@@ -5,7 +5,8 @@ Start with ``state.py``.
 
 - ``state.py``: the state of all peers at one time, and their indexes over time.
 - ``links.py``, ``faults.py``: the links at one time; each fault from its start to its end.
-- ``periods.py``: who led, who was down, and how each election ended.
+- ``periods.py``: who led, who was down, and how each election ended. ``leaderships.py`` and ``elections.py`` are its
+  parts, and ``period_log.py`` stores the periods.
 - ``spans.py``: roles, voters, bonds and submitted commands, for their frames.
 - ``reads.py``: each query and its outcome, for its frame.
 - ``entries.py``: what became of each log entry, and which peer discarded it when.

@@ -11,7 +11,9 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from groupkit.timeline.figure.bars import DISCARD, MARK, MAX_NAMES_IN_LABEL, Board, Sign, short_name
+from groupkit.timeline.figure.bars import DISCARD, MARK, Bar
+from groupkit.timeline.figure.board import Board
+from groupkit.timeline.figure.names import MAX_NAMES_IN_LABEL, short_name
 from groupkit.timeline.sentences import counted
 
 if TYPE_CHECKING:
@@ -46,4 +48,4 @@ class DiscardMarks:
             f"{who} {'drops' if len(peers) == 1 else 'drop'} {len(self._entries):,} uncommitted",
             f"{len(self._entries):,} never committed",
         )
-        self._number = self._board.put(self._number, DISCARD, self._time, self._time, Sign(MARK, None, labels))
+        self._number = self._board.put(self._number, Bar(DISCARD, self._time, self._time, MARK, labels=labels))

@@ -12,7 +12,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from groupkit.timeline.figure.bars import REVERTED, Board, Sign
+from groupkit.timeline.figure.bars import REVERTED, Bar
+from groupkit.timeline.figure.board import Board
 from groupkit.timeline.figure.shapes import moment_text
 from groupkit.timeline.sentences import counted, loss_reason, lost_text
 
@@ -115,8 +116,8 @@ class Reverts:
 
     def _show(self, bar: Reverted) -> None:
         if bar.count:
-            sign = Sign(REVERTED, None, BAR_LABELS)
-            bar.number = self._board.put(bar.number, REVERTED, bar.start, bar.newest.time, sign)
+            shown = Bar(REVERTED, bar.start, bar.newest.time, REVERTED, labels=BAR_LABELS)
+            bar.number = self._board.put(bar.number, shown)
         elif bar.number is not None:
             self._board.withdraw(bar.number)
             bar.number = None

@@ -6,7 +6,7 @@ Start with ``json_data.py`` for pictures that move, and with ``still.py`` for th
 - ``outline.py``: the older part of a run in short, for the chart of a live widget.
 - ``health.py``: decides the health line. ``settings.py``: the line above it, about the quorum and the rules.
 - ``bands.py``: the outages in the chart, and the sentence below it.
-- ``chart.py``: lays out the chart. ``titles.py``: its bars for roles such as "primary".
+- ``titles.py``: the chart's bars for roles such as "primary". ``../js/chart_layout.js`` lays out the chart.
 - ``feed.py``: chooses the sentences that stand beside a picture.
 - ``clients.py``: what each client does, for its sign beside the ring.
 - ``html_page.py``: the page that ``Timeline.to_html`` writes.

@@ -10,7 +10,7 @@ get frames with what is new. A frame is a dict, and not a pandas frame. Times ar
 | ``base``, ``wires``, ``since`` | the peers and the changed links before the first row, and their time |
 | ``committed`` | the committed index of the group and of each peer then; one that is down keeps its last one |
 | ``rows`` | ``[time, kind, peer, …]``, see ``row_as_json`` and ``RowWriter`` |
-| ``found`` | who led, who was down, and more: see ``Finding`` in ``analysis/periods.py`` |
+| ``found`` | who led, who was down, and more: see ``analysis/period_log.py`` and ``figure/board.py`` |
 | ``outages`` | the ``bands`` of the chart and the ``sentence`` below it, see ``bands.py`` |
 | ``msgs`` | messages, see ``message_as_json`` |
 | ``late`` | ``[number, when, arrival before, arrival now]``: messages that were delayed on their way |
@@ -38,10 +38,10 @@ from groupkit.sim.verbs import Description
 from groupkit.timeline.analysis.ballots import with_ballots
 from groupkit.timeline.analysis.derived_rows import discards_of, with_derived
 from groupkit.timeline.analysis.entries import Discard
-from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.state import INDEX_KINDS, GroupIndex, PeerLog, PeerState, RunState, shown_role
 from groupkit.timeline.analysis.timers import election_time, election_timeouts, newest_timers_from, with_timers
 from groupkit.timeline.figure.content import fork_facts
+from groupkit.timeline.figure.run_bars import periods_with_bars
 from groupkit.timeline.pictures import still
 from groupkit.timeline.pictures.bands import outages_as_json
 from groupkit.timeline.pictures.clients import Clients, client_stops
@@ -183,7 +183,7 @@ def beginning(state: RunState, recorder: Recorder, start: float) -> Frame:
     for name, discard in newest.items():
         peers[name]["discard"] = _discard_as_json(discard)
     committed = {"group": state.group.index, "peers": {name: peer.committed for name, peer in state.peers.items()}}
-    periods = [period.as_json(number) for number, period in periods_of(recorder).since(start).items()]
+    periods = [period.as_json(number) for number, period in periods_with_bars(recorder).since(start).items()]
     return {"base": peers, "wires": state.links.as_lists(), "committed": committed, "found": periods}
 
 

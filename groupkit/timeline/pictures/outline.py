@@ -9,9 +9,11 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from groupkit.timeline.analysis.periods import BAR, FAILED, periods_of
+from groupkit.timeline.analysis.period_log import FAILED
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.figure.board import BAR
+from groupkit.timeline.figure.run_bars import periods_with_bars
 from groupkit.timeline.pictures.bands import bands_of, sentence_of
 from groupkit.timeline.recording import Recording
 
@@ -23,7 +25,7 @@ SAMPLES: Final = 400  # in the chart, and in a close-up: about one for each pixe
 def outline(run: Recording) -> dict[str, Any]:
     """Returns the periods as ``found``, and the committed index of ``group`` and ``peers`` at each of ``times``."""
     start, end = start_of_newest(run), run.end
-    periods = {n: period for n, period in periods_of(run.recorder).since(start).items() if period.kind != FAILED}
+    periods = {n: period for n, period in periods_with_bars(run.recorder).since(start).items() if period.kind != FAILED}
     bands, moments = bands_of(run, MAX_OUTAGES), set(_spread(start, end))
     for band in bands:  # or the line would rise during an outage
         moments |= {round(band.start, 6), round(band.end, 6)}
@@ -48,7 +50,7 @@ def _spread(start: float, end: float) -> list[float]:
 def start_of_newest(run: Recording) -> float:
     """Returns where the chart of a live widget begins: at the run's start, or before the newest ``MAX_CHANGES``."""
     starts: set[float] = set()
-    for period in reversed(periods_of(run.recorder).by_number):
+    for period in reversed(periods_with_bars(run.recorder).by_number):
         if period.kind == BAR:
             starts.add(period.start)
             if len(starts) > MAX_CHANGES:

@@ -12,7 +12,7 @@ from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.state import PeerState
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.figure import svg
-from groupkit.timeline.figure.bars import short_name
+from groupkit.timeline.figure.names import short_name
 from groupkit.timeline.figure.shapes import Area, Label, Line, Point, Shape, colour_of_leader, colour_of_term
 from groupkit.timeline.pictures.clients import ClientSign
 from groupkit.timeline.pictures.feed import QUIET_ROLES

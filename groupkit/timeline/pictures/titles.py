@@ -7,7 +7,8 @@ from typing import Final
 from groupkit.sim.recorder import Row
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.state import LEADING
-from groupkit.timeline.figure.bars import LEADS, Bar, short_name
+from groupkit.timeline.figure.bars import LEADS, Bar
+from groupkit.timeline.figure.names import short_name
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import KIND
@@ -31,7 +32,9 @@ class Titles:
             if peer in self.lasting:
                 self.ended.append(self.lasting.pop(peer)._replace(end=time))
         elif peer not in self.lasting:
-            self.lasting[peer] = Bar(peer, time, time, LEADS, term, (f"{peer} is {role}", short_name(peer)))
+            self.lasting[peer] = Bar(
+                peer, time, time, LEADS, term, (f"{peer} is {role}", short_name(peer)), leader=peer
+            )
 
 
 _TITLES: Final = ReaderCache(lambda _: Titles())
@@ -43,4 +46,4 @@ def title_bars(run: Recording, end: float) -> list[Bar]:
         return []
     titles = _TITLES.of(run.recorder)
     bars = [*titles.ended[-MAX_ENDED_BARS:], *(bar._replace(end=end) for bar in titles.lasting.values())]
-    return [bar._replace(colour=bar.term or run.peers.index(bar.subject) + 1) for bar in bars]  # so that rivals differ
+    return [bar._replace(colour=bar.term or run.peers.index(bar.leader) + 1) for bar in bars]  # so that rivals differ

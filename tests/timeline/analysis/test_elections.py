@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.analysis.periods import FAILED, periods_of
+from groupkit.timeline.analysis.period_log import FAILED
+from groupkit.timeline.analysis.periods import periods_of
 
 Make = Callable[..., Any]
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from groupkit.timeline.analysis.faults import faults
-from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.figure.run_bars import periods_with_bars
 from groupkit.timeline.verbs import pairs_cut
 from tests.helpers import led, virtual
 
@@ -93,6 +93,6 @@ async def test_a_peer_that_is_added_later_does_not_prolong_an_isolation() -> Non
     cluster.add_peer("d")
     timeline = cluster.timeline
     assert timeline.outages()["why"].iloc[-1] == "b and c were killed"
-    periods = periods_of(timeline.recorder).by_number
+    periods = periods_with_bars(timeline.recorder).by_number
     assert {one.end for one in periods if one.kind == "cut" or one.peer == "isolated"} == {healed}
     assert "isolate" not in set(timeline.last(2).faults()["verb"])

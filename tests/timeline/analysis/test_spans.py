@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from groupkit.timeline.analysis.periods import DOWN, NO_LEADER, Band, LeaderSpan, periods_of
+from groupkit.timeline.analysis.leaderships import LeaderSpan
+from groupkit.timeline.analysis.period_log import DOWN, NO_LEADER
+from groupkit.timeline.analysis.periods import Band, periods_of
 from groupkit.timeline.analysis.spans import (
     BondSpan,
     RoleSpan,

@@ -7,7 +7,7 @@ import pytest
 
 import groupkit
 from groupkit import Cluster, Counter
-from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.figure.run_bars import periods_with_bars
 from groupkit.timeline.pictures.outline import start_of_newest
 from groupkit.timeline.pictures.still import still
 from groupkit_widgets import Dashboard
@@ -39,7 +39,7 @@ def test_a_picture_reads_only_new_rows_and_equals_one_that_reads_all():
                 if turn == 3:
                     cluster.add_peer()
                 cluster.recorder.trim()
-                now, history = cluster.clock.now, periods_of(cluster.recorder)
+                now, history = cluster.clock.now, periods_with_bars(cluster.recorder)
                 copy = cluster.timeline.until(now)
                 since = min(now - 60, start_of_newest(copy))
                 peers = cluster.view()["peers"]

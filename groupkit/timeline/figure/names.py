@@ -1,0 +1,51 @@
+"""Shortens the names of peers for labels."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+MAX_NAMES_IN_LABEL: Final = 5  # A label lists at most this many peers or links in full.
+MAX_NAME_CHARS: Final = 12  # A longer name is shortened to this length.
+FEWEST_IN_RANGE: Final = 4  # This many consecutive letters are written as a range, such as "a–d".
+
+
+def short_name(name: str) -> str:
+    """Returns a name without its middle if it is long. Names that begin alike often differ at the end."""
+    if len(name) <= MAX_NAME_CHARS:
+        return name
+
+    head = MAX_NAME_CHARS // 2
+    tail = MAX_NAME_CHARS - head - 1
+    return f"{name[:head]}…{name[-tail:]}"
+
+
+def short_names(names: Sequence[str], most: int = 6) -> str:
+    """Returns a short list of names, such as ``a b d`` or ``a–f``.
+
+    A list of more than ``most`` parts is cut, and ends with the number of all names. Consecutive letters are one part.
+    """
+    parts = []
+    for sequence in _sequences(names):
+        if len(sequence) >= FEWEST_IN_RANGE:
+            parts.append(f"{sequence[0]}–{sequence[-1]}")
+        else:
+            parts.append(" ".join(sequence))
+
+    if len(parts) > most:
+        parts = [*parts[: most - 1], f"… ({len(names)})"]
+    return " ".join(parts)
+
+
+def _sequences(names: Sequence[str]) -> list[list[str]]:
+    """Groups the names that are consecutive letters. Any other name is a group of its own."""
+    sequences: list[list[str]] = []
+    previous = ""
+    for name in names:
+        are_letters = len(previous) == len(name) == 1
+        if are_letters and ord(name) == ord(previous) + 1:
+            sequences[-1].append(name)
+        else:
+            sequences.append([name])
+        previous = name
+    return sequences
