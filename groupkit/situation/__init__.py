@@ -5,8 +5,9 @@ term as one move. Each "yes" is then played message by message in the handlers o
 
 Start with ``situation.py`` (the public class) and ``terms.py`` (a term as one move).
 
-- The arguments: ``reading.py`` (logs as people type them), ``rows.py`` (one such log), ``ambiguities.py`` (other
-  readings of a text), ``arguments.py`` (terms, leader and commit indexes).
+- The arguments: ``reading.py`` (logs as people type them), ``text.py`` (the lines of a text), ``names.py`` (the name
+  in a line), ``rows.py`` (its log), ``remarks.py`` (its comment), ``ambiguities.py`` (other readings of a text),
+  ``arguments.py`` (terms, leader and commit indexes).
 - The searches: ``future.py`` (who can still lead), ``past.py`` (from the logs back to the start), ``questions.py``
   (random logs and their traps).
 - The result: ``play.py`` (terms as steps of the real handlers), ``answer.py`` (``Answer``), ``picture.py``.

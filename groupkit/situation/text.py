@@ -1,0 +1,264 @@
+"""Splits a text with the logs of several peers into its heading and its rows.
+
+The grammar, with a line for each part of a text::
+
+    text    = ["# term " NUMBER] [heading] row {row}
+    heading = [HEADING_NAME] indexes       index: 4 5 6
+    row     = [name] log ["#" comment]     S1: 1 1 3  # leads
+
+A text of one line has its rows side by side, as in "1 1 3 / 1 1". Code fences, borders of tables and other lines of
+comment are skipped. ``names.py`` splits off each name. Logs and comments stay text here.
+
+A line that may be a log is never dropped: a doubt raises ``ValueError``, or the line stays a row, for which
+``ambiguities.py`` offers the other readings.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Final, NamedTuple
+
+from groupkit.cluster.peer import MOST_PEERS
+from groupkit.plain import short_repr
+from groupkit.situation.ambiguities import counts, logs_on_one_line
+from groupkit.situation.names import COLON_FORM, EXAMPLE_LINE, LETTER, NAME_START, split_off_name
+from groupkit.situation.remarks import term_in
+from groupkit.situation.rows import BLANK, LONGEST_ROW, plain
+
+MAX_LINES: Final = 3 * MOST_PEERS  # This only bounds the work. The rows are counted later.
+MAX_CALL_CHARS: Final = 1000  # of a call that a message suggests
+
+SPREADSHEET_ERROR: Final = re.compile(r"#N/A|#[A-Z/0]{3,6}[!?]")  # such as #REF! or #DIV/0!
+MARKDOWN_RULE: Final = re.compile(r"(?=.*\|)(?=.*-)[-|: ]+")  # the line below the heading of a table: |---|:-:|
+BOX_DRAWING: Final = r"\u2500-\u257f"  # characters such as ─ and ┼
+DECORATION: Final = re.compile(
+    rf"""
+      (```|~~~).*                   # a code fence
+    | (?=.*[-={BOX_DRAWING}]{{2}})  # a border has two strokes in a row, since one "-" is an empty log,
+      [-=+|:\s{BOX_DRAWING}]*+      # and nothing but strokes and corners
+    """,
+    re.VERBOSE,
+)
+# What separates the rows in a text of one line. A comma does so only before "name:", since it also separates entries.
+ROW_SEPARATOR: Final = re.compile(rf"[/;]|,(?=\s*+{NAME_START}\w*+\s*+:)")
+# The words that a heading may have above the names of the peers, and above their logs.
+HEADING_NAME: Final = re.compile(r"(log[ _]?)?(index|indexes|indices|idx)|(log|peer|server|node|name)s?", re.IGNORECASE)
+COLUMN_WORDS: Final = frozenset({"log", "logs", "index", "idx", "entry", "entries", "terms"})
+
+
+class RawRow(NamedTuple):
+    """One log as the user has given it. Nothing is checked yet, so from a dict or a list it can hold any values."""
+
+    name: Any  # None if it has none
+    log: Any
+    line: str = ""  # name and log as they were typed, if they are from a text
+    comment: str = ""
+
+
+class RawTable(NamedTuple):
+    """The argument ``logs``, split into its parts."""
+
+    rows: list[RawRow]
+    heading: str = ""  # the line with the indexes
+    term: int | None = None  # from a comment such as "# term 4" above all rows
+
+
+class _Line(NamedTuple):
+    """A line of a text, split at its "#"."""
+
+    content: str
+    comment: str = ""
+
+    @property
+    def is_blank(self) -> bool:
+        return not self.content.strip()
+
+
+def split_text(text: str, first: int | None) -> RawTable:
+    """Returns the parts of a text. ``first`` is the user's argument ``first=``, which helps to recognise a heading."""
+    lines, term = _split_off_comments(text)
+    if len(lines) != 1:
+        return _table_of(lines, term, first)
+
+    # Rows that stand side by side have no columns. So numbers in the first row are not the indexes above the others,
+    # whatever ``first`` is, and ``ambiguities.py`` gets no lines whose alignment it would compare.
+    table = _table_of(_split_single_line(lines[0]), term, first=None)
+    return table._replace(rows=[row._replace(line="") for row in table.rows])
+
+
+def _table_of(lines: list[_Line], term: int | None, first: int | None) -> RawTable:
+    is_markdown = len(lines) > 1 and bool(MARKDOWN_RULE.fullmatch(lines[1].content.strip()))
+    if is_markdown:
+        lines = [lines[0], *lines[2:]]
+    lines = _without_decoration(lines)
+    rows = _rows_of(lines)
+
+    heading = ""
+    if rows and _begins_with_heading(rows, is_markdown, first):
+        heading = _checked_heading(rows[0])
+        rows = rows[1:]
+
+    _check_rows(rows, has_blank_line=any(line.is_blank for line in lines))
+    return RawTable(rows, heading, term)
+
+
+def numbers_in(text: str) -> list[int]:
+    """Returns all whole numbers in a text."""
+    return [int(number) for number in re.findall(r"\d+", text)]
+
+
+def shortened(call: str) -> str:
+    """Returns the text of a call for a message, without its middle if it is very long."""
+    if len(call) <= MAX_CALL_CHARS:
+        return call
+    return f"{call[:100]} … {call[-100:]}"
+
+
+# -- from the text to lines
+
+
+def _split_off_comments(text: str) -> tuple[list[_Line], int | None]:
+    """Returns the lines that are more than a comment, and the term if "# term 4" stands above them."""
+    lines: list[_Line] = []
+    common_term = None
+    for line in plain(text, MOST_PEERS * LONGEST_ROW).splitlines():
+        error = SPREADSHEET_ERROR.search(line)
+        if error:  # Its "#" would turn the rest of the log into a comment.
+            raise ValueError(f"a cell has the error {error[0]} of a spreadsheet: write the term of the entry")
+
+        if not line.lstrip().startswith("#"):
+            lines.append(_split_off_comment(line))
+            continue
+
+        term = term_in(line.lstrip().removeprefix("#").strip())
+        if term is not None and all(above.is_blank for above in lines):
+            common_term = term
+    return _trimmed(lines), common_term
+
+
+def _split_off_comment(line: str) -> _Line:
+    # "#" may head a column of a table, so a comment begins only after the last bar.
+    cells, bar, rest = line.rpartition("|")
+    rest, _, comment = rest.partition("#")
+    return _Line(cells + bar + rest, comment.strip())
+
+
+def _split_single_line(line: _Line) -> list[_Line]:
+    """Splits a text of one line, such as "1 1 3 / 1 / -", into a line for each peer."""
+    parts = ROW_SEPARATOR.split(line.content, maxsplit=MOST_PEERS + 1)
+    if len(parts) > 1:
+        # An empty part is an empty log. The comment belongs to none of the peers.
+        return [_Line(part.strip() or "-") for part in parts]
+    if _has_name(plain(line.content)):
+        return [_Line(line.content.strip(), line.comment)]
+
+    quoted = short_repr(line.content.strip())
+    logs = logs_on_one_line(line.content)
+    if logs:
+        call = shortened(f"Situation({logs})")
+        raise ValueError(
+            f"{quoted} seems to have {len(logs)} logs on one line: give each a line of its own, or write {call}"
+        )
+    raise ValueError(f"{quoted} is one log: give one for each peer, such as [{quoted}, '?', '?']")
+
+
+def _without_decoration(lines: list[_Line]) -> list[_Line]:
+    """Returns the lines without code fences and borders. ``plain`` refuses any other line that is too long."""
+    kept = [line for line in lines if not DECORATION.fullmatch(line.content.strip())]
+    return _trimmed([_Line(plain(line.content), line.comment) for line in kept])
+
+
+def _trimmed(lines: list[_Line]) -> list[_Line]:
+    """Returns the lines without the blank ones at both ends."""
+    filled = [position for position, line in enumerate(lines) if not line.is_blank]
+    if not filled:
+        return []
+    return lines[filled[0] : filled[-1] + 1]
+
+
+# -- from lines to rows
+
+
+def _rows_of(lines: list[_Line]) -> list[RawRow]:
+    """Returns a row for each line that holds a heading or a log."""
+    filled = [line for line in lines if not line.is_blank]
+    if len(filled) > MAX_LINES:
+        raise ValueError(f"the text has {len(filled):,} lines: give one for each peer, and at most {MOST_PEERS} peers")
+
+    # Among logs with names, ",,," is an empty row of a spreadsheet. A name in the first line may be that of a heading.
+    if any(_has_name(line.content) for line in filled[1:]):
+        filled = [line for line in filled if line.content.strip(" \t,;")]
+
+    rows = []
+    for line in filled:
+        name, log = split_off_name(line.content)
+        rows.append(RawRow(name, log, line.content, line.comment))
+    return rows
+
+
+def _has_name(line: str) -> bool:
+    name, _ = split_off_name(line)
+    return name is not None
+
+
+def _check_rows(rows: list[RawRow], has_blank_line: bool) -> None:
+    """Raises ``ValueError`` if it is not clear that the rows below the heading are exactly the peers."""
+    if has_blank_line and rows and rows[0].name is None:
+        raise ValueError("an empty line can be an empty log or a space: write - for an empty log, or remove the line")
+
+    without_colon = [row for row in rows if not COLON_FORM.fullmatch(row.line)]
+    if 0 < len(without_colon) < len(rows):
+        quoted = short_repr(without_colon[0].line.strip())
+        raise ValueError(f"the line {quoted} has no colon, as others have: write it like {EXAMPLE_LINE}, or remove it")
+
+    if any(row.name and HEADING_NAME.fullmatch(row.name) for row in rows):
+        raise ValueError("only the first line can have the indexes: remove the other such lines")
+
+
+# -- the heading
+
+
+def _begins_with_heading(rows: list[RawRow], is_markdown: bool, first: int | None) -> bool:
+    """Whether the first row can only be a heading."""
+    top, *others = rows
+    if top.name:
+        return bool(HEADING_NAME.fullmatch(top.name))
+
+    # With ``first=10``, the line "10 11 12" above logs with lower terms has the indexes.
+    indexes = numbers_in(top.log)
+    terms = numbers_in(" ".join(row.log for row in others))
+    counts_from_first = counts(indexes) and indexes[0] == first
+    if counts_from_first and terms and indexes[0] > max(terms):
+        return True
+
+    others_have_names = bool(others) and all(row.name for row in others)
+    return is_markdown or others_have_names
+
+
+def _checked_heading(row: RawRow) -> str:
+    """Returns the line of a heading, or "" for a mere title such as "Logs:".
+
+    Raises ``ValueError`` unless the columns after the names are indexes, or one column for the whole log.
+    """
+    columns = row.log
+    quoted = short_repr(row.line.strip())
+    if not re.search(r"\w", columns):
+        return ""
+
+    indexes = numbers_in(columns)
+    words = re.findall(f"{LETTER}+", columns.lower())
+    if not COLUMN_WORDS.issuperset(words):
+        raise ValueError(
+            f"the heading {quoted} has other columns than a name and a log: write a line for each peer, "
+            f"like {EXAMPLE_LINE}"
+        )
+
+    if indexes:
+        are_consecutive = counts(indexes)
+        first_is_missing = indexes[0] > 1 and columns.startswith(BLANK)  # "2 3" after an empty cell
+        if not are_consecutive or indexes[0] == 0 or first_is_missing:
+            raise ValueError(
+                f"the first line is {quoted}. If these are indexes, they count up from 1 or a later index: "
+                f"correct them, or remove the line. If it is a log, give it a name, like {EXAMPLE_LINE}"
+            )
+    return row.line
