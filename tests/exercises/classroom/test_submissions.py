@@ -66,6 +66,11 @@ LAYOUTS = [  # for each file: the student, the id, and its own name; None if it 
     ("nbgrader", {"assignment": "ps2"}, {
         "source/ps2/vote.py": None, "submitted/ann/ps1/vote.py": None, "submitted/ann/ps2/b.py": ("ann", "ann", "b.py"),
     }),
+    ("nbgrader", {}, {
+        "grades.csv": None,
+        "submitted/ann/ps1/a.py": ("ann", "ann", "a.py"),
+        "submitted/bob/ps1/b.py": ("bob", "bob", "b.py"),
+    }),
     ("folders", {}, {"list.xlsx": None, "all/ann/a.py": ("ann", "", "a.py"), "all/bob/x/a.py": ("bob", "", "a.py")}),
     ("folders", {"layout": "folders"}, {"ann/vote.py": ("ann", "", "vote.py"), "ann/b.py": ("ann", "", "b.py")}),
     ("files", {}, {"ann.py": ("ann", "", "ann.py"), "ann.pdf": ("ann", "", "ann.pdf"), "grades.csv": None}),
