@@ -8,9 +8,10 @@ import pytest
 
 from groupkit import Cluster, Counter, Node, run, textbook
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.figure import findings
 from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.headline import NUMBERS, SAFE, headline_of
+from groupkit.timeline.figure.findings import tally
+from groupkit.timeline.figure.headline import SAFE, headline_of
+from groupkit.timeline.figure.headline.service import NUMBERS
 from tests.helpers import others, virtual
 from tests.timeline.conftest import Story
 from tests.timeline.headline_ledger import KINDS, PLACES, ledger_of
@@ -454,7 +455,7 @@ async def test_a_live_update_reads_only_the_newest_faults(monkeypatch):
             cluster.restart(follower)
             await cluster.clock.advance(2)
         before, read = headline_of(cluster.timeline), []
-        monkeypatch.setattr(findings, "_slowdown", lambda run, bar, *_: read.append(bar))
+        monkeypatch.setattr(tally, "slowdown_during", lambda window, bar, *_: read.append(bar))
         assert headline_of(cluster.timeline) == before and before.texts[0] == "No outage, despite crashes"
         assert 0 < len(read) <= 3
 

@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Node, NodeFailed, textbook
-from groupkit.timeline.figure import findings
+from groupkit.timeline.figure.findings import service, tally
 from groupkit.timeline.figure.headline import SAFE, headline_of
 from tests.helpers import others, virtual
 from tests.timeline.eventful_runs import QUICK, cluster_of, disturb
@@ -335,9 +335,10 @@ async def test_a_live_update_reads_nothing_old_whatever_the_finding(monkeypatch)
             cluster.restart(leader)
             await cluster.clock.advance(3)
         before, starts = headline_of(cluster.timeline), []
-        for name in "outages_since", "client_outages_since", "bars_between":
-            real = getattr(findings, name)
+        readers = [(tally, name) for name in ("outages_since", "client_outages_since", "bars_between", "rivalries")]
+        for module, name in *readers, (service, "outages_since"):
+            real = getattr(module, name)
             monkeypatch.setattr(
-                findings, name, lambda run, start, *more, real=real: starts.append(start) or real(run, start, *more)
+                module, name, lambda run, start, *more, real=real: starts.append(start) or real(run, start, *more)
             )
         assert headline_of(cluster.timeline) == before and min(starts) >= cluster.clock.now - 1.001

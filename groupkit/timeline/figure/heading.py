@@ -1,4 +1,4 @@
-"""The lines above the figure: the headline, its cause, and what ran and how it ended. ``headline.py`` words them."""
+"""The lines above the figure: the headline, its cause, and what ran and how it ended. ``headline/`` words them."""
 
 from __future__ import annotations
 

@@ -1,0 +1,271 @@
+"""Words the findings about the service: outages, stuck clients, slowdowns, and a calm time."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from groupkit.timeline.analysis.outage_causes import named_peers
+from groupkit.timeline.analysis.outages import Outage, Totals
+from groupkit.timeline.figure.findings.service import (
+    Calm,
+    Culprit,
+    FaultKind,
+    LastingOutage,
+    Missing,
+    PastOutages,
+    Stuck,
+)
+from groupkit.timeline.figure.findings.slowdowns import Slowdown
+from groupkit.timeline.figure.findings.window import Window, duration_of
+from groupkit.timeline.figure.harm import client_word
+from groupkit.timeline.figure.headline.faults import Noun, coincidence_text, detailed_text, kinds_text, preposition_for
+from groupkit.timeline.figure.headline.text import Headline, edge_text, elapsed_text, sentences
+from groupkit.timeline.figure.shapes import length_text, moment_text
+from groupkit.timeline.sentences import counted
+
+NUMBERS: Final = {2: "Two", 3: "Three", 4: "Four", 5: "Five", 6: "Six", 7: "Seven", 8: "Eight", 9: "Nine"}
+# The culprits that can begin several outages. The singular begins a sentence, and the plural follows a number.
+CULPRITS: Final = {
+    FaultKind.SPLIT: Noun("A network split", "network splits"),
+    FaultKind.LEADER_CRASH: Noun("A leader crash", "leader crashes"),
+    FaultKind.LEADER_ISOLATION: Noun("Isolating the leader", "isolations of the leader"),
+    FaultKind.LEADER_FREEZE: Noun("Freezing the leader", "freezes of the leader"),
+}
+
+
+# -- outages of the group
+
+
+def lasting_outage(found: LastingOutage, is_live: bool) -> Headline:
+    """Returns a headline such as "The cluster has been out of service for 18 s so far"."""
+    length = _length(found.outage, is_live)
+    if found.missing is Missing.SERVICE:
+        texts = [f"The cluster has been out of service for {length}", f"No service for {length}"]
+    elif found.missing is Missing.LEADER:
+        texts = [f"No leader has worked for {length}"]
+    else:
+        texts = [f"No leader has had a majority for {length}", f"No majority for {length}"]
+
+    cause = _beginning("It", found.outage)
+    earlier = found.earlier
+    if earlier.number:
+        subject = "An earlier outage" if earlier.number == 1 else f"{earlier.number:,} earlier outages"
+        cause = sentences(cause, f"{subject} lasted {_total_length(earlier)}")
+    return Headline("outage", texts, cause, moment=found.outage.start, lasts=True)
+
+
+def past_outages(found: PastOutages, is_live: bool) -> Headline:
+    """Returns a headline such as "A leader crash stopped the cluster for 1.2 s, one client for 5 s"."""
+    full = _outages_in_full(found)
+    short = _outages_in_short(found.totals)
+    cause = _outages_cause(found)
+    wait = found.wait
+    if wait is None:
+        return Headline("outage", _distinct(full, short), cause, moment=found.longest.start)
+
+    wait_text = _wait_text(wait, is_live, is_one_of_several=found.has_several_waits)
+    if found.explains_wait:
+        client = "a client" if found.has_several_waits else "one client"
+        texts = [f"{full}, {client} for {_length(wait, is_live)}"]
+    else:
+        texts = [f"{full}; a {wait_text}"]
+    texts.append(f"{short}; a {wait_text}")
+    if wait.open:
+        texts.append(f"{short}; a {_caller(wait)} is still {client_word(wait)}")
+
+    if _is_due_to_own_peer(wait):
+        verb = "is" if wait.open else "was"
+        cause = sentences(cause, f"A {_caller(wait)} {verb} {client_word(wait)}: its peer {wait.brief}")
+    return Headline("outage", _distinct(*texts, short), cause, moment=found.longest.start)
+
+
+def _outages_in_full(found: PastOutages) -> str:
+    length = _total_length(found.totals)
+    if found.missing is Missing.LEADER:
+        return f"No leader worked for {length}"
+    if found.missing is Missing.MAJORITY:
+        return f"No leader had a majority for {length}"
+    if found.culprit:
+        return f"{_culprit_text(found.culprit, found.totals.number)} stopped the cluster for {length}"
+    if found.totals.number == 1:
+        return f"The cluster was out of service for {length}"
+    return _outages_in_short(found.totals)
+
+
+def _outages_in_short(totals: Totals) -> str:
+    if totals.number == 1:
+        return f"An outage of {_total_length(totals)}"
+    return f"{_number_text(totals.number)} outages, {_total_length(totals)}"
+
+
+def _outages_cause(found: PastOutages) -> str:
+    is_single = found.totals.number == 1
+    if found.culprit is None:
+        subject = "The outage" if is_single else "The longest outage"
+        return _beginning(subject, found.longest)
+
+    # The headline has the cause already. If several peers failed, it does not say that only the leader mattered.
+    trigger = found.longest.trigger
+    if is_single and trigger and trigger.leader and len(trigger.peers) > 1:
+        return f"The leader {trigger.leader} was one of {len(trigger.peers)} peers that failed; a majority was left"
+    return ""
+
+
+def _culprit_text(culprit: Culprit, outages: int) -> str:
+    """Returns the subject of a sentence about so many outages, such as "Two leader crashes"."""
+    if culprit.kind is FaultKind.PLACE_CRASH:
+        return f"Losing {culprit.place}"
+    if culprit.kind is FaultKind.PEER_CRASH:
+        return f"The crash of {named_peers(culprit.peers)}"
+    if outages == 1:
+        return CULPRITS[culprit.kind].singular
+    return f"{_number_text(outages)} {CULPRITS[culprit.kind].plural}"
+
+
+def _beginning(subject: str, outage: Outage) -> str:
+    """Returns a sentence about how an outage of the group began."""
+    if outage.reason == "earlier":
+        return f"{subject} began before this recording."
+    if outage.reason == "start":
+        return f"{subject} began at the start: {outage.why}."
+    return f"{subject} began when {outage.why}."
+
+
+# -- stuck clients
+
+
+def stuck(found: Stuck, is_live: bool) -> Headline:
+    """Returns a headline such as "No outage, but a client was stuck for 15 s"."""
+    wait = found.longest
+    wait_text = _wait_text(wait, is_live, is_one_of_several=found.waits.are_several)
+    texts = [f"A {wait_text}"]
+    if found.is_without_outage:
+        texts.insert(0, f"No outage, but a {wait_text}")
+
+    if found.shared_outage:  # Its longest wording has both the outage and the wait.
+        both = past_outages(found.shared_outage, is_live)
+        texts.insert(0, both.texts[0])
+        cause = both.cause
+    elif _is_due_to_own_peer(wait):
+        cause = f"Its peer {wait.why}"
+    else:
+        cause = coincidence_text(found.waits.faults)
+
+    if found.waits.lasting and not wait.open:
+        cause = sentences(cause, f"A {_wait_text(found.waits.lasting, is_live)}")
+    return Headline("stuck", texts, cause, moment=wait.start, lasts=wait.open)
+
+
+def _wait_text(wait: Outage, is_live: bool, *, is_one_of_several: bool = False) -> str:
+    """Returns a text without an article, such as "client was stuck for 15 s"."""
+    verb = "has been" if wait.open else "was"
+    text = f"{_caller(wait)} {verb} {client_word(wait)} for {_length(wait, is_live)}"
+    if is_one_of_several and not wait.open:
+        text += " at a stretch"  # Otherwise the length would read as the total of all waits.
+    return text
+
+
+def _caller(wait: Outage) -> str:
+    """Returns "client" for a ``cluster.client()``, and "caller" for the user's own code."""
+    return "client" if wait.client else "caller"
+
+
+def _is_due_to_own_peer(wait: Outage) -> bool:
+    """Whether the reason has a code such as "peer_down". Then ``why`` and ``brief`` begin with the peer's name."""
+    return wait.reason.startswith("peer_")
+
+
+# -- slowdowns, and calm times
+
+
+def slowdown(found: Slowdown) -> Headline:
+    """Returns a headline such as "Commits fell from 48 to 9.1 per second during a crash". It blames no fault."""
+    if found.cost:
+        change = f"Commits fell from {found.usual.number} to {found.slow.text}"
+        short = "Commits slowed down"
+    else:
+        change = f"Calls slowed from {length_text(found.usual_call)} to {length_text(found.slow_call)}"
+        short = "Calls slowed down"
+
+    preposition = preposition_for(found.faults)
+    texts = _distinct(
+        f"{change} {preposition} {detailed_text(found.faults, found.leader)}",
+        f"{change} {preposition} {kinds_text(found.faults)}",
+        change,
+        short,
+    )
+    rates = (found.usual, found.slow) if found.cost else ()
+    return Headline("slowdown", texts, moment=found.slow.start, lasts=found.lasts, rates=rates)
+
+
+def calm(found: Calm, window: Window, is_live: bool) -> Headline:
+    """Returns a headline such as "120 commits and no outage, despite a crash"."""
+    if not found.needs_leader:
+        texts = _leaderless_texts(found, window, is_live)
+    elif found.had_leader:
+        texts = _no_outage_texts(found, window, is_live)
+    elif window.reaches_end:
+        texts = ["No leader yet"]
+    else:
+        texts = [f"No leader yet at {moment_text(window.end)}"]
+    return Headline("none", texts)
+
+
+def _leaderless_texts(found: Calm, window: Window, is_live: bool) -> list[str]:
+    subject = "The run"
+    if found.commits > 0 and not is_live:
+        subject = counted(found.commits, "commit", ",")
+
+    when = _window_suffix(window, is_live) or f" until {moment_text(window.end)}"
+    text = subject + when
+    if found.faults:
+        return [f"{text}, with {kinds_text(found.faults)}", text]
+    return [text]
+
+
+def _no_outage_texts(found: Calm, window: Window, is_live: bool) -> list[str]:
+    when = _window_suffix(window, is_live)
+    if found.calls_failed:
+        return [f"No outage{when}, but calls failed with {kinds_text(found.faults)}", "No outage, but calls failed"]
+
+    texts = [f"No outage{when}"]
+    if found.commits > 1 and not is_live:  # One commit says nothing: each leader of Raft commits an empty entry.
+        texts.insert(0, f"{found.commits:,} commits and no outage{when}")
+    if found.faults:
+        texts.insert(0, f"{texts[0]}, despite {kinds_text(found.faults)}")
+    return texts
+
+
+def _window_suffix(window: Window, is_live: bool) -> str:
+    """Returns a text such as " from 2.0 s to 4.0 s", with its space. A still picture of a whole run needs none."""
+    if is_live:
+        return f" since {moment_text(window.start)}" if window.start else " so far"
+    if window.start == 0 and window.reaches_end:
+        return ""
+    return f" from {edge_text(window.start, window)} to {edge_text(window.end, window)}"
+
+
+# -- lengths and numbers
+
+
+def _length(outage: Outage, is_live: bool) -> str:
+    """Returns the whole length of an outage or a wait, as its label has it, even if the window shows only a part."""
+    text = elapsed_text(duration_of(outage), lasts=outage.open, is_live=is_live)
+    return f"at least {text}" if outage.is_partial else text
+
+
+def _total_length(totals: Totals) -> str:
+    text = length_text(totals.seconds)
+    if totals.is_partial:
+        text = f"at least {text}"
+    if totals.number > 1:
+        text += " in all"
+    return text
+
+
+def _number_text(number: int) -> str:
+    return NUMBERS.get(number, f"{number:,}")
+
+
+def _distinct(*texts: str) -> list[str]:
+    return list(dict.fromkeys(texts))
