@@ -31,7 +31,7 @@ from matplotlib.textpath import TextToPath
 from PIL import Image
 
 from groupkit import plot, run, sweep
-from groupkit.plot import lanes
+from groupkit.plot.pixels import unit_width
 from tests.repository.cells import run_cell
 
 DOCS = Path(__file__).resolve().parent
@@ -90,7 +90,7 @@ def letters_of_one_size() -> Iterator[None]:
         patch.object(TextToPath, method, measure),
     ):
         yield
-    lanes.unit_width.cache_clear()
+    unit_width.cache_clear()
 
 
 class Inventory(RendererBase):

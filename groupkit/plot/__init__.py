@@ -9,8 +9,16 @@ Colours stand for terms in all plots. The plots adapt to a dark style (``plt.sty
 
 The files of this package; start with ``over_time.py``:
 
-- ``over_time.py``: ``committed``, ``leadership`` and ``roles``. ``closeups.py`` chooses their close-ups, and
-  ``panes.py`` makes axes for them. ``lanes.py`` paints their shapes, along the scales of ``scales.py``.
+- ``over_time.py``: ``committed``, ``leadership`` and ``roles``. Each of these plots is made in four steps:
+
+  1. ``request.py`` checks the arguments.
+  2. ``plan.py`` decides on the panes (``pane_content.py``): the whole run, and the close-ups that ``closeups.py``
+     chooses, if ``least_height.py`` finds room for them.
+  3. ``panes.py`` makes axes for the panes.
+  4. ``lanes.py`` draws each pane, in the place that ``room.py`` gives it, along ``scales.py``. ``painter.py``,
+     ``group_line.py`` and ``hidden_legend.py`` make its artists, and ``pixels.py`` has its units.
+
+- ``row_bars.py``: the rows of peers in ``leadership`` and ``roles``.
 - ``state_bars.py``: the bars of peers without a role, which name what their class ``shows``.
 - ``spacetime_diagram.py``: ``spacetime``. ``lifelines.py`` draws its peers, ``fault_marks.py`` its cuts, and
   ``free_labels.py`` places its texts.

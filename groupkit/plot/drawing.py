@@ -24,7 +24,7 @@ from matplotlib.transforms import Affine2D
 from groupkit.plot.alternative import describe
 from groupkit.plot.axes import theme_of
 from groupkit.plot.glyphs import drawable
-from groupkit.plot.lanes import unit_width
+from groupkit.plot.pixels import unit_width
 from groupkit.timeline.figure.shapes import Area, Label, Line, Shape, palette
 
 PIXELS: Final = 100  # of the drawing to an inch: matplotlib's usual resolution

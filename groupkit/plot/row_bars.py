@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import chain
 
-from groupkit.plot.lanes import Middle, Pane
+from groupkit.plot.pane_content import Middle, Pane
 from groupkit.plot.state_bars import STATE
 from groupkit.timeline.figure.bars import DOWN, LEADERLESS, LEADS, MINORITY, Bar
+from groupkit.timeline.figure.layers import Layers
 from groupkit.timeline.figure.layout import Layout
 from groupkit.timeline.figure.rows import Style, ends, worded
 from groupkit.timeline.figure.shapes import (
@@ -65,7 +66,10 @@ class Rows:
     def tick_text(self, value: float) -> str:
         return self._order[round(value)] if 0 <= round(value) < len(self._order) else ""
 
-    def shapes(self, layout: Layout, y: Scale, pane: Pane) -> Iterator[Shape]:
+    def layers(self, layout: Layout, y: Scale, pane: Pane) -> Layers:
+        return Layers(back=list(self._shapes(layout, y)))
+
+    def _shapes(self, layout: Layout, y: Scale) -> Iterator[Shape]:
         time, half = layout.time, min(0.45 / y.unit, ROW_HEIGHT * 0.42)
         for name, bars in self._rows:
             number = self._order.index(name)

@@ -93,7 +93,7 @@ def test_violations_and_the_longest_are_preferred_and_all_are_marked(seed):
         longest = [950, *longest[:2]]
     ax = story.at(1000).timeline.plot()
     assert shown(ax, [*gaps, 950]) == longest
-    assert len(ax.artists[0].content.outages) == len(gaps)
+    assert len(ax.artists[0].pane.content.outages) == len(gaps)
 
 
 def test_an_outage_that_would_be_too_narrow_on_the_common_scale_or_is_wide_gets_no_close_up():

@@ -68,6 +68,21 @@ class Canvas:
         self.segments: list[tuple[Point, Point]] = []  # what labels keep clear of
         self.boxes: list[Box] = []
 
+    @property
+    def top(self) -> float:
+        """The y of the upper edge. It is less than ``bottom``."""
+        return self.index.last
+
+    @property
+    def bottom(self) -> float:
+        """The y of the lower edge."""
+        return self.index.first
+
+    @property
+    def last_column(self) -> int:
+        """The column of the time ``end``."""
+        return len(self.times) - 1
+
     def column(self, time: float) -> int:
         """Returns the first column that is not before ``time``; the number of columns if there is none."""
         return bisect_left(self.times, time)
@@ -96,9 +111,17 @@ class Canvas:
             points += [(x, y) for x in xs or [(left + right) / 2]]
         return _simplified(points, fixed)
 
+    def reserve_line(self, points: Sequence[Point]) -> None:
+        """Keeps all further labels from crossing a line through these points."""
+        self.segments += pairwise(points)
+
+    def reserve_box(self, box: Box) -> None:
+        """Keeps all further labels, and the grid, out of a box."""
+        self.boxes.append(box)
+
     def line(self, points: Sequence[Point], colour: str, width: float, dashed: bool = False) -> Line:
         """Returns a line, and reserves its room."""
-        self.segments += pairwise(points)
+        self.reserve_line(points)
         return Line(points, colour, width, dashed)
 
     def label(
@@ -117,12 +140,12 @@ class Canvas:
                 left = x - width * {"left": 0.0, "center": 0.5, "right": 1.0}[align]
                 box = Box(left - 2, y - HALF_LABEL, left + width + 2, y + HALF_LABEL)
                 if first - 0.01 <= left and left + width <= last + 0.01 and self._is_free(box):
-                    self.boxes.append(box)
+                    self.reserve_box(box)
                     return [Label(text, x, y, colour, align, TEXT, bold)]
         return []
 
     def _is_free(self, box: Box) -> bool:
-        if box.top < self.index.last - 2 or box.bottom > self.index.first + 2:
+        if box.top < self.top - 2 or box.bottom > self.bottom + 2:
             return False
         is_crossed = any(box.is_crossed(start, end) for start, end in self.segments)
         return not is_crossed and not any(map(box.touches, self.boxes))
@@ -156,6 +179,11 @@ def _simplified(points: Sequence[Point], fixed: set[int]) -> list[Point]:
             kept.add(corner)
             parts += [(first, corner), (corner, last)]
     return [points[number] for number in sorted(kept)]
+
+
+def text_colour(line_colour: str) -> str:
+    """Returns the colour for the label of a line. The grey of a line without a leader is too pale for text."""
+    return "quiet" if line_colour == NO_LEADER else line_colour
 
 
 def names_of(peers: Iterable[str]) -> list[str]:

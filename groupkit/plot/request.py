@@ -1,0 +1,121 @@
+"""Checks the arguments of a plot over time, and fills in their defaults."""
+
+from __future__ import annotations
+
+import math
+from numbers import Integral
+from typing import TYPE_CHECKING, NamedTuple
+
+from matplotlib.axes import Axes
+from matplotlib.figure import FigureBase
+
+from groupkit.internal.arguments import is_number
+from groupkit.plot.checks import check_run, limits, window
+
+if TYPE_CHECKING:
+    from groupkit.timeline.timeline import Timeline
+
+Size = tuple[float, float]  # Width and height.
+
+
+class CloseUpChoice(NamedTuple):
+    """Which close-ups the user wants."""
+
+    limit: int | None  # At most so many. None stands for as many as fit side by side.
+    is_automatic: bool = False  # The user has not asked for any. So they are left out if they show little or lack room.
+
+
+NO_CLOSEUPS = CloseUpChoice(limit=0)
+FITTING_CLOSEUPS = CloseUpChoice(limit=None)
+AUTOMATIC_CLOSEUPS = CloseUpChoice(limit=None, is_automatic=True)
+
+
+class Request(NamedTuple):
+    """The checked arguments of a plot."""
+
+    start: float  # In virtual seconds, as is ``end``.
+    end: float
+    ax: Axes | FigureBase | None  # Where to draw. None asks for a new figure.
+    figsize: Size | None  # Of a new figure, in inches. It is None if there is an ``ax``.
+    closeups: CloseUpChoice
+    headline: bool
+
+
+def parse_request(
+    timeline: Timeline,
+    needs: str,
+    ax: Axes | FigureBase | None,
+    start: float | None,
+    end: float | None,
+    around: float | None,
+    figsize: Size | None,
+    closeups: bool | int | None,
+    fold: bool | None,
+    headline: bool,
+) -> Request:
+    """Returns the arguments of a plot as a ``Request``. ``plot.committed`` explains them.
+
+    Raises an error for wrong arguments, or if the peers lack the attribute that the plot ``needs``, such as "leader".
+    """
+    axes = None if isinstance(ax, FigureBase) else ax
+    check_run(timeline, axes, needs, start=start, end=end, around=around)
+    if headline not in (True, False):
+        raise TypeError(f"headline is True or False, not {headline!r}. For a title of your own, call ax.set_title()")
+
+    if fold is not None:
+        choice = _parse_fold(fold, closeups, axes)
+    elif closeups is not None:
+        choice = _parse_closeups(closeups, axes)
+    elif ax is None and start is None and end is None and around is None:
+        choice = AUTOMATIC_CLOSEUPS
+    else:  # A user who has chosen the place or the time expects no further axes.
+        choice = NO_CLOSEUPS
+
+    if figsize is not None:
+        _check_figsize(figsize, ax)
+
+    start, end = window(timeline, start, end, around)
+    start, end = limits(timeline, start, end)
+    return Request(start=start, end=end, ax=ax, figsize=figsize, closeups=choice, headline=bool(headline))
+
+
+def _parse_closeups(closeups: object, axes: Axes | None) -> CloseUpChoice:
+    wrong = f"closeups is True, False, or the largest number of close-ups, such as 2, not {closeups!r}"
+    if isinstance(closeups, Integral) and not isinstance(closeups, bool):
+        if int(closeups) < 0:
+            raise ValueError(wrong)
+        choice = CloseUpChoice(limit=int(closeups))
+    elif closeups in (True, False):  # This includes numpy's booleans.
+        choice = FITTING_CLOSEUPS if closeups else NO_CLOSEUPS
+    else:
+        raise TypeError(wrong)
+
+    if choice != NO_CLOSEUPS and not _has_room_below(axes):
+        raise ValueError(f"closeups={closeups!r} needs room below the axes: give axes of plt.subplots(), or a figure")
+    return choice
+
+
+def _parse_fold(fold: object, closeups: object, axes: Axes | None) -> CloseUpChoice:
+    """Reads the old name of ``closeups``. Old programs give it with axes of any kind, so it refuses none."""
+    if fold not in (True, False):
+        raise TypeError(f"fold is the old name of closeups, and is True, False, or None, not {fold!r}")
+    if closeups is not None:
+        raise ValueError(f"fold={fold!r} is the old name of closeups={closeups!r}: give only closeups")
+
+    if fold and _has_room_below(axes):
+        return FITTING_CLOSEUPS
+    return NO_CLOSEUPS
+
+
+def _has_room_below(axes: Axes | None) -> bool:
+    """Whether close-ups can be added. They take a part of the axes' cell in a grid, and an inset has no such cell."""
+    return axes is None or axes.get_subplotspec() is not None
+
+
+def _check_figsize(figsize: object, ax: Axes | FigureBase | None) -> None:
+    if not isinstance(figsize, tuple | list) or len(figsize) != 2 or not all(map(is_number, figsize)):
+        raise TypeError(f"figsize is (width, height) in inches, such as (8, 3.5), not {figsize!r}")
+    if not all(0 < length < math.inf for length in figsize):
+        raise ValueError(f"figsize is (width, height) in inches, both above 0, not {figsize!r}")
+    if ax is not None:
+        raise ValueError(f"give figsize={figsize!r} for a new figure, or ax, not both")
