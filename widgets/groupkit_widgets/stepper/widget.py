@@ -71,8 +71,7 @@ class Stepper(Stepping, SavedWidget):
             moves -= 1
         if not 0 < moves < len(way) or way[0].actions != given or self._now.error:
             return ""
-        hint = self._hints.get(given)
-        fewest = hint.steps if hint and "at most" not in hint.text else None  # "at most": found by a random walk
+        fewest = self._hints[given].steps if self._is_shortest.get(given) else None
         return f"Solved in {counted(moves, 'move')}." + (f" The fewest possible: {len(fewest)}." if fewest else "")
 
     def _search_fewest(self) -> bool:

@@ -189,6 +189,7 @@ class Stepping:
         self._board, earlier, way = _from_result(result) if result is not None else _from_start(start, subject, limits)
         self._turn = RLock()  # clicks may arrive on another thread
         self._hints: dict[tuple[Action, ...], Hint] = {}  # that lead to a violation, by the steps so far
+        self._is_shortest: dict[tuple[Action, ...], bool] = {}  # for each of them; a random walk may find a longer way
         self._safe: set[tuple[Action, ...]] = set()  # after these steps no violation can be reached
         self._glance: _Glance | None = None  # of ``_look_ahead``, while it is paused
         with self._in_time():
@@ -374,6 +375,7 @@ class Stepping:
             else:
                 text = "The goal can no longer be reached."
             self._hints[position.actions] = Hint(text, steps)
+            self._is_shortest[position.actions] = shortest
         return self._hints[now.actions]
 
     def as_cell(self) -> str:
