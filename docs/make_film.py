@@ -53,7 +53,7 @@ def story() -> tuple[dict[str, Any], list[Any]]:
             for picture in range(BEFORE + AFTER):
                 if picture == BEFORE:
                     cluster.kill(str(cluster.leader()))
-                dashboard._send_full()
+                dashboard._restart_picture()
                 await asyncio.sleep(MILLISECONDS / 1000)
 
     in_wall_time(main)

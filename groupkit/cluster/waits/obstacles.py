@@ -43,6 +43,12 @@ def why_no_progress(network: Network) -> str:
     return next(filter(None, map(_no_progress, _raft_groups(network))), "")
 
 
+def why_no_leader(network: Network) -> str:
+    """Returns the reason why a Raft group can elect no leader; "" if it can, or if a peer still leads."""
+    reasons = (_no_election(hosts) for hosts in _raft_groups(network) if not _lone_leaders(hosts))
+    return next(filter(None, reasons), "")
+
+
 def who_is_cut_off(network: Network) -> str:
     """Returns which running peers of a Raft group are on the small side of a partition, or "".
 
@@ -64,10 +70,9 @@ def _raft_groups(network: Network) -> Iterable[list[RaftHost]]:
 
 def _no_progress(hosts: Sequence[RaftHost]) -> str:
     """Returns the text of ``why_no_progress`` for one group."""
-    leaders = [host for host in hosts if host.awake and host.node.role == LEADER]
-    lone_leaders = [host for host in leaders if not has_majority(host, hosts)]
+    lone_leaders = _lone_leaders(hosts)
     if not lone_leaders:
-        why = no_majority(hosts, NO_LEADER) or slow_links(hosts, NO_LEADER)
+        why = _no_election(hosts)
         return why and why + _waiting_writes(hosts)
     leader = max(lone_leaders, key=lambda host: host.node.term)
     if why := no_majority(hosts, NO_COMMIT):
@@ -81,6 +86,17 @@ def _no_progress(hosts: Sequence[RaftHost]) -> str:
         why = _missing_voters(leader, hosts, outcome) or _links_cut(hosts, outcome)
     followers = [host for host in hosts if host.node.leader == leader.id]
     return f"{leader.id} leads without a majority; {why}{_waiting_writes(followers)}"
+
+
+def _lone_leaders(hosts: Sequence[RaftHost]) -> list[RaftHost]:
+    """Returns the peers that lead without a majority."""
+    leaders = [host for host in hosts if host.awake and host.node.role == LEADER]
+    return [host for host in leaders if not has_majority(host, hosts)]
+
+
+def _no_election(hosts: Sequence[RaftHost]) -> str:
+    """Returns the reason why no peer of a group can win an election, or ""."""
+    return no_majority(hosts, NO_LEADER) or slow_links(hosts, NO_LEADER)
 
 
 def _cut_off(hosts: Sequence[RaftHost]) -> str:

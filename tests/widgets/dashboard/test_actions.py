@@ -5,7 +5,9 @@ import pytest
 from groupkit import Cluster, Counter, KeyValue, NoOp, Register, StateMachine, run
 from groupkit.codegen.source_writer import written
 from groupkit.machines import example_command
-from groupkit_widgets.dashboard.actions import MACHINES, VERBS, Actions
+from groupkit_widgets.dashboard.actions import Actions
+from groupkit_widgets.dashboard.group_actions import VERBS
+from groupkit_widgets.dashboard.machines import MACHINES
 
 
 def on_five(what, **options):

@@ -63,6 +63,6 @@ def test_one_slow_message_does_not_freeze_the_picture(monkeypatch):
             dashboard = Dashboard(cluster)
             dashboard._receive({"do": "show"})
             dashboard._tick()
-            assert dashboard._handle.when() - asyncio.get_running_loop().time() < 1
+            assert dashboard._next_tick.when() - asyncio.get_running_loop().time() < 1
 
     groupkit.run(main)

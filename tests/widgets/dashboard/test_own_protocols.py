@@ -159,7 +159,7 @@ def test_a_raft_cluster_offers_to_write_and_another_does_not():
             widget = Dashboard(cluster)
             sent = []
             widget.send = sent.append
-            widget._send_full()
+            widget._restart_picture()
             assert sent[0]["meta"]["writes"] is writes
 
     run(main)

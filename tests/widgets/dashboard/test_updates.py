@@ -7,7 +7,7 @@ import pytest
 
 from groupkit import Cluster, Counter, KeyValue, run
 from groupkit.timeline.pictures.json_data import ENTRIES_SHOWN
-from groupkit_widgets.dashboard import updates
+from groupkit_widgets.dashboard import message_updates, updates
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.helpers import virtual
 from tests.page import Page
@@ -94,7 +94,7 @@ def test_after_a_long_pause_only_the_newest_state_is_sent(monkeypatch):
         frame = next_frame(writer, cluster)
         rows = [row for row in frame["rows"] if row[1] not in ("group", "client")]  # these follow from the others
         assert frame["k"] == "full" and len(rows) < 60 + len(cluster) and frame["since"] > 0
-        assert len(frame["msgs"]) <= updates.MESSAGES_AT_ONCE
+        assert len(frame["msgs"]) <= message_updates.MESSAGES_AT_ONCE
         Page(frame).agrees_with(cluster)
 
     run(main, seed=1)

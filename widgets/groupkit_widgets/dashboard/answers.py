@@ -14,7 +14,8 @@ from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.protocols import recorded
 from groupkit.timeline.short_texts import term_and_text
-from groupkit_widgets.dashboard.actions import machine_imports, name_of
+from groupkit_widgets.dashboard.actions import name_of
+from groupkit_widgets.dashboard.machines import machine_imports
 
 ENTRIES_SHOWN = 5  # of the entries or commands in one message
 

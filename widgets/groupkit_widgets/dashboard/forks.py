@@ -4,7 +4,7 @@ Both buttons make a *fork*: a new cluster that repeats the recorded run with som
 shows a ``ShownFork`` in place of the user's cluster. The fork waits for the first click, and pauses again where its
 recording ends. A *bar* shows a fault in the dashboard's chart, and its *subject* is the word for that kind of fault.
 
-``ForkActions`` writes each click as a line of Python, and the user can copy these lines as a notebook cell.
+``ForkScript`` keeps each click as a line of Python, and the user can copy these lines as a notebook cell.
 The cell must give exactly the same run. It moves the clock only with ``advance``, by whole microseconds, while a click
 comes at any time. So before a click takes effect, the fork moves on to exactly the float at which that ``advance`` will
 end. This takes a microsecond at most.
@@ -17,74 +17,89 @@ import sys
 from itertools import count
 from typing import Any
 
-from groupkit import Cluster, Network, Timeline, fork
+from groupkit import Cluster, Network, NoOp, Timeline, fork
 from groupkit.cluster.network import run_of
+from groupkit.runtime.clock import run_until
 from groupkit.runtime.notebook.cells import outside_cells
 from groupkit.sim.places import Latencies
-from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.faults import Fault, faults
 from groupkit.timeline.figure.content import original_of
 from groupkit.timeline.verbs import DESCRIPTIONS, LINK_SETTINGS, word_of
-from groupkit_widgets.dashboard.actions import CLOCK_ACTIONS, Actions, machine_imports, name_of
+from groupkit_widgets.dashboard.actions import name_of
+from groupkit_widgets.dashboard.clock_actions import CLOCK_ACTIONS, ClockActions
+from groupkit_widgets.dashboard.group_actions import GroupActions
+from groupkit_widgets.dashboard.machines import machine_imports
+from groupkit_widgets.dashboard.pages import Request
 
 MICROSECOND = 1e-6
 BAR_VERBS = {word_of(verb): verb for verb in DESCRIPTIONS}  # by the subject of a bar in the figure
 
 
-class ForkActions(Actions):
-    """The actions in a fork. ``lines`` begins with the lines that make the fork and put it in the variable ``name``.
+class ForkScript:
+    """The Python that makes a fork, puts it in ``variable``, and repeats the clicks on it."""
 
-    ``end`` is the virtual time at which the recording ends.
-    """
+    def __init__(self, cluster: Cluster, variable: str, lines: list[str], *, has_writes: bool) -> None:
+        self.variable = variable
+        self.lines = lines
+        self.has_writes = has_writes  # Whether a line submits an example command.
+        self._note_end(cluster)
 
-    def __init__(self, cluster: Cluster, name: str, lines: list[str], end: float) -> None:
-        super().__init__()
-        self.lines, self._name, self.end = lines, name, end
-        self._waits = True  # for the first click
-        self._mark_last_line(cluster)
+    def advance(self, network: Network, until: float = 0.0) -> list[str]:
+        """Runs the fork on to a time that ``clock.advance`` reaches from the last line, and at least to ``until``.
 
-    def caption(self, network: Network) -> str:
-        """Returns why the clock stands still or when it will, as a sentence; "" if there is nothing to say."""
-        if self._waits:
-            return "the fork waits: click on a peer or a link, or press Play"
-        if network.clock.paused and abs(network.clock.now - self.end) <= MICROSECOND:
-            return "the recording ends here; Play goes on beyond it"
-        return super().caption(network)
+        Returns the line for that, if one is needed. It is not added to the script.
+        """
+        seconds = _rounded_up(max(network.clock.now, until), since=self._end_time)
+        run_until(network.clock, self._end_time + seconds)
+        if seconds or _event_and_call_counts(network) != self._end_counts:
+            return [f"await {self.variable}.clock.advance({seconds!r})"]
+        return []
 
-    def _mark_last_line(self, network: Network) -> None:
+    def add(self, network: Network, lines: list[str], *, is_write: bool) -> None:
+        """Appends the lines of a click that has just been carried out."""
+        self.lines += lines
+        self.has_writes |= is_write
+        self._note_end(network)
+
+    def _note_end(self, network: Network) -> None:
         """Notes how far the fork has run at the last of ``lines``. The next ``advance`` counts from there."""
-        self._last_line_at = run_of(network).world.now
-        self._last_line_counts = _event_and_call_counts(network)
+        self._end_time = run_of(network).world.now
+        self._end_counts = _event_and_call_counts(network)
 
-    def do(self, network: Network, request: dict[str, Any]) -> str:
+
+class ForkActions:
+    """The clicks on a fork, with the interface of ``Actions``. The recording ends at the virtual time ``end``."""
+
+    def __init__(self, script: ForkScript, end: float) -> None:
+        self.script = script
+        self.end = end
+        self.on_clock = ClockActions()
+        self._on_group = GroupActions()
+        self._waits_for_first_click = True
+
+    def do(self, network: Network, request: Request) -> str:
         """Carries out one action, and returns its lines. An action on the clock gets none: it changes no run."""
         if request["do"] in CLOCK_ACTIONS:
-            self._carry_out(network, request)
+            self.on_clock.do(network, request)
             if request["do"] != "pace":  # a change of the speed does not count as the first click
-                self._waits = False
+                self._waits_for_first_click = False
             return ""
-        lines = [*self._advance(network), self._carry_out(network, request)]
-        self._mark_last_line(network)
-        self.lines += lines
-        if self._waits:
+
+        lines = self.script.advance(network)
+        lines.append(self._on_group.do(network, request, self.script.variable))
+        self.script.add(network, lines, is_write=request["do"] == "write")
+
+        if self._waits_for_first_click:
             self.do(network, {"do": "resume"})
         return "\n".join(lines)
 
-    def all_lines(self, network: Network, until: float = 0.0) -> list[str]:
-        """Returns the lines that lead to the fork as it is now. If the time ``until`` is later, runs up to it first."""
-        return [*self.lines, *self._advance(network, until)]
-
-    def _advance(self, network: Network, until: float = 0.0) -> list[str]:
-        """Moves on to a time that ``advance`` reaches from the last line. Returns the line for that, if any."""
-        world = run_of(network).world
-        seconds = _rounded_up(max(network.clock.now, until), since=self._last_line_at)
-        time = self._last_line_at + seconds
-        while world.next_time() <= time + SAME:
-            world.run(time, 1000)
-        world.now = max(world.now, time)
-        if seconds or _event_and_call_counts(network) != self._last_line_counts:
-            return [f"await {self._name}.clock.advance({seconds!r})"]
-        return []
+    def caption(self, network: Network) -> str:
+        """Returns why the clock stands still or when it will, as a sentence; "" if there is nothing to say."""
+        if self._waits_for_first_click:
+            return "the fork waits: click on a peer or a link, or press Play"
+        if network.clock.paused and abs(network.clock.now - self.end) <= MICROSECOND:
+            return "the recording ends here; Play goes on beyond it"
+        return self.on_clock.caption(network)
 
 
 class ShownFork:
@@ -109,7 +124,7 @@ class ShownFork:
         else:
             source, source_name = earlier.cluster, name
             # The earlier fork must first repeat all commands of its source, or its timeline would lack them.
-            lines = earlier.actions.all_lines(source, earlier.actions.end)
+            lines = earlier.actions.script.lines + earlier.actions.script.advance(source, earlier.actions.end)
         now = source.clock.now
         end = _rounded_up(now)
         recording, recording_text = source.timeline.until(end), f"{source_name}.timeline.until({end!r})"
@@ -125,7 +140,8 @@ class ShownFork:
                 lines.append(f'rows = {recording_text}.faults().query("{query}").iloc[{places}]')
                 lines.append(f"{name} = fork({recording_text}, without=rows)")
         self.name: str = name  # of the fork's variable in the cell
-        self.actions: ForkActions = ForkActions(self.cluster, name, lines, now)
+        has_writes = earlier is not None and earlier.actions.script.has_writes
+        self.actions: ForkActions = ForkActions(ForkScript(self.cluster, name, lines, has_writes=has_writes), end=now)
         self.cluster.recorder.meta["original"] = original_of(original.timeline, time)  # also in a fork of a fork
         if self.cluster.clock.now < now:
             run_of(self.cluster).world.alarm(now, self._pause_at_end)
@@ -136,8 +152,12 @@ class ShownFork:
 
     def as_cell(self) -> str:
         """Returns a cell that makes this fork as it is now, and shows it."""
-        lines = self.actions.all_lines(self.cluster)
-        names = [name for name in machine_imports(self.cluster) if any(f"{name}." in line for line in lines)]
+        script = self.actions.script
+        lines = script.lines + script.advance(self.cluster)
+
+        names = []
+        if script.has_writes:  # A command names its machine, except that of ``NoOp``, which is a string.
+            names = [name for name in machine_imports(self.cluster) if name != NoOp.__name__]
         imports = [f"from groupkit import {', '.join([*names, 'fork'])}", "from groupkit_widgets import Dashboard"]
         return "\n".join([*imports, "", *lines, f"Dashboard({self.name})  # its clock is paused: press Play"])
 

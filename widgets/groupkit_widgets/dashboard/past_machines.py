@@ -24,7 +24,7 @@ from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.state import PeerState
 from groupkit.timeline.schema import KIND, PEER, TIME
 from groupkit.timeline.short_texts import is_shortened
-from groupkit_widgets.dashboard.actions import MACHINES
+from groupkit_widgets.dashboard.machines import MACHINES
 from groupkit_widgets.dashboard.past import ROUNDING
 
 if TYPE_CHECKING:

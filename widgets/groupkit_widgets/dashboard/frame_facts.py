@@ -1,0 +1,108 @@
+"""The parts of a live frame that need no memory of earlier frames. No function here changes anything.
+
+A ``view`` is the present state of the network, as ``Network.view`` returns it.
+"""
+
+from __future__ import annotations
+
+import math
+
+from groupkit import Cluster, Network
+from groupkit.cluster.network import run_of
+from groupkit.cluster.waits.obstacles import who_is_cut_off, why_no_leader, why_no_progress
+from groupkit.runtime.notebook.interrupts import jupyter_shell
+from groupkit.sim.faults import repairs
+from groupkit.sim.recorder import Recorder
+from groupkit.timeline.pictures.json_data import run_facts
+from groupkit.timeline.recording import Recording
+from groupkit_widgets.dashboard.frames import (
+    JsonList,
+    JsonObject,
+    Status,
+)
+from groupkit_widgets.dashboard.slow_motion import slow_motion_of
+
+# This takes the place of a fork's ``Recording.caveat``, which is too long for a widget.
+SHORT_CAVEAT = (
+    "Writes from cells and clicks keep their old times, so counts can be wrong. Only clients react to a fork."
+)
+
+
+def status(network: Network, view: JsonObject, *, broken: bool, caption: str) -> Status:
+    """Returns the keys of a frame that describe the present. ``broken`` and ``caption`` are passed through."""
+    return Status(
+        pace=_pace_as_json(view["pace"]),
+        speed=_pace_as_json(run_of(network).pump.pace.rate),
+        slow=_slow_motion_as_json(network),
+        paused=view["paused"],
+        ended=view["ended"],
+        faults=view["random_faults"],
+        broken=broken,
+        obstacle=why_no_progress(network) or who_is_cut_off(network),
+        caption=caption,
+        clients=len(network.clients) if isinstance(network, Cluster) else None,
+        cells=getattr(jupyter_shell(), "execution_count", 0),
+    )
+
+
+def _pace_as_json(pace: float) -> float:
+    return -1 if math.isinf(pace) else pace
+
+
+def _slow_motion_as_json(network: Network) -> str | None:
+    slow_motion = slow_motion_of(network)
+    if slow_motion is None:
+        return None
+    if slow_motion.phase is None:
+        return ""
+    return slow_motion.phase.kind
+
+
+def is_broken(network: Network) -> bool:
+    """Whether the network has a fault or a rule for messages, so that ``recover`` has something to do."""
+    world = run_of(network).world
+    return bool(world.rules) or any(repairs(world))
+
+
+def meta(recorder: Recorder, view: JsonObject) -> JsonObject:
+    """Returns the facts about the run that only a full frame has."""
+    everyone = sorted({*view["peers"], *recorder.meta["peers"]})
+    return {
+        **run_facts(recorder, everyone),
+        "peers": sorted(view["peers"]),
+        "everyone": everyone,  # This includes the peers that have left. The key "places" is in the same order.
+        "caveat": bool(Recording(recorder).caveat),
+    }
+
+
+def origin(recording: Recording) -> str:
+    """Returns how a fork or a replay differs from its recording, in the words of a widget."""
+    if recording.caveat:
+        return recording.origin.replace(recording.caveat, SHORT_CAVEAT)
+    return recording.origin
+
+
+def with_hopeless_elections_explained(feed_lines: JsonList, network: Network) -> JsonList:
+    """Returns the lines of the feed. If no leader can be elected, each election since the last fault says why."""
+    if not feed_lines:
+        return feed_lines
+    reason = why_no_leader(network)
+    if not reason:
+        return feed_lines
+
+    last_fault = _time_of_last_fault(network)
+    explained = []
+    for line in feed_lines:
+        time, kind, peers, sentence, term, *_ = line
+        if kind == "election" and time >= last_fault:
+            explained.append([time, kind, peers, f"{sentence}; {reason}", term])
+        else:
+            explained.append(line)
+    return explained
+
+
+def _time_of_last_fault(network: Network) -> float:
+    for time, kind, *_ in reversed(run_of(network).world.history):
+        if kind == "fault":
+            return float(time)
+    return 0.0

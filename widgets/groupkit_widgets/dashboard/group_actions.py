@@ -1,0 +1,184 @@
+"""``GroupActions``: what clicks do to the group, such as faults, writes, and changes of the members.
+
+Each action returns the Python that does the same. Wherever it can, it goes through ``_Target.call``, which makes the
+call and its line from the same data, so that the two cannot differ.
+
+To add an action, write a function that takes a ``_Target``, and give it a case in ``GroupActions.do``. A new fault
+needs neither: its description in ``groupkit/sim/verbs.py`` puts it among the ``VERBS``.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from groupkit import Cluster, Network
+from groupkit.cluster.actions import do
+from groupkit.cluster.as_python import as_python
+from groupkit.machines import example_command
+from groupkit.sim.places import Latencies
+from groupkit.timeline.verbs import DESCRIPTIONS
+from groupkit_widgets.dashboard.machines import MACHINES, has_example_command
+from groupkit_widgets.dashboard.pages import Request
+from groupkit_widgets.dashboard.slow_motion import slow_motion_of
+
+# The faults and repairs that a page may ask for, such as "kill" and "heal".
+VERBS = frozenset(verb for verb, description in DESCRIPTIONS.items() if description.widget)
+
+
+class _Target(NamedTuple):
+    """The network that a click acts on, and the variable that holds it in the script."""
+
+    network: Network
+    variable: str
+
+    def call(self, verb: str, *arguments: object) -> str:
+        """Makes one of the calls that ``groupkit/cluster/actions.py`` lists, and returns it as Python."""
+        do(self.network, verb, *arguments)
+        return as_python(verb, *arguments, cluster=self.variable)
+
+
+class GroupActions:
+    """Carries out the actions of one widget on the group of one network."""
+
+    def __init__(self) -> None:
+        self._writes = 0  # Example commands are numbered, so that the viewer can tell them apart.
+
+    def do(self, network: Network, request: Request, variable: str) -> str:
+        """Carries out an action. Returns the Python that does the same to the network in ``variable``."""
+        target = _Target(network, variable)
+        match request["do"]:
+            case "verb":
+                return _cause_or_repair_fault(target, request["verb"], request["args"])
+            case "tune":
+                return _tune_link(target, request["a"], request["b"], _link_settings(network, request))
+            case "recover":
+                return target.call("recover")
+            case "write":
+                return self._write(target, request["peer"] or _leader_or_live_peer(network))
+            case "keep_writing":
+                return _keep_writing(target, on=request["on"])
+            case "members":
+                return _change_members(target, request["method"], request["peer"])
+            case "add_peer":
+                return _add_peer(target, request.get("place"))
+            case unknown:
+                raise ValueError(f"a widget cannot do {unknown!r}")
+
+    def _write(self, target: _Target, peer: str) -> str:
+        """Submits an example command at ``peer``."""
+        machine = target.network.recorder.meta["machine"]
+        if not has_example_command(target.network):
+            raise TypeError(f"the dashboard has no example command for {machine}: call group.execute(command)")
+
+        slow_motion = slow_motion_of(target.network)
+        if slow_motion is not None:
+            slow_motion.end_series_of_writes()  # The user wants to see this write, however many came before it.
+
+        self._writes += 1
+        command = example_command(MACHINES[machine], self._writes)
+        return target.call("submit", peer, "execute", (command,))
+
+
+def _cause_or_repair_fault(target: _Target, verb: str, json_arguments: list[object]) -> str:
+    if verb not in VERBS:
+        raise ValueError(f"a widget can call {', '.join(sorted(VERBS))}, not {verb!r}")
+
+    collection = set if verb == "partition" else tuple
+    arguments = [_from_json(argument, collection) for argument in json_arguments]
+
+    comment = ""
+    if DESCRIPTIONS[verb].acts_on == "message":  # Describe the message first, since the call may drop it.
+        comment = _message_comment(target.network, number=arguments[0])
+    return target.call(verb, *arguments) + comment
+
+
+def _message_comment(network: Network, number: object) -> str:
+    """Returns a comment that says which message a number means, and when another run has the same number."""
+    condition = "same seed and same calls before, same number"
+    for message in network.in_flight():
+        if message.number == number:
+            return f"  # the {message.kind} from {message.src} to {message.dst}; {condition}"
+    return f"  # {condition}"
+
+
+def _link_settings(network: Network, request: Request) -> dict[str, object]:
+    """Returns the settings that the action "tune" asks for: usually one ``name``, such as "loss", with its ``value``.
+
+    The name "plain" resets the latency and the loss of the link. Its value is a dict of further settings, or None.
+    """
+    if request["name"] != "plain":
+        return {request["name"]: request["value"]}
+
+    original_latency = Latencies.of_run(network.recorder.meta).between(request["a"], request["b"])
+    latency = request.get("latency") or original_latency
+    further_settings = request["value"] or {}
+    return {"latency": latency, "loss": 0.0, **further_settings}
+
+
+def _tune_link(target: _Target, a: str, b: str, settings: dict[str, object]) -> str:
+    """Changes the link between two peers in both directions."""
+    lines = []
+    for src, dst in ((a, b), (b, a)):
+        for setting, value in settings.items():
+            lines.append(target.call("link", src, dst, setting, _from_json(value, tuple)))
+    return "\n".join(lines)
+
+
+def _keep_writing(target: _Target, *, on: bool) -> str:
+    """Starts a client, or stops all clients, also those of cells."""
+    if not isinstance(target.network, Cluster):
+        raise TypeError("only a Cluster has clients: call group.execute(...) in a cell")
+    if on:
+        return target.call("client")
+
+    for client in target.network.clients:
+        client.stop()
+    return f"for client in {target.variable}.clients:\n    client.stop()"
+
+
+def _change_members(target: _Target, method: str, peer: str) -> str:
+    """Asks for a change of the voters or the leader. The outcome appears later, as a sentence in the feed."""
+    added: tuple[str, ...] = ()
+    removed: tuple[str, ...] = ()
+    new_leader = None
+    match method:
+        case "add_voter":
+            added = (peer,)
+        case "remove_voter":
+            removed = (peer,)
+        case "transfer_leadership":
+            new_leader = peer
+        case _:
+            raise ValueError(f"a widget cannot call {method!r}")
+
+    return target.call("administer", _leader_or_live_peer(target.network), added, removed, new_leader)
+
+
+def _add_peer(target: _Target, place: str | None) -> str:
+    """Adds a peer, at a ``place`` such as a data centre. The cluster chooses its name, and the line repeats that."""
+    if not isinstance(target.network, Cluster):
+        raise TypeError("peers of a Network join with network.peer(name).groups()")
+
+    peer = target.network.add_peer(place=place)
+    return as_python("add_peer", str(peer.id), place, cluster=target.variable)
+
+
+def _from_json(value: object, collection: type) -> object:
+    """Converts a list to ``collection``, since JSON has neither tuples nor sets. Other values stay as they are."""
+    if isinstance(value, list):
+        return collection(value)
+    return value
+
+
+def _leader_or_live_peer(network: Network) -> str:
+    """Returns the leader of the highest term, or else the first live peer."""
+    peers = network.view(wires=False)["peers"]
+    leaders = [(peer["term"], name) for name, peer in peers.items() if peer["role"] == "leader"]
+    if leaders:
+        _, leader = max(leaders)
+        return str(leader)
+
+    for name, peer in peers.items():
+        if peer["role"] != "down":
+            return str(name)
+    raise LookupError("every peer is down: restart one before writing")

@@ -1,0 +1,35 @@
+"""``Heading``: how the panel beside the cells names a widget's cluster, such as "cluster: 5 peers, seed 7"."""
+
+from __future__ import annotations
+
+from groupkit import Network
+from groupkit.runtime.notebook.interrupts import jupyter_shell
+from groupkit.timeline.sentences import counted
+
+
+class Heading:
+    """Names a cluster as it was called when its widget was made. It still works after the cluster has been freed."""
+
+    def __init__(self, cluster: Network) -> None:
+        self._cluster_id = id(cluster)  # A page sees by this number which widgets show the same cluster.
+        self._variable = _variable_of(cluster)
+        self._seed = cluster.timeline.meta.get("seed")
+
+    def as_json(self, peer_count: int) -> dict[str, object]:
+        """Returns the heading for a page. The caller counts the peers, since they can join and leave."""
+        name = f"{counted(peer_count, 'peer')}, seed {self._seed}"
+        if self._variable:
+            name = f"{self._variable}: {name}"
+        return {"id": self._cluster_id, "name": name}
+
+
+def _variable_of(cluster: Network) -> str:
+    """Returns the name of the cluster's variable in the notebook, or "" if it has none."""
+    shell = jupyter_shell()
+    if shell is None:
+        return ""
+
+    for name, value in shell.user_ns.items():
+        if value is cluster and not name.startswith("_"):
+            return str(name)
+    return ""

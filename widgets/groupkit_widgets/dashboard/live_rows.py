@@ -1,0 +1,99 @@
+"""The rows of a frame that are not in the recording: they are made from the present state of each peer.
+
+A *view* is that state, as ``Network.view`` returns it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from contextlib import suppress
+
+from groupkit import Network, StateMachine
+from groupkit.plain import attributes
+from groupkit.plain.sameness import certainly_same, same_value
+from groupkit_widgets.dashboard.frames import TIME_DIGITS, JsonList, JsonObject
+from groupkit_widgets.dashboard.machines import machines_of
+
+# The kinds of live rows, which are also keys of a peer's view. A page assumes these values until it gets a row.
+FIRST_VALUES: dict[str, object] = {"timer": None, "ballot": None, "progress": {}, "machine": ()}
+TIMER_DIGITS = 4  # The arc of a timer needs no more, and timers are sent often.
+
+Label = tuple[str, str]  # How a picture shows one value of a state machine: its name, and a short text.
+
+
+class LiveRows:
+    """Remembers the live values that the pages have, so that only changes are sent."""
+
+    def __init__(self) -> None:
+        self._sent: dict[str, dict[str, object]] = defaultdict(FIRST_VALUES.copy)  # By peer, and then by kind.
+
+    def take_changes(self, view: JsonObject) -> JsonList:
+        """Returns a row ``[time, kind, peer, value]`` for each value that has changed since the last call."""
+        now = round(view["now"], TIME_DIGITS)
+        rows = []
+        for name, peer in view["peers"].items():
+            sent = self._sent[name]
+            for kind, first_value in FIRST_VALUES.items():
+                value = peer.get(kind, first_value)
+                if value == sent[kind]:
+                    continue
+
+                sent[kind] = value
+                if kind == "timer" and value is not None:
+                    value = [round(time, TIMER_DIGITS) for time in value]
+                rows.append([now, kind, name, value])
+        return rows
+
+
+def mark_hidden_differences(network: Network, view: JsonObject) -> None:
+    """Changes the machines in ``view``, so that a page sees which of their values differ despite equal labels.
+
+    Two long lists can have the same short text, for example. The second such value becomes ``(name, text, 1)`` in place
+    of ``(name, text)``, the third gets a 2, and so on.
+    """
+    variants: dict[Label, _Variants] = defaultdict(_Variants)
+    for name, machine in machines_of(network).items():
+        peer = view["peers"][name]
+        labels = peer["machine"]
+
+        marked = []
+        for label, value in zip(labels, _values_behind(labels, machine)):
+            number = variants[label].add(value)
+            marked.append((*label, number) if number else label)
+        peer["machine"] = tuple(marked)
+
+
+def _values_behind(labels: tuple[Label, ...], machine: StateMachine) -> list[object]:
+    """Returns the value for each label. This has to agree with ``machine_texts``, which makes the labels."""
+    values = [value for name, value in attributes(machine).items() if not name.startswith("_")]
+
+    # If a machine consists of one small dict, its items get the labels. A large dict gets one label without a name.
+    is_one_dict = len(values) == 1 and type(values[0]) is dict
+    if is_one_dict and any(name for name, _ in labels):
+        return list(values[0].values())
+    return values
+
+
+class _Variants:
+    """The different values that have one label. It uses a list, since users' values need not be hashable."""
+
+    def __init__(self) -> None:
+        self._values: list[object] = []
+
+    def add(self, value: object) -> int:
+        """Adds ``value`` unless an equal one is known, and returns its position."""
+        for position, known in enumerate(self._values):
+            if _are_equal(value, known):
+                return position
+        self._values.append(value)
+        return len(self._values) - 1
+
+
+def _are_equal(value: object, other: object) -> bool:
+    """Whether two values of a user are equal. Objects without ``__eq__`` are, if their attributes are."""
+    with suppress(Exception):  # The comparison of two arrays, for example, has no single answer.
+        if value == other:
+            return True
+    with suppress(Exception):
+        return certainly_same(value, other) or same_value(value, other)
+    return False

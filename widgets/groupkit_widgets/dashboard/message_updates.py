@@ -1,0 +1,140 @@
+"""The messages between peers in the frames of a live widget: which ones a frame has, and what became of them.
+
+A page gets each message once, with its planned arrival. On its way the message may still be delayed, or meet a *fate*:
+it is lost, for example, or duplicated. So ``MessageTracker`` follows each one until it has arrived or is lost.
+
+The recorder keeps a message as a tuple ``Sent``: (number, time, arrival, source, destination, content). The arrival is
+None if the message was lost at once. Times are virtual seconds.
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left
+from collections.abc import Iterable
+from dataclasses import dataclass
+from operator import itemgetter
+from typing import NamedTuple
+
+from groupkit import Network
+from groupkit.sim.recorder import Recorder, Row, Sent
+from groupkit.timeline.pictures.json_data import fate_as_json, late_as_json, message_as_json
+from groupkit.timeline.schema import SENT_AT
+from groupkit_widgets.dashboard.frames import TIME_DIGITS, JsonList
+
+MESSAGES_AT_ONCE = 200  # If more messages than this are new, a frame has only the newest.
+READABLE_WALL_SECONDS = 0.1  # The viewer can point at a message that travels for longer, so its text is sent with it.
+
+_number_of = itemgetter(0)
+
+
+class Batch(NamedTuple):
+    """The messages for one frame."""
+
+    messages: list[Sent]
+    complete_from: float | None  # Messages before this time were left out. It is None if none were.
+
+
+def message_count(recorder: Recorder) -> int:
+    """Returns the number of all messages so far, including the old ones that the recorder has dropped."""
+    return recorder.dropped_messages + len(recorder.sent)
+
+
+def first_batch(network: Network) -> Batch:
+    """Returns the messages for a full frame: the newest, and older ones that are still on their way after a delay."""
+    recorder = network.recorder
+    newest = recorder.sent[-MESSAGES_AT_ONCE:]
+    if not newest or len(newest) == message_count(recorder):
+        return Batch(newest, complete_from=None)
+
+    delayed = _still_in_flight(network, before=len(recorder.sent) - len(newest))
+    return Batch(delayed + newest, complete_from=_time_of(newest[0]))
+
+
+def next_batch(recorder: Recorder, count_before: int) -> Batch:
+    """Returns the messages for a delta. ``count_before`` is the ``message_count`` at the frame before."""
+    first_new = max(0, count_before - recorder.dropped_messages)
+    new = recorder.sent[first_new:]
+    if len(new) <= MESSAGES_AT_ONCE:
+        return Batch(new, complete_from=None)
+
+    newest = new[-MESSAGES_AT_ONCE:]
+    return Batch(newest, complete_from=_time_of(newest[0]))
+
+
+def _still_in_flight(network: Network, before: int) -> list[Sent]:
+    """Returns those of ``recorder.sent[:before]`` that are on their way, without reading that whole list."""
+    numbers = {message.number for message in network.in_flight()}
+    if not numbers:
+        return []
+
+    sent = network.recorder.sent
+    oldest = bisect_left(sent, min(numbers), hi=before, key=_number_of)
+    return [message for message in sent[oldest:before] if _number_of(message) in numbers]
+
+
+def _time_of(message: Sent) -> float:
+    return round(message[SENT_AT], TIME_DIGITS)
+
+
+class MessageNews(NamedTuple):
+    """What one frame says about messages, as JSON."""
+
+    messages: JsonList
+    delays: JsonList
+    fates: JsonList
+
+
+@dataclass(slots=True)
+class _Tracked:
+    arrival: float  # It is ``-inf`` for a message that was lost at once.
+    reported_fate: str | None = None
+
+
+class MessageTracker:
+    """Converts messages to JSON, and reports each later delay and fate of them once."""
+
+    def __init__(self) -> None:
+        self._tracked: dict[int, _Tracked] = {}  # The keys are the numbers of the messages.
+
+    def take(self, recorder: Recorder, batch: Batch, rows: Iterable[Row], *, now: float, pace: float) -> MessageNews:
+        """Returns the news for a frame that has this ``batch`` and these ``rows`` of the recording."""
+        # The order matters: a new message may be delayed already, and a delayed one must not count as arrived.
+        messages = [self._take_message(recorder, message, now, pace) for message in recorder.opened(batch.messages)]
+        delays = self._take_delays(rows)
+        fates = self._take_fates(recorder, now)
+        return MessageNews(messages, delays, fates)
+
+    def _take_message(self, recorder: Recorder, message: Sent, now: float, pace: float) -> JsonList:
+        number, sent_at, arrival, _, _, _ = message
+        if arrival is None:
+            arrival = -math.inf
+            with_text = True
+        else:
+            with_text = (arrival - sent_at) / pace > READABLE_WALL_SECONDS
+
+        if arrival > now or number in recorder.fates:
+            self._tracked[number] = _Tracked(arrival)
+        return message_as_json(message, recorder, with_text)
+
+    def _take_delays(self, rows: Iterable[Row]) -> JsonList:
+        delays = late_as_json(rows)
+        for number, _, _, new_arrival in delays:
+            tracked = self._tracked.get(number)
+            if tracked is not None:
+                tracked.arrival = max(tracked.arrival, new_arrival)
+        return delays
+
+    def _take_fates(self, recorder: Recorder, now: float) -> JsonList:
+        """Returns the fates that are not reported yet, and forgets the messages that have arrived or are lost."""
+        fates = []
+        for number, tracked in list(self._tracked.items()):
+            fate, time = recorder.fates.get(number, (None, 0.0))
+            if fate is not None and fate != tracked.reported_fate:
+                fates.append(fate_as_json(number, fate, time))
+                tracked.reported_fate = fate
+
+            is_lost = fate not in (None, "duplicate")  # A duplicated message travels on, and may be lost later.
+            if is_lost or tracked.arrival <= now:
+                del self._tracked[number]
+        return fates

@@ -1,0 +1,220 @@
+"""``Script``: the clicks of a widget as Python, for *Copy as cell*. On a new cluster, it must give the same run.
+
+So each call has to come at the exact *place* of its click: at the same virtual time, and after the same number of
+events. Before the call, the script has a *route*: the lines that lead there from the place of the click before.
+
+    await cluster.clock.sleep(1.25)     # the route
+    cluster.kill('a')                   # the call
+
+Several events can have the same time; together they are a *moment*. ``sleep`` and ``advance`` end after all events of
+a moment. Only ``step(n)`` reaches a place between two of them. But ``n`` also counts the events that cells have caused,
+and the script lacks the calls of cells. So it uses ``sleep`` or ``advance`` wherever it can.
+
+A click takes these steps:
+
+1. ``run_to_reachable_place`` finishes the present moment. No other method changes the cluster.
+2. ``route_to_now`` finds the route, and changes nothing.
+3. The caller carries out the action. If that succeeds, one of the ``add`` methods appends the route and the call.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import NamedTuple
+
+from groupkit import Network
+from groupkit.cluster.network import run_of
+from groupkit.runtime.clock import finish_moment, run_until
+from groupkit.sim.world import SAME
+from groupkit.timeline.schema import CALLED_AT, KIND, TIME
+
+DEFAULT_VARIABLE = "cluster"
+DIGITS = 6  # Durations are written in whole microseconds where that is exact.
+
+
+class Place(NamedTuple):
+    """A point of a run: a virtual time, and how many events have run by then (None if that is not known)."""
+
+    time: float
+    events: int | None
+
+
+class Route(NamedTuple):
+    """The ``lines`` that lead from the end of a script to the place ``end``."""
+
+    lines: list[str]
+    end: Place
+
+
+class Script:
+    """The Python for the clicks so far, and the state in which it leaves a new cluster.
+
+    Each ``add`` method returns the text that it has appended.
+    """
+
+    def __init__(self) -> None:
+        self.lines: list[str] = []  # There is one item for each click. It may span several lines.
+        self.variable = DEFAULT_VARIABLE  # New lines call the cluster by this name.
+
+        self._end = Place(time=0.0, events=0)
+        self._ends_paused = False  # The live clock can differ from this, since cells and menus pause it, too.
+        self._calls_at_end = 0  # The recorder had so many calls after the last click. Later ones are in no line.
+
+    # -- before the action
+
+    def run_to_reachable_place(self, network: Network) -> None:
+        """Runs the cluster on to a place that ``sleep`` reaches, if it may move. That takes at most a microsecond."""
+        if self._must_stay(network):
+            return
+        finish_moment(network.clock)
+
+        # If the wall clock has chosen the time, the next whole microsecond is as good, and has fewer digits.
+        pump = run_of(network).pump
+        if pump.paused or pump.pace.infinite:
+            return
+        world = pump.world
+        microseconds = math.ceil((world.now - self._end.time) * 10**DIGITS)
+        round_time = self._end.time + microseconds / 10**DIGITS
+        if round_time < world.next_time() - SAME:
+            run_until(network.clock, round_time)
+
+    def route_to_now(self, network: Network) -> Route:
+        """Returns the route from the end of the script to the present place of the cluster."""
+        here = _present_place(network)
+        if self._is_at_end(network):
+            return Route([], here)
+
+        steps = self._steps_needed(network, here)
+        if steps > 0:
+            return Route(self._lines_to_step(steps), here)
+        return Route([self._line_to_wait(until=here.time)], here)
+
+    def _must_stay(self, network: Network) -> bool:
+        """Whether a click has to take effect exactly here, even if events of this moment are left."""
+        pump = run_of(network).pump
+        if pump.closed or pump.in_turn or pump.world.busy:
+            return True  # No event may run after the end, or inside another event.
+        if self._is_at_end(network):
+            return True  # The script is here already.
+        if not pump.paused:
+            return False
+        # The user may be going through this moment event by event, and must not miss one.
+        return not _was_paused_in_this_moment(network) or self._cell_has_just_called(network)
+
+    def _steps_needed(self, network: Network, here: Place) -> int:
+        """Returns the number of events from the end of the script to ``here``, or 0 if the route is to go by time."""
+        if not has_due_events(network):
+            return 0
+        if here.events is None or self._end.events is None:
+            return 0
+        if self._cell_has_just_called(network):
+            return 0  # The due events may exist only because of that call, which the script lacks.
+        return here.events - self._end.events
+
+    def _lines_to_step(self, count: int) -> list[str]:
+        step = f"await {self.variable}.clock.step({count})"
+        if self._ends_paused:
+            return [step]
+        return [self._pause_line, step, self._resume_line]
+
+    def _line_to_wait(self, until: float) -> str:
+        seconds = max(0.0, until - self._end.time)
+        rounded = round(seconds, DIGITS)
+        if self._end.time + rounded == until:
+            seconds = rounded
+
+        if self._ends_paused:
+            return f"await {self.variable}.clock.advance({seconds!r})"
+        return f"await {self.variable}.clock.sleep({seconds!r})"
+
+    def _is_at_end(self, network: Network) -> bool:
+        world = run_of(network).world
+        return self._end == Place(world.now, world.events)
+
+    def _cell_has_just_called(self, network: Network) -> bool:
+        """Whether the present moment has a call that is not in the script, such as ``cluster.kill`` in a cell."""
+        calls = network.recorder.inputs
+        return len(calls) > self._calls_at_end and calls[-1][CALLED_AT] == network.clock.now
+
+    # -- after the action
+
+    def add(self, network: Network, route: Route, *code: str) -> str:
+        """Appends the route to a click, and then the ``code`` of the click."""
+        self._end = route.end
+        self._calls_at_end = len(network.recorder.inputs)
+
+        text = "\n".join([*route.lines, *code])
+        if text:
+            self.lines.append(text)
+        return text
+
+    def add_pause(self, network: Network, route: Route) -> str:
+        """Appends a click on *Pause*."""
+        self._ends_paused = True
+        return self.add(network, route, self._pause_line)
+
+    def add_resume(self, network: Network, route: Route) -> str:
+        """Appends a click on *Play*."""
+        self._ends_paused = False
+        return self.add(network, route, self._resume_line)
+
+    def add_resume_in_place(self) -> str:
+        """Appends a click on *Play* without a route. To resume changes no run, so any place will do."""
+        self._ends_paused = False
+        self.lines.append(self._resume_line)
+        return self._resume_line
+
+    def add_step(self, network: Network, route: Route) -> str:
+        """Appends a click on *Step*. Call this before the event of that step has run."""
+        lines = list(route.lines)
+        if not self._ends_paused:
+            lines.append(self._pause_line)
+        self._ends_paused = True
+
+        world = run_of(network).world
+        event_comes_next = bool(world.heap) and world.heap[0][TIME] == world.next_time()
+        if not event_comes_next:
+            # The step may end at an alarm that the script lacks, such as that of a cell's ``sleep``. So the step gets
+            # no line, and the route of the next click makes up for it.
+            return self.add(network, Route(lines, route.end))
+
+        lines.append(f"await {self.variable}.clock.step()")
+        after_event = Place(world.next_time(), world.events + 1)
+        return self.add(network, Route(lines, after_event))
+
+    def add_pace(self, network: Network, route: Route, pace: float) -> str:
+        """Appends a change of the pace."""
+        literal = "float('inf')" if math.isinf(pace) else str(pace)
+        return self.add(network, route, f"{self.variable}.clock.pace = {literal}")
+
+    @property
+    def _pause_line(self) -> str:
+        return f"{self.variable}.clock.pause()"
+
+    @property
+    def _resume_line(self) -> str:
+        return f"{self.variable}.clock.resume()"
+
+
+def has_due_events(network: Network) -> bool:
+    """Whether some events of the present moment have not run yet. Times that differ by ``SAME`` or less are equal."""
+    world = run_of(network).world
+    return bool(world.heap) and world.heap[0][TIME] <= world.now + SAME
+
+
+def _present_place(network: Network) -> Place:
+    run = run_of(network)
+    # *Next change* can pause in the middle of a batch of events. The world's count of events is out of date there.
+    if run.pump.in_turn and has_due_events(network):
+        return Place(run.world.now, events=None)
+    return Place(run.world.now, run.world.events)
+
+
+def _was_paused_in_this_moment(network: Network) -> bool:
+    """Whether a paused clock was running until the present moment. If not, ``step`` or ``advance`` has led here."""
+    for row in reversed(network.recorder.rows):
+        if row[TIME] != network.clock.now:
+            break
+        if row[KIND] == "pace":  # A pause is recorded as a change of the pace.
+            return True
+    return False
