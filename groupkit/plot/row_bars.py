@@ -10,7 +10,8 @@ from groupkit.plot.state_bars import STATE
 from groupkit.timeline.figure.bars import DOWN, LEADERLESS, LEADS, MINORITY, Bar
 from groupkit.timeline.figure.layers import Layers
 from groupkit.timeline.figure.layout import Layout
-from groupkit.timeline.figure.rows import Style, ends, worded
+from groupkit.timeline.figure.looks import Paint, ends
+from groupkit.timeline.figure.rows import worded
 from groupkit.timeline.figure.shapes import (
     TEXT,
     Area,
@@ -83,18 +84,18 @@ class Rows:
                 yield from _bar(bar, time, middle - reach, middle + reach, layout.measure)
 
 
-def _style(bar: Bar) -> Style:
+def _style(bar: Bar) -> Paint:
     """Returns the colours of a bar. Only a leader with a majority has the full colour of its term."""
     full, pale = colour_of_leader(bar.colour or bar.term), colour_of_term(bar.term)
     return {
-        LEADS: Style(full, 1.0, "paper"),
-        MINORITY: Style(full, 0.35, "ink"),
-        CANDIDATE: Style(pale, 0.15, "ink"),
-        FOLLOWER: Style(pale, 0.3, "soft"),
-        STATE: Style(pale, 0.7, "on_term"),
-        DOWN: Style("amber", 0.75, "on_term"),
-        NO_WINNER: Style("slate", 1.0, "paper"),
-        LEADERLESS: Style("band", 0.25, "ink"),
+        LEADS: Paint(full, 1.0, "paper"),
+        MINORITY: Paint(full, 0.35, "ink"),
+        CANDIDATE: Paint(pale, 0.15, "ink"),
+        FOLLOWER: Paint(pale, 0.3, "soft"),
+        STATE: Paint(pale, 0.7, "on_term"),
+        DOWN: Paint("amber", 0.75, "on_term"),
+        NO_WINNER: Paint("slate", 1.0, "paper"),
+        LEADERLESS: Paint("band", 0.25, "ink"),
     }[bar.style]
 
 
