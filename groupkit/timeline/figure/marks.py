@@ -74,6 +74,7 @@ def _labels(row: Row) -> tuple[str, ...]:
         case (_, "election", peer, _, pre, ("handed_over", *_)) if not pre:
             return f"planned transfer to {peer}", f"transfer to {short_name(peer)}", "transfer"
 
+        # The ring of a violation in the plot takes the last two labels, which name no peers.
         case (_, "violation", _, property, _, peers, _, _) if 0 < len(peers) <= MAX_NAMES_IN_LABEL:
             return f"{property} violated by {' and '.join(peers)}", f"{property} violated", "violation"
 
