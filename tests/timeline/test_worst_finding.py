@@ -342,3 +342,27 @@ async def test_a_live_update_reads_nothing_old_whatever_the_finding(monkeypatch)
                 module, name, lambda run, start, *more, real=real: starts.append(start) or real(run, start, *more)
             )
         assert headline_of(cluster.timeline) == before and min(starts) >= cluster.clock.now - 1.001
+
+
+@pytest.mark.parametrize("has_same_cause", [True, False])
+@virtual
+async def test_an_outage_beside_a_longer_wait_is_named_exactly_once(has_same_cause):
+    async with quick(5) as cluster:
+        leader = await cluster.when().leader_elected()
+        home = leader if has_same_cause else others(cluster, leader)[0]
+        cluster.client(every=0.1, peer=home)
+        await cluster.clock.advance(1)
+        cluster.kill(leader)
+        await cluster.clock.advance(2)
+        if not has_same_cause:
+            cluster.recover()
+            await cluster.clock.advance(1)
+            cluster.kill(home)
+        await cluster.clock.advance(5)
+        cluster.recover()
+        await cluster.clock.advance(2)
+
+    headline = headline_of(cluster.timeline)
+    assert headline.kind == "stuck"
+    assert ("stopped the cluster" in headline.texts[0]) == has_same_cause
+    assert ("stopped the cluster" in headline.cause) != has_same_cause
