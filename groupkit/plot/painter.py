@@ -21,9 +21,8 @@ from groupkit.plot.group_line import DASHES
 from groupkit.timeline.figure.shapes import Area, Label, Line, Ring, Shape
 
 RING_WIDTH = 1.3  # Pixels.
-THIN_LINE_WIDTH = (
-    1.5  # Pixels. Dashes are measured in widths of their line, so a line up to this one needs longer ones.
-)
+# Dashes are measured in widths of their line, so a line of up to so many pixels needs longer ones.
+THIN_LINE_WIDTH = 1.5
 THIN_DASHES = (0, (3, 3))
 BASELINE_DROP = 0.35  # From the middle of a label down to its baseline, in font sizes.
 

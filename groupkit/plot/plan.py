@@ -51,9 +51,8 @@ class Plan(NamedTuple):
 
     whole: Pane
     closeups: list[Pane]  # From left to right.
-    heights: list[
-        float
-    ]  # What the whole pane needs above its time axis, and then the row of close-ups if there is one.
+    # What the whole pane needs above its time axis, and then the row of close-ups if there is one.
+    heights: list[float]
 
 
 def plan_panes(timeline: Timeline, make_pane: PaneMaker, request: Request, width: float, max_height: float) -> Plan:

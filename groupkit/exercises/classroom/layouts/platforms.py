@@ -1,7 +1,8 @@
 """The layouts of Moodle, Blackboard, ILIAS and Canvas, which put the student into the name of a file or folder.
 
 The folders above that name stand for the assignment, and all that follows it is the student's own. A new platform
-needs a line in ``LAYOUTS``, and a pattern with the groups ``student`` and ``id``; ``file`` is optional.
+needs a line in ``LAYOUTS``, a place in ``NAMES_FOLDERS`` or ``NAMES_FILES``, and one of the ``PATTERNS``. That has the
+groups ``student`` and ``id``; ``file`` is optional.
 """
 
 from __future__ import annotations
