@@ -1,0 +1,45 @@
+"""Failed storms of 0.13.0: their pickles open, their cells run, and their calls fail in the same way today."""
+
+import gzip
+import json
+import pickle
+from importlib import import_module
+
+import pytest
+
+from groupkit import storm
+from tests.data.write_storms import FOLDER, STORMS, facts_of, output_of
+
+KNOWN = json.loads((FOLDER / "facts.json").read_text(encoding="utf-8"))
+
+
+def stored(name):
+    return pickle.loads(gzip.decompress((FOLDER / f"{name}.pickle.gz").read_bytes()))
+
+
+@pytest.mark.parametrize("name", STORMS)
+def test_a_stored_storm_opens_whole_and_fails_again(name):
+    old = stored(name)
+    assert not old and facts_of(old) == KNOWN[name]["facts"]
+    assert pickle.loads(pickle.dumps(old)) == old
+
+    again = old.shrunk()
+    assert not again and again.harm.splitlines()[0] in str(old)
+
+
+@pytest.mark.parametrize("name", STORMS)
+def test_a_printed_cell_shows_what_it_showed(name):
+    assert output_of(KNOWN[name]["facts"]["cell"]) == KNOWN[name]["output"]
+
+
+@pytest.mark.parametrize("name", STORMS)
+def test_the_same_call_fails_in_the_same_way(name):
+    new, old = storm(**STORMS[name]), stored(name)
+    assert not new and facts_of(new) == KNOWN[name]["facts"]
+    assert (new.culprit, new.trace.where, new.trace.of_check) == (old.culprit, old.trace.where, old.trace.of_check)
+
+
+def test_each_name_that_a_cell_could_import_is_still_there():
+    package = import_module("groupkit.experiments.storm")
+    assert f"from {package.__name__} import compare_replicas" in KNOWN["replicas"]["facts"]["cell"]
+    assert [name for name in KNOWN["names"] if not callable(getattr(package, name, None))] == []
