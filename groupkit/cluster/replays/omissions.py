@@ -53,6 +53,11 @@ class Omissions:
     effects: str = ""  # names the given faults that no call has caused, and that may come again
     unmatched: str = ""  # if ``without`` was an empty frame: the verbs of the run's faults, for a hint
 
+    @property
+    def omits_faults(self) -> bool:
+        """Whether anything is left out. That is always so for ``without="all"``, which ends the random faults."""
+        return bool(self.places or self.random_times or self.all_random)
+
 
 def all_faults(calls: Sequence[Call], since: float) -> Omissions:
     """Returns the omissions for every fault and every repair from the time ``since`` on."""

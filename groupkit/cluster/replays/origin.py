@@ -123,12 +123,16 @@ class ForkNotes:
                         return True
         return False
 
+    def mark_changed(self) -> None:
+        """Store that the run may differ from its recording. ``fault`` and later forks of this run read that."""
+        self._recorder.meta["changed"] = True
+
     def differs_from(self, time: float) -> None:
         """Note that the run may differ from its recording from ``time`` on. Say so if later calls had reacted."""
         if time == math.inf:  # the fork changes nothing, so it never differs
             return
         meta = self._recorder.meta
-        meta["changed"] = True
+        self.mark_changed()
         # Times that differ by less than ``SAME`` count as one moment.
         if self._reacted["requests"] > time + SAME:
             self.say_old_times()
