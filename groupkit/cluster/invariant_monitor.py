@@ -1,0 +1,205 @@
+"""``InvariantMonitor``: checks a cluster's invariants, and the conditions of ``when().holds(...)``, after every event.
+
+Each check has these steps, in this order:
+
+1. Each invariant is called with the nodes (``watched_invariant.py``). A violation is reported when it begins, and again
+   only after the invariant has held in between.
+2. Raft's ready-made invariants see only one state, so two helpers compare that state with the past for them.
+   ``CommittedEntries`` finds a committed entry that has changed. ``RaftMemory`` finds a conflict with a crashed peer.
+3. Nodes on slow disks are copied, so that invariants can see this state during the next write (``written_states.py``).
+4. Each condition is called, and resolves its future if it is true.
+
+The world calls the monitor only while there is an invariant or a condition, so other clusters lose no speed.
+"""
+
+from __future__ import annotations
+
+import weakref
+from collections.abc import Callable, Sequence
+from itertools import cycle
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from groupkit.cluster.committed_entries import CommittedEntries
+from groupkit.cluster.invariants import Invariant, is_condition_true, name_of
+from groupkit.cluster.raft_memory import RaftMemory
+from groupkit.cluster.watched_invariant import (
+    BrokenInvariant,
+    Observed,
+    View,
+    WatchedInvariant,
+    choose_view,
+    is_raft_safety,
+)
+from groupkit.cluster.written_states import WrittenStates
+from groupkit.invariants import checks_each_step, committed_entries_equal
+from groupkit.nodes.host import NodeHost
+from groupkit.nodes.node import Nodes
+
+if TYPE_CHECKING:
+    from groupkit.cluster.protocols.nodes import NodeProtocol
+    from groupkit.cluster.protocols.raft_cluster import RaftCluster
+    from groupkit.cluster.run import Run
+    from groupkit.runtime.futures import Wait
+
+# A storm looks for users' functions that read the real clock. That is slow, so it samples one in so many checks.
+CHECKS_PER_SAMPLE: Final = 97
+
+
+class _Condition(NamedTuple):
+    """A pending ``when().holds(function)``. Its future is held weakly, so that a wait which the user drops can end."""
+
+    function: Callable[[Nodes], Any]
+    future: weakref.ref[Wait[None]]
+
+    def poll(self, nodes: Nodes) -> bool:
+        """Calls the function once, and resolves the future if it is true. Returns whether the wait goes on."""
+        wait = self.future()
+        if wait is None or wait._has_ended():
+            return False
+
+        try:
+            if is_condition_true(self.function, nodes):
+                wait.resolve(None)
+        except Exception as error:  # The error belongs to the code that awaits the condition, not to the simulation.
+            wait.fail(error)
+        return not wait._has_ended()
+
+
+class InvariantMonitor:
+    """Calls the invariants and the pending conditions of one cluster, and reports violations to its run."""
+
+    def __init__(self, run: Run, protocol: RaftCluster | NodeProtocol) -> None:
+        self._run = run
+        self._protocol = protocol
+        self._invariants: list[WatchedInvariant] = []
+        self._conditions: list[_Condition] = []
+
+        # These keep parts of the past. ``watch`` sets each up only if an invariant needs it.
+        self._committed: CommittedEntries | None = None
+        self._raft_memory: RaftMemory | None = None
+        self._written = WrittenStates(run.world, hosts=())
+
+        self._samples = cycle([True] + [False] * (CHECKS_PER_SAMPLE - 1))  # Whether each check is a sample.
+        self._is_checking = False  # Whether a user's function is running now.
+        self.first_broken: BrokenInvariant | None = None  # Only a strict cluster keeps it, for the report of a storm.
+
+    def watch(self, invariants: Sequence[Invariant]) -> None:
+        """Checks ``invariants`` now and after every event. A cluster calls this once, when its peers exist."""
+        world = self._run.world
+        hosts = self._node_hosts()
+
+        functions = [function for function, _ in invariants]
+        if checks_each_step(functions):
+            self._committed = CommittedEntries(self._protocol.host)
+        raft_safety = [function for function in functions if is_raft_safety(function)]
+        if hosts and raft_safety:
+            self._raft_memory = RaftMemory(hosts, raft_safety)
+
+        user_nodes = [host.node for host in hosts]
+        views = [choose_view(invariant, user_nodes, world) for invariant in invariants]
+        if View.WRITTEN in views:
+            self._written = WrittenStates(world, hosts)
+
+        observed = Observed(world=world, protocol=self._protocol, node_hosts=hosts, written=self._written)
+        self._invariants = [WatchedInvariant(invariant, view, observed) for invariant, view in zip(invariants, views)]
+        self.check()
+        self._update_hook()
+
+    def wait_for(self, wait: Wait[None], condition: Callable[[Nodes], Any]) -> None:
+        """Resolves ``wait`` as soon as ``condition(nodes)`` is true."""
+        self._conditions.append(_Condition(condition, weakref.ref(wait)))
+        self.check()
+        self._update_hook()
+
+    def weak_query_answered(self) -> None:
+        """Checks now if an invariant reads the history. A weak query adds to it without any event."""
+        # An invariant or a condition may make a weak query itself, and must not be called again by that.
+        if self._is_checking:
+            return
+        if any("history" in invariant.wanted for invariant in self._invariants):
+            self.check()
+
+    def check(self) -> None:
+        """Checks all invariants and conditions against the current state of the nodes."""
+        if self._run.ended or not (self._invariants or self._conditions):
+            return
+        nodes = self._protocol.nodes()
+
+        # Checks can be nested, as when a user's function starts another wait.
+        was_checking = self._is_checking
+        self._is_checking = True
+        try:
+            if self._run.pump.clocks.given is None:
+                self._check_all(nodes)
+            else:
+                self._check_in_virtual_time(nodes)
+        finally:
+            self._is_checking = was_checking
+
+    def _check_in_virtual_time(self, nodes: Nodes) -> None:
+        """Checks with the modules ``time`` and ``random`` simulated, as ``app_time=VirtualTime()`` asks for."""
+        pump = self._run.pump
+        is_sample = next(self._samples)
+
+        # The pump runs events in batches, called turns. If there are invariants, it patches both modules for a whole
+        # turn. A condition cannot rely on that, since it may be newer than the turn.
+        is_patched = pump.in_turn and self._invariants
+        if is_patched and not is_sample:
+            self._check_all(nodes)
+        else:
+            pump.clocks.outside_apps().call(self._check_all, nodes, watched=is_sample)
+
+    def _check_all(self, nodes: Nodes) -> None:
+        # ``nodes`` has the peers that are up. Without any, all invariants hold.
+        if nodes:
+            for invariant in self._invariants:
+                broken = invariant.check(nodes)
+                if broken is not None:
+                    self._report(broken)
+            self._compare_with_past(nodes)
+            self._written.note()
+
+        if self._conditions:
+            self._conditions = [condition for condition in self._conditions if condition.poll(nodes)]
+            self._update_hook()
+
+    def _compare_with_past(self, nodes: Nodes) -> None:
+        """Reports the violations of Raft's safety that no single state shows."""
+        if self._committed is not None:
+            for peer, index, why in self._committed.changes(nodes):
+                self._report_conflict(committed_entries_equal, why, peer, index)
+        if self._raft_memory is not None:
+            for function, peer, index, why in self._raft_memory.conflicts(nodes):
+                self._report_conflict(function, f"{name_of(function)} does not hold: {why}", peer, index)
+
+    def _report_conflict(self, function: Callable[..., Any], why: str, peer: str, index: int) -> None:
+        """Reports a conflict with the past as a violation of ``function``, unless that is violated already."""
+        for invariant in self._invariants:
+            if invariant.function is function and invariant.is_broken:
+                return
+        self._report(BrokenInvariant(function, why, AssertionError(why)), peers=(peer,), index=index)
+
+    def _report(self, broken: BrokenInvariant, peers: tuple[str, ...] = (), index: int = 0) -> None:
+        """Reports a violation, with the ``peers`` and the log ``index`` at which it shows, if these are known."""
+        if self._run.strict and self.first_broken is None:
+            self.first_broken = broken
+        self._run.report_broken_invariant(name_of(broken.function), broken.why, peers, index)
+
+    def _update_hook(self) -> None:
+        """Lets the world call ``check`` after every event, but only while there is something to check."""
+        if self._invariants or self._conditions:
+            self._run.world.after_event = self.check
+        else:
+            self._run.world.after_event = None
+
+    def _node_hosts(self) -> list[NodeHost]:
+        """Returns the hosts that run the user's nodes. groupkit's own Raft has none."""
+        world = self._run.world
+        # Before 0.12, no check looked at hosts. The replay of such a run must find no more than its recording has.
+        if world.release < (0, 12):
+            return []
+
+        hosts: list[NodeHost] = []
+        for process in world.processes.values():
+            hosts += [host for host in process.hosts.values() if isinstance(host, NodeHost)]
+        return hosts
