@@ -3,7 +3,7 @@
 A *storm* is a test that plays a *plan* of random faults. Its result, ``Storm``, is true if it has passed. An *app* is
 the user's coroutine that runs on a peer. The user's ``setup(cluster)`` starts the apps, and may return a check.
 
-``play.py`` makes an ``Apps`` before the faults, and awaits ``finish`` after them. The apps go on for some seconds. Then
+``runs.py`` makes an ``Apps`` before the faults, and awaits ``finish`` after them. The apps go on for some seconds. Then
 the check runs, *unread* exceptions (of tasks whose result no app has retrieved) are reported, and all apps are stopped.
 A failure has a ``culprit``, with the source lines that show it again in an exported cell, where the cluster is ``c``.
 
