@@ -12,7 +12,11 @@ The protocol:
 
 A peer in the world:
 
-- ``host.py``: timers, the disk before the send, applying, and when to take a snapshot
+- ``host.py``: the events of a peer, the disk before the send, crashes and restarts
+- ``timers.py``: the timers for elections, heartbeats, retries and transfers
+- ``reports.py``: tells the recorder, the checks and the waits what has changed
+- ``applying.py``: applies committed entries, and takes and installs snapshots
+- ``recovery.py``: what a peer takes from its disk when it starts
 - ``requests.py``: the commands and queries of a peer's clients, with their retries
 - ``bonds.py``: connections between peers, with handshake and failure detector
 - ``machine.py``: ``StateMachine``, and how a peer applies, snapshots and restores one
@@ -27,6 +31,7 @@ The disk:
 
 Checks:
 
-- ``safety.py``: the safety properties of the paper
+- ``safety.py``: the safety properties of the paper; ``violations.py`` reports a broken one
+- ``machine_comparison.py``: when the state machines of the peers are compared
 - ``machine_prints.py``, ``fingerprints.py``: whether two state machines, or two values, are equal
 """

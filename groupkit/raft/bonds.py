@@ -276,7 +276,7 @@ class Pair:
         return end if end is not None and end.host is other else None  # a peer that left and came back has a new host
 
     def _interval(self) -> float:
-        low, high = self.a.heartbeat_range
+        low, high = self.a.heartbeat_timer.pause_range
         return low + (high - low) * self.a.world.seeds.stream("bonds").random()
 
     def _tick(self, token: int) -> None:

@@ -36,8 +36,8 @@ def align_timers(world: World) -> None:
 
     The instant is the earliest deadline in the group, but not before all leases have ended."""
     for hosts in hosts_with_timers(world):
-        earliest_deadline = min(host.election_due for host in hosts)
-        last_lease_end = max(host.lease_end for host in hosts)
+        earliest_deadline = min(host.election_timer.due for host in hosts)
+        last_lease_end = max(host.election_timer.lease_end for host in hosts)
         instant = max(earliest_deadline, last_lease_end)
         _set_timers(world, "align_timers", [(host, instant) for host in hosts])
 
@@ -47,9 +47,9 @@ def spread_timers(world: World) -> None:
 
     They keep their order, and the first runs out as soon as the last lease has ended."""
     for hosts in hosts_with_timers(world):
-        first = max(world.now, *(host.lease_end for host in hosts))
+        first = max(world.now, *(host.election_timer.lease_end for host in hosts))
         spacing = hosts[0].spec.config.election_timeout_jitter / max(1, len(hosts) - 1)
-        hosts.sort(key=lambda host: (host.election_due, host.id))
+        hosts.sort(key=lambda host: (host.election_timer.due, host.id))
         _set_timers(world, "spread_timers", [(host, first + spacing * position) for position, host in enumerate(hosts)])
 
 
@@ -66,9 +66,9 @@ def check_spread(world: World) -> tuple[()]:
 
 def _set_timers(world: World, verb: str, dues: list[tuple[RaftHost, float]]) -> None:
     """Set and record the election timers, unless there is only one, or none would change."""
-    if len(dues) > 1 and any(host.election_due != due for host, due in dues):
+    if len(dues) > 1 and any(host.election_timer.due != due for host, due in dues):
         for host, due in dues:
-            host.set_election_timer(due)
+            host.election_timer.set_due(host, due)
         world.note("fault", None, verb, tuple((host.id, due) for host, due in dues))
 
 

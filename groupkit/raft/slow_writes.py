@@ -42,6 +42,11 @@ class SlowWrites:
         """Whether new events have to wait."""
         return self.queue.writing or bool(self.queue.waiting)
 
+    def enqueue(self, action: Callable[..., None], arguments: tuple[object, ...]) -> None:
+        """Let an event wait for the write. One without arguments needs to run only once, so it waits only once."""
+        if arguments or (action, ()) not in self.queue.waiting:
+            self.queue.waiting.append((action, arguments))
+
     def defer_settle(self) -> bool:
         """Returns whether ``settle`` has to wait for the disk. Starts the delay if there is something to write."""
         host = self._host
@@ -114,7 +119,7 @@ class SlowWrites:
         if node.news & ENDS_BATCH or node.cut_log:  # ``cut_log``: entries were removed, which is reported first, too
             return False
         if not _is_message(arguments):
-            return action not in (host.on_timer, host.timeout_now)
+            return action not in (host.election_timer.on_event, host.timeout_now)
         _, message, link, _ = arguments
         if message.kind == "append":
             return bool(message.term == node.term and link.src == node.leader)
@@ -126,6 +131,6 @@ class SlowWrites:
 def _is_message(arguments: tuple[Any, ...]) -> bool:
     """Whether a queued event is the arrival of a message. Its arguments are endpoint, message, link and number.
 
-    The other events that a host queues are timers and retries, which have at most one argument.
+    The other events that a host queues are timers and retries, which have at most three arguments.
     """
     return len(arguments) == 4

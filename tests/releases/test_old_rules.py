@@ -39,7 +39,7 @@ MET_IN = {
     "up_to_0_11.OldBondedRaft._is_out_of_date": "old-rules-0.11.0/late_refusal",
     "up_to_0_11.OldHost._send_held": "old-rules-0.11.0/reads_on_a_slow_disk",
     "up_to_0_11.OldHost._send_again": "old-rules-0.11.0/thaw_during_a_write",
-    "up_to_0_11.OldHost._end_transfer": "old-rules-0.11.0/failed_transfer",
+    "up_to_0_11.OldHost.end_transfer": "old-rules-0.11.0/failed_transfer",
 }
 LARGE = ("node_is_flooded", "far_behind", "bonded_far_behind")
 

@@ -86,13 +86,13 @@ def test_a_timer_that_is_set_later_lets_the_early_event_pass() -> None:
         cluster.kill(peer)
     host = alone.group._host
     later = world.now + 50
-    host.set_election_timer(later)
+    host.election_timer.set_due(host, later)
 
     def stood() -> list[float]:
         return [row[0] for row in world.recorders[0].rows if row[1:3] == ("election", alone.id)]
 
     world.run(later - 1, 10_000)
-    assert host.election_due == later and stood() == []
+    assert host.election_timer.due == later and stood() == []
     world.run(later + 1, 10_000)
     assert stood() == [later]
 

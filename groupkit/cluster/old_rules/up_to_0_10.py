@@ -82,9 +82,8 @@ class OldHost(up_to_0_11.OldHost):
 
     def read(self, request: ReadRequest) -> None:
         """A strong query makes a frozen peer pass on its held commands."""
-        if self._held:
-            self._held = False
-            self.requests.flush()
+        if self._has_batch:
+            self._propose_batch()
         super().read(request)
 
     def withdraw(self, request: ClientSubmission | int) -> None:

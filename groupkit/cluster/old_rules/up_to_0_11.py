@@ -50,13 +50,13 @@ class OldHost(RaftHost):
             self.requests.send_again()
             self.settle()
         else:
-            self.after_write(self._send_held)
+            self.queue_or_drop(self._send_held)
 
     def _send_again(self) -> None:
         """A thaw during a write shares one queued event with the requests that wait for that write."""
         self._send_held()
 
-    def _end_transfer(self, ident: Ident) -> None:
+    def end_transfer(self, ident: Ident) -> None:
         """The reads that waited behind commands stay held."""
         self.node.transfer_timeout(ident)
         self.requests.flush()

@@ -74,7 +74,7 @@ class RaftNode:
         if name not in RAFT_ATTRIBUTES:
             raise AttributeError(f"a peer of groupkit's own Raft has no {name!r}, but {', '.join(RAFT_ATTRIBUTES)}")
         if name == "machine" and self._host.safety is not None:
-            self._host.safety.before_look(self._host)
+            self._host.safety.machines.before_inspection(self._host)
         return RAFT_ATTRIBUTES[name](self._host)
 
     def __repr__(self) -> str:

@@ -352,7 +352,8 @@ def _keeps_following(host: RaftHost, leader: RaftHost) -> bool:
     links: list[Any] = [host.world.peek_link(*ends) for ends in ((host.id, leader.id), (leader.id, host.id))]
     # The longest time from one heartbeat until the answer to the next one. ``rate`` is the speed of a peer's clock,
     # and ``low + span`` the highest latency of a link. The election timeout must outlast it on the faster clock.
-    slowest = max(leader.heartbeat_range) / leader.process.rate + sum(link.low + link.span for link in links)
+    longest_pause = max(leader.heartbeat_timer.pause_range) / leader.process.rate
+    slowest = longest_pause + sum(link.low + link.span for link in links)
     return (
         (node.leader, node.term) == (leader.id, leader.node.term)
         and not any(link.faulty for link in links)

@@ -1,0 +1,58 @@
+"""What the checks in ``safety.py`` and ``machine_comparison.py`` see of a peer, and how they report a violation."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Protocol
+
+from groupkit.sim.disks import with_cause
+from groupkit.sim.recorder import BrokenProperty
+
+if TYPE_CHECKING:
+    from groupkit.plain import Reason
+    from groupkit.raft.machine import Replica
+    from groupkit.raft.protocol import Raft
+    from groupkit.sim.process import Process
+    from groupkit.sim.world import World
+
+
+class Watched(Protocol):
+    """The part of a ``RaftHost``, which runs one peer, that the checks use."""
+
+    id: str
+    left: bool  # Whether the peer has left the group for good.
+    node: Raft  # The state of the protocol: role, term, vote and log.
+    process: Process
+    replica: Replica  # The state machine, and the index up to which it has applied the log.
+    world: World
+
+    def record(self, kind: str, *details: object) -> None:
+        """Add a row about this peer to the recording."""
+
+
+class Violations:
+    """Records the violations of one group, and calls ``report`` with each of them at once."""
+
+    __slots__ = ("_report",)
+
+    def __init__(self, report: Callable[[BrokenProperty], None]) -> None:
+        self._report: Callable[[BrokenProperty], None] | None = report  # None after ``close``.
+
+    def add(self, host: Watched, property: str, reason: Reason, *, index: int = 0, peers: tuple[str, ...] = ()) -> None:
+        """Record and report that a change in ``host`` has broken ``property``.
+
+        ``reason`` is a code followed by values, of which ``timeline/sentences.py`` makes a sentence. Saved runs hold
+        it, so neither the code nor the order of the values may change. ``index`` is the place in the log, if the
+        violation has one. ``peers`` are all who are involved, by default only ``host``.
+        """
+        peers = peers or (host.id,)
+        reason = with_cause(host.world, reason)
+        term = host.node.term
+
+        host.record("violation", property, reason, peers, index, int(term))
+        if self._report is not None:
+            self._report(BrokenProperty(property, peers, index, term, host.world.now, reason))
+
+    def close(self) -> None:
+        """Stop reporting."""
+        self._report = None
