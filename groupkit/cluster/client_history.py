@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.history.operation import FailedOperation, Operation, SwapOperation
 from groupkit.machines import Counter, KeyValue, Register
-from groupkit.nodes.host import kept_copy
+from groupkit.nodes.messages import kept_copy
 from groupkit.plain import opened
 from groupkit.sim.recorder import RowFollower
 from groupkit.timeline.analysis.committed_log import CommittedLog, committed_parts

@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING, Any
 
 from groupkit.cluster.protocols.node_views import RaftNode, raft_host
 from groupkit.invariants import ChangedEntry, changed_entry, committed_entries
-from groupkit.nodes.host import NodeHost, kept_copy
+from groupkit.nodes.host import NodeHost
+from groupkit.nodes.messages import kept_copy
 
 if TYPE_CHECKING:
     from groupkit.nodes.node import Nodes

@@ -26,7 +26,8 @@ from groupkit.invariants import (
     one_leader_a_term,
     raft_groups,
 )
-from groupkit.nodes.host import NodeHost, kept_copy
+from groupkit.nodes.host import NodeHost
+from groupkit.nodes.messages import kept_copy
 from groupkit.plain import Names, short_repr
 
 if TYPE_CHECKING:

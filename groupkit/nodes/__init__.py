@@ -4,7 +4,10 @@ Start with ``node.py``, then read ``host.py``.
 
 - ``node.py``: ``Node``, the public base class. Its methods hand on to the host.
 - ``adapter.py``: ``Adapter``, a node around existing code. ``folder.py``: its files.
-- ``host.py``: runs one node: calls its handlers, sends its messages, and keeps its timers.
+- ``host.py``: runs one node: calls a handler, saves, and sends. ``shared.py``: what the hosts of a cluster share.
+- ``messages.py``: messages and their copies. ``outbox.py`` holds them until the disk is written.
+- ``timers.py``: the timers of a node.
+- ``loop_guard.py``: stops an endless loop of handlers at one instant.
 - ``requests.py``: the requests of clients, their answers, and the history that they make.
 - ``sent_lists.py``: shares the copies of a long list that is sent again and again.
 - ``durable.py``: writes the durable attributes to the disk, and reads them after a restart.

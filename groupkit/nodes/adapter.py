@@ -67,10 +67,10 @@ class Adapter(Node):
         """Stops timers as ``Node.cancel`` does, of any callable."""
         if not callable(method) or getattr(method, "__self__", None) is self:
             return super().cancel(method, *arguments, **named)
-        for key, timer in list(self._host.timers.items()):
+        for key, timer in list(self._host.timers.by_key.items()):
             is_its_timer = isinstance(timer.function, Callback) and timer.function.function == method
             if is_its_timer and (not (arguments or named) or timer.function == Callback(method, (arguments, named))):
-                del self._host.timers[key]
+                del self._host.timers.by_key[key]
 
     if not TYPE_CHECKING:  # or type checkers would accept every name
 

@@ -101,7 +101,7 @@ class FaultyDisk:
 
     def _written(self) -> None:
         self._acknowledge()
-        self._host.release_output()
+        self._host.outbox.send()
 
     def _resume(self) -> None:
         """Runs the next deferred event. Each is an event of its own, so that invariants are checked after each."""

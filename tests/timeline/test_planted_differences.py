@@ -8,7 +8,7 @@ from functools import cache
 import pytest
 
 from groupkit import Cluster, Counter, Node, ReplayDiverged, Timeline, fork, replay, run
-from groupkit.nodes.host import NodeMessage
+from groupkit.nodes.messages import NodeMessage
 from groupkit.plain import Stamp
 from groupkit.textbook import Raft
 from groupkit.timeline.compare import UNCOMPARED

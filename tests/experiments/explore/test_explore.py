@@ -17,7 +17,7 @@ from groupkit.experiments.explore.models.model import Limits, Wanted
 from groupkit.experiments.explore.models.nodes import NodeModel
 from groupkit.experiments.explore.models.raft import RaftModel
 from groupkit.experiments.explore.space import Space, allowed
-from groupkit.nodes import host as node_host
+from groupkit.nodes import loop_guard
 from groupkit.textbook import Raft
 from tests.helpers import virtual
 
@@ -374,7 +374,7 @@ def test_an_exception_in_a_handler():
 
 
 def test_a_long_search_runs_more_handlers_than_one_instant_allows(monkeypatch):
-    monkeypatch.setattr(node_host, "MOST_HANDLERS", 50)
+    monkeypatch.setattr(loop_guard, "MOST_HANDLERS", 50)
     assert explore(Paxos, invariants=[agreement], requests=PROPOSALS, progress=False)
 
 
@@ -628,7 +628,7 @@ def test_a_live_cluster_of_nodes_does_the_same(seed):
     for place, peer in enumerate(cluster):
         host = cluster._protocol.host(peer.id)
         assert vars(host.node) == vars(model.view(state[place]))
-        assert set(host.timers) == set(model.states.values[state[place]].timers)
+        assert set(host.timers.by_key) == set(model.states.values[state[place]].timers)
 
 
 @virtual

@@ -35,9 +35,9 @@ def answering_at_once(solution: type[Node], first_election: float) -> type[Node]
         # Leaders and candidates repeat their requests from short timers, so each answer would cause further ones.
         is_stopped_follower = host.process.rate == STOPPED_RATE and self.role == "follower"
         if is_stopped_follower and host.world.serial < MAX_EVENTS_WITH_EARLY_TIMERS:
-            for key, timer in list(host.timers.items()):
-                if timer.longest <= short and host.timers.get(key) is timer:  # an earlier one may cancel it
-                    del host.timers[key]
+            for key, timer in list(host.timers.by_key.items()):
+                if timer.longest <= short and host.timers.by_key.get(key) is timer:  # an earlier one may cancel it
+                    del host.timers.by_key[key]
                     # Call it now, not as a new event: the test run may inject its next fault right after this event.
                     timer.function(self, *timer.arguments, **timer.named)
 

@@ -322,7 +322,7 @@ class DirectedRun:
         """Plans what the tactics of the round do after this step, and wakes the director for it."""
         if step.cause == "timer":
             # Timers with arguments mostly repeat the messages of one request. An ordinary storm has few of these.
-            if not any(timer.arguments or timer.named for timer in self._hosts[step.peer].timers.values()):
+            if not any(timer.arguments or timer.named for timer in self._hosts[step.peer].timers.by_key.values()):
                 self._timer_messages += len(step.sent)
         elif step.cause == "client_request":
             self._forwards = True

@@ -34,7 +34,7 @@ class TimeScale:
     def note_timers(self, hosts: Iterable[NodeHost]) -> None:
         """Takes the running timers into account."""
         for host in hosts:
-            for timer in host.timers.values():
+            for timer in host.timers.by_key.values():
                 if timer.longest <= MAX_TIMER_SECONDS:
                     self._longest_timer = max(self._longest_timer, timer.longest)
         self._update()
