@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
     from groupkit.sim.world import World
 
-CHECK_EVERY: Final = 0.25  # seconds of wall time while events run; otherwise checks come every ``pump.LONGEST_SLEEP``
+CHECK_EVERY: Final = 0.25  # seconds of wall time while events run; otherwise checks come every ``LONGEST_SLEEP``
 CHECKS_BEFORE_HINT: Final = 8  # about two seconds, which is longer than a menu of the dashboard pauses the clock
 MOST_ASKED: Final = 100  # only so many waits, the oldest, are checked for a hint: a gather may have thousands
 MOST_FAULTS: Final = 8  # that a text lists

@@ -1,0 +1,76 @@
+"""The *queries* of a page: the requests that ask for data, and change nothing.
+
+Each has a function here, which reads the fields of its request and returns the answer. A long answer is an iterator of
+pieces. To add a query, write such a function and enter it in ``QUERIES``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from typing import Final, NamedTuple
+
+from groupkit import Network
+from groupkit_widgets.dashboard import answers, past
+from groupkit_widgets.dashboard.pages import Request
+from groupkit_widgets.dashboard.past_machines import machines_around
+from groupkit_widgets.dashboard.selection import Selection
+
+Answer = Mapping[str, object]  # A JSON message to the pages. Its key "k" names its kind.
+
+
+class Query(NamedTuple):
+    """A request, with the network that the widget shows and the selection that it is from."""
+
+    request: Request
+    network: Network
+    selection: Selection
+
+    @property
+    def time(self) -> float:
+        """The virtual time that the page asks about."""
+        return float(self.request["time"])
+
+
+def _message(query: Query) -> Answer:
+    details = answers.message(query.network, int(query.request["number"]))
+    return {"k": "message", **details}
+
+
+def _earlier_messages(query: Query) -> Answer:
+    return past.messages_around(query.network, query.time)
+
+
+def _earlier_ballots(query: Query) -> Answer:
+    peers = [str(peer) for peer in query.request["peers"]]
+    return past.ballots_around(query.network, query.time, peers)
+
+
+def _earlier_machines(query: Query) -> Answer:
+    return machines_around(query.network.recorder, query.time)
+
+
+def _earlier_rows(query: Query) -> Iterator[Answer]:
+    return past.past_rows(query.network, query.time, float(query.request["until"]))
+
+
+def _cluster_as_cell(query: Query) -> Answer:
+    return {"k": "cell", "text": answers.recipe(query.network)}
+
+
+def _clicks_as_cell(query: Query) -> Answer:
+    fork = query.selection.shown_fork
+    if fork is not None:
+        return {"k": "cell", "text": fork.as_cell()}
+    return {"k": "cell", "text": "\n".join(query.selection.actions.script.lines)}
+
+
+# By the name in the field "do" of the request.
+QUERIES: Final[dict[str, Callable[[Query], Answer | Iterator[Answer]]]] = {
+    "message": _message,
+    "mail": _earlier_messages,
+    "ballots": _earlier_ballots,
+    "machines": _earlier_machines,
+    "past": _earlier_rows,
+    "recipe": _cluster_as_cell,
+    "script": _clicks_as_cell,
+}
