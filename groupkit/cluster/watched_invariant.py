@@ -141,12 +141,14 @@ class WatchedInvariant:
             function, wanted = self._incremental
 
         observed = self._observed
-        arguments = observed.arguments(wanted)
         asserts: list[AssertionError] = []
         if observed.world.writing and self._view is not View.CURRENT:
-            why = self._check_during_writes(function, nodes, arguments, asserts)
-        else:
-            why = why_violated(function, nodes, observed.with_held_messages(arguments), asserts)
+            why = self._check_during_writes(function, nodes, observed.arguments(wanted), asserts)
+        elif wanted:
+            arguments = observed.with_held_messages(observed.arguments(wanted))
+            why = why_violated(function, nodes, arguments, asserts)
+        else:  # Most invariants take only the nodes, and this line runs after every event.
+            why = why_violated(function, nodes, {}, asserts)
         if why is None:
             return None
 
