@@ -1,7 +1,8 @@
-"""Describes a new fork: the first sentences of ``timeline.origin``, and what figures and later forks need to know.
+"""Describes a new fork: the first sentences of ``timeline.origin``, and what its figures show of the original.
 
 All of it goes into the ``meta`` of the fork's recorder, and is saved with the run. ``timeline/schema.py`` explains the
 keys. The user reads the sentences in the order in which they are added. While the fork runs, ``origin.py`` adds more.
+Nothing here affects how this fork or a later one runs.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from groupkit.cluster.actions import peer_call
 from groupkit.cluster.replays.fork_plan import Change, ForkPlan
-from groupkit.cluster.replays.origin import HEADING, ForkNotes, add_origin, headings, other_settings
+from groupkit.cluster.replays.origin import HEADING, add_origin, headings, other_settings
 from groupkit.cluster.replays.playback import (
     Call,
     last_request,
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder
 
 
-def describe_fork(plan: ForkPlan, change: Change, cluster: Cluster, notes: ForkNotes) -> None:
+def describe_fork(plan: ForkPlan, change: Change, cluster: Cluster) -> None:
     """Says what was changed in ``cluster``, a fork that stands at its start, and where it may mislead."""
     original = plan.original
     recorder = cluster.recorder
@@ -40,13 +41,6 @@ def describe_fork(plan: ForkPlan, change: Change, cluster: Cluster, notes: ForkN
     # A fork that only continues its original has nothing to be compared with in a figure.
     if plan.start < original.end or plan.overrides_settings:
         recorder.meta["original"] = original_of(original, plan.start)
-    if change.is_inherited:
-        notes.mark_changed()
-
-    # Calls keep their recorded times. That deserves a warning if they had reacted to events which may now differ.
-    if original.caveat:
-        notes.say_old_times()
-    notes.differs_from(change.begins_at)
 
 
 def _write_heading(plan: ForkPlan, recorder: Recorder, other_code: str) -> None:
