@@ -20,19 +20,11 @@ from itertools import cycle
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.cluster.committed_entries import CommittedEntries
-from groupkit.cluster.invariants import Invariant, is_condition_true, name_of
+from groupkit.cluster.invariants import BrokenInvariant, Invariant, is_condition_true, name_of
 from groupkit.cluster.raft_memory import RaftMemory
-from groupkit.cluster.watched_invariant import (
-    BrokenInvariant,
-    Observed,
-    View,
-    WatchedInvariant,
-    choose_view,
-    is_raft_safety,
-)
+from groupkit.cluster.watched_invariant import Observed, WatchedInvariant, is_raft_safety, start_watching
 from groupkit.cluster.written_states import WrittenStates
 from groupkit.invariants import checks_each_step, committed_entries_equal
-from groupkit.nodes.host import NodeHost
 from groupkit.nodes.node import Nodes
 
 if TYPE_CHECKING:
@@ -77,7 +69,7 @@ class InvariantMonitor:
         # These keep parts of the past. ``watch`` sets each up only if an invariant needs it.
         self._committed: CommittedEntries | None = None
         self._raft_memory: RaftMemory | None = None
-        self._written = WrittenStates(run.world, hosts=())
+        self._written: WrittenStates | None = None
 
         self._samples = cycle([True] + [False] * (CHECKS_PER_SAMPLE - 1))  # Whether each check is a sample.
         self._is_checking = False  # Whether a user's function is running now.
@@ -85,23 +77,18 @@ class InvariantMonitor:
 
     def watch(self, invariants: Sequence[Invariant]) -> None:
         """Checks ``invariants`` now and after every event. A cluster calls this once, when its peers exist."""
-        world = self._run.world
-        hosts = self._node_hosts()
+        observed = Observed(self._run.world, self._protocol)
+        self._invariants = [start_watching(invariant, observed) for invariant in invariants]
 
         functions = [function for function, _ in invariants]
         if checks_each_step(functions):
             self._committed = CommittedEntries(self._protocol.host)
         raft_safety = [function for function in functions if is_raft_safety(function)]
-        if hosts and raft_safety:
-            self._raft_memory = RaftMemory(hosts, raft_safety)
+        if observed.node_hosts and raft_safety:
+            self._raft_memory = RaftMemory(observed.node_hosts, raft_safety)
+        if any(invariant.sees_earlier_states for invariant in self._invariants):
+            self._written = observed.written
 
-        user_nodes = [host.node for host in hosts]
-        views = [choose_view(invariant, user_nodes, world) for invariant in invariants]
-        if View.WRITTEN in views:
-            self._written = WrittenStates(world, hosts)
-
-        observed = Observed(world=world, protocol=self._protocol, node_hosts=hosts, written=self._written)
-        self._invariants = [WatchedInvariant(invariant, view, observed) for invariant, view in zip(invariants, views)]
         self.check()
         self._update_hook()
 
@@ -157,7 +144,8 @@ class InvariantMonitor:
                 if broken is not None:
                     self._report(broken)
             self._compare_with_past(nodes)
-            self._written.note()
+            if self._written is not None:
+                self._written.note()
 
         if self._conditions:
             self._conditions = [condition for condition in self._conditions if condition.poll(nodes)]
@@ -191,15 +179,3 @@ class InvariantMonitor:
             self._run.world.after_event = self.check
         else:
             self._run.world.after_event = None
-
-    def _node_hosts(self) -> list[NodeHost]:
-        """Returns the hosts that run the user's nodes. groupkit's own Raft has none."""
-        world = self._run.world
-        # Before 0.12, no check looked at hosts. The replay of such a run must find no more than its recording has.
-        if world.release < (0, 12):
-            return []
-
-        hosts: list[NodeHost] = []
-        for process in world.processes.values():
-            hosts += [host for host in process.hosts.values() if isinstance(host, NodeHost)]
-        return hosts

@@ -1,25 +1,24 @@
 """``WatchedInvariant``: one invariant of a running cluster, what it gets to see, and whether it holds now.
 
-An invariant is a user's function of the nodes that must always hold. Usually it gets the nodes as they are.
+An invariant is a user's function of the nodes that must always hold. It may keep state between its calls, so the
+number of calls and their arguments are part of the behaviour. ``start_watching`` picks one of three ways to call it:
 
-Slow disks are the exception. While a peer waits for a write, it has a state that a crash would undo. Suppose that an
-invariant keeps each peer's term between its calls, to check that no term goes down. If it saw an unwritten term,
-it would report a violation after the crash, although the protocol is right. So each invariant has a ``View``, which
-says what it sees of such a peer. ``choose_view`` has the rule.
-
-A replay must report the violations that its recording has. So a rule that came with a release asks ``world.release``.
+- ``WatchedInvariant``: once after each event, with the nodes as they are.
+- ``_AfterAnswers``: the same, but only after a new answer to a client.
+- ``_WithoutUnfinishedWrites``: while a peer waits for its slow disk, it has a state that a crash would undo. An
+  invariant such as "no term goes down" would remember that state, and fail after the crash although the protocol is
+  right. So it gets a *view* of the nodes without such states.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import nullcontext
-from dataclasses import dataclass
-from enum import Enum, auto
-from typing import TYPE_CHECKING, Any, NamedTuple
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, cast, runtime_checkable
 
 from groupkit.cluster.invariant_reach import is_stateless, shares_state_with
-from groupkit.cluster.invariants import Invariant, UnderWay, why_violated
+from groupkit.cluster.invariants import BrokenInvariant, Invariant, UnderWay, find_violation
 from groupkit.cluster.written_states import WrittenStates
 from groupkit.invariants import DECLARED_STATELESS, RAFT_SAFETY
 from groupkit.nodes.host import NodeHost
@@ -27,72 +26,47 @@ from groupkit.nodes.node import Nodes
 from groupkit.sim import links
 
 if TYPE_CHECKING:
+    from groupkit.check.checker import GrowingHistory
     from groupkit.cluster.protocols.nodes import NodeProtocol
     from groupkit.cluster.protocols.raft_cluster import RaftCluster
     from groupkit.sim.world import World
 
-
-class View(Enum):
-    """What an invariant sees of a peer that waits for a write to its disk."""
-
-    CURRENT = auto()  # The peer as it is, with its unfinished write.
-    WRITTEN = auto()  # The peer as it was after its last finished write. If that is not known, it counts as down.
-    HIDDEN = auto()  # Nothing: the peer counts as down.
+# An invariant on which this attribute is true, as on ``Linearizable``, is called only after a new answer to a client.
+AFTER_ANSWERS: Final = "after_answers"
 
 
-def choose_view(invariant: Invariant, user_nodes: Sequence[Any], world: World) -> View:
-    """Returns the view with which an invariant begins. ``user_nodes`` is empty for groupkit's own Raft."""
-    if _may_see_unfinished_writes(invariant, user_nodes, world):
-        return View.CURRENT
+class ReleaseRules(NamedTuple):
+    """The checks that came with a release. The replay of an older run lacks them, to find what its recording has."""
 
-    # An object that handlers change and the invariant reads, such as a global list, would not fit an earlier state.
-    function, _ = invariant
-    if user_nodes and shares_state_with(function, user_nodes):
-        return View.HIDDEN
-    return View.WRITTEN
+    inspects_hosts: bool  # Checks may look at the hosts that run the user's nodes.
+    shows_earlier_states: bool  # A view may have a writing peer as it was before the write.
+    raft_safety_sees_writes: bool  # The invariants in ``RAFT_SAFETY`` need no view.
+    always_shows_held_messages: bool  # Otherwise ``messages`` has them only while some peer writes.
 
-
-def _may_see_unfinished_writes(invariant: Invariant, user_nodes: Sequence[Any], world: World) -> bool:
-    function, wanted = invariant
-
-    # Such an invariant is not called again when the write ends, so its one call has to decide.
-    if _runs_only_after_answers(function):
-        return True
-    # These functions keep nothing between their calls.
-    if is_raft_safety(function):
-        return world.release >= (0, 12)
-    # groupkit's Raft reports a change only after its write, and an answer enters the history only then.
-    if not user_nodes or "history" in wanted:
-        return False
-    return getattr(function, DECLARED_STATELESS, None) is True or is_stateless(function, user_nodes)
+    @classmethod
+    def of(cls, world: World) -> ReleaseRules:
+        """Returns the rules of the release that ``world`` follows."""
+        return cls(
+            inspects_hosts=world.release >= (0, 12),
+            shows_earlier_states=world.release >= (0, 12),
+            raft_safety_sees_writes=world.release >= (0, 12),
+            always_shows_held_messages=world.release >= (0, 13),
+        )
 
 
-def is_raft_safety(function: object) -> bool:
-    """Whether ``function`` is one of the ready-made invariants in ``RAFT_SAFETY``."""
-    return any(function is ready_made for ready_made in RAFT_SAFETY)
-
-
-def _runs_only_after_answers(function: object) -> bool:
-    """Whether an invariant asks to be called only after a new answer to a client, as ``Linearizable`` does."""
-    return getattr(function, "after_answers", False)
-
-
-class BrokenInvariant(NamedTuple):
-    """An invariant that does not hold, with the reason in words."""
-
-    function: Callable[..., Any]
-    why: str
-    failed_assert: AssertionError | None  # None if the function has returned False.
-
-
-@dataclass(frozen=True, kw_only=True)
 class Observed:
     """The parts of a cluster from which its invariants get their arguments. All its invariants share them."""
 
-    world: World
-    protocol: RaftCluster | NodeProtocol
-    node_hosts: Sequence[NodeHost]  # They run the user's nodes. groupkit's own Raft has none.
-    written: WrittenStates
+    def __init__(self, world: World, protocol: RaftCluster | NodeProtocol) -> None:
+        self.world = world
+        self.protocol = protocol
+        self.rules = ReleaseRules.of(world)
+
+        self.node_hosts: list[NodeHost] = []  # They run the user's nodes. groupkit's own Raft has none.
+        if self.rules.inspects_hosts:
+            for process in world.processes.values():
+                self.node_hosts += [host for host in process.hosts.values() if isinstance(host, NodeHost)]
+        self.written = WrittenStates(world, self.node_hosts)
 
     def arguments(self, wanted: frozenset[str]) -> dict[str, Any]:
         """Returns the keyword arguments of an invariant. ``messages`` has only those that are on a link."""
@@ -108,7 +82,7 @@ class Observed:
         """Returns ``arguments`` with the messages that wait at a peer for its write, which fit the current nodes."""
         if "messages" not in arguments:
             return arguments
-        if self.world.release < (0, 13) and not self.world.writing:
+        if not (self.world.writing or self.rules.always_shows_held_messages):
             return arguments
 
         messages = list(arguments["messages"])
@@ -117,103 +91,167 @@ class Observed:
         return {**arguments, "messages": messages}
 
 
-class WatchedInvariant:
-    """One invariant of a running cluster, with all that is kept about it from one event to the next."""
+def start_watching(invariant: Invariant, observed: Observed) -> WatchedInvariant:
+    """Returns the watcher that suits an invariant."""
+    function, wanted = invariant
+    user_nodes = [host.node for host in observed.node_hosts]
 
-    def __init__(self, invariant: Invariant, view: View, observed: Observed) -> None:
+    if getattr(function, AFTER_ANSWERS, False):
+        return _AfterAnswers(invariant, observed)
+
+    if is_raft_safety(function):  # These functions keep nothing between their calls.
+        may_see_writes = observed.rules.raft_safety_sees_writes
+    elif not user_nodes or "history" in wanted:
+        # groupkit's Raft reports a change only after its write, and an answer enters the history only then.
+        may_see_writes = False
+    else:
+        may_see_writes = getattr(function, DECLARED_STATELESS, None) is True or is_stateless(function, user_nodes)
+    if may_see_writes:
+        return WatchedInvariant(invariant, observed)
+
+    # An object that handlers change and the invariant reads, such as a global list, would not fit an earlier state.
+    shares_state = bool(user_nodes) and shares_state_with(function, user_nodes)
+    sees_earlier_states = observed.rules.shows_earlier_states and not shares_state
+    return _WithoutUnfinishedWrites(invariant, observed, sees_earlier_states=sees_earlier_states)
+
+
+def is_raft_safety(function: object) -> bool:
+    """Whether ``function`` is one of the ready-made invariants in ``RAFT_SAFETY``."""
+    return any(function is ready_made for ready_made in RAFT_SAFETY)
+
+
+class WatchedInvariant:
+    """An invariant that is called once after each event, with the nodes as they are."""
+
+    def __init__(self, invariant: Invariant, observed: Observed, *, sees_earlier_states: bool = False) -> None:
         self.function, self.wanted = invariant
+        self.sees_earlier_states = sees_earlier_states  # It needs the copies of nodes in ``observed.written``.
         self.is_broken = False  # It was violated, and has not been seen to hold since.
-        self._view = view  # The only change is from ``WRITTEN`` to ``HIDDEN``.
         self._observed = observed
-        self._answer_count: int | None = None  # The number of answers at the last call, if it runs only after answers.
-        self._incremental = invariant  # What is called after an answer. See ``_incremental_form``.
 
     def check(self, nodes: Nodes) -> BrokenInvariant | None:
-        """Calls the invariant if it is due, and updates ``is_broken``. Returns a violation only if it begins now."""
-        function, wanted = self.function, self.wanted
-        if _runs_only_after_answers(function):
-            answer_count = self._observed.protocol.answers()
-            if answer_count == self._answer_count:
-                return None
-            if self._answer_count is None:
-                self._incremental = self._incremental_form()
-            self._answer_count = answer_count
-            function, wanted = self._incremental
+        """Checks the invariant after an event. Returns a violation only if it begins now."""
+        arguments = {}
+        if self.wanted:  # Most invariants take only the nodes, and this runs after every event.
+            arguments = self._observed.with_held_messages(self._observed.arguments(self.wanted))
+        return self._record(find_violation(self.function, nodes, arguments))
 
-        observed = self._observed
-        asserts: list[AssertionError] = []
-        if observed.world.writing and self._view is not View.CURRENT:
-            why = self._check_during_writes(function, nodes, observed.arguments(wanted), asserts)
-        elif wanted:
-            arguments = observed.with_held_messages(observed.arguments(wanted))
-            why = why_violated(function, nodes, arguments, asserts)
-        else:  # Most invariants take only the nodes, and this line runs after every event.
-            why = why_violated(function, nodes, {}, asserts)
-        if why is None:
-            return None
-
+    def _record(self, broken: BrokenInvariant | None) -> BrokenInvariant | None:
+        """Updates ``is_broken``. Returns the violation unless the invariant was broken already."""
         was_broken = self.is_broken
-        self.is_broken = bool(why)
-        if was_broken or not why:
+        self.is_broken = broken is not None
+        return None if was_broken else broken
+
+
+@runtime_checkable
+class _Continuable(Protocol):
+    """An invariant, such as ``Linearizable``, that offers a faster check which continues from its last call."""
+
+    def _continued_in_run(self, history: Callable[[], GrowingHistory]) -> Callable[[Nodes], object] | None:
+        """Returns that check, which reads the history itself. None means that the invariant has to be called."""
+
+
+class _AfterAnswers(WatchedInvariant):
+    """An invariant that is called only after a new answer. It gets no view, as no call follows when a write ends."""
+
+    def __init__(self, invariant: Invariant, observed: Observed) -> None:
+        super().__init__(invariant, observed)
+        self._answer_count: int | None = None  # At the last call.
+
+    def check(self, nodes: Nodes) -> BrokenInvariant | None:
+        answer_count = self._observed.protocol.answers()
+        if answer_count == self._answer_count:
             return None
-        return BrokenInvariant(function, why, failed_assert=asserts[-1] if asserts else None)
+        self._answer_count = answer_count
 
-    def _incremental_form(self) -> Invariant:
-        """Returns, for a ``Linearizable``, a faster check that continues from its last call. Other invariants stay."""
-        function: Any = self.function
-        if hasattr(type(function), "_continued_in_run"):
-            # The new check reads the history itself. A subclass with its own ``__call__`` has no such check.
-            continued = function._continued_in_run(self._observed.protocol.growing_history)
-            if continued is not None:
-                return continued, frozenset()
-        return self.function, self.wanted
+        if self._faster_check is None:
+            return super().check(nodes)
+        return self._record(find_violation(self._faster_check, nodes, {}))
 
-    def _check_during_writes(
-        self, function: Callable[..., Any], nodes: Nodes, arguments: dict[str, Any], asserts: list[AssertionError]
-    ) -> str | None:
-        """Does ``why_violated`` through the view. Returns None if the invariant held, but some peers were hidden.
+    @cached_property
+    def _faster_check(self) -> Callable[[Nodes], object] | None:
+        # The class is asked, since a wrapper that forwards attributes to a ``Linearizable`` must still be called.
+        if not issubclass(type(self.function), _Continuable):
+            return None
+        return cast(_Continuable, self.function)._continued_in_run(self._observed.protocol.growing_history)
 
-        Such a pass does not end an earlier violation, which may lie in a hidden peer.
-        """
+
+class _WithoutUnfinishedWrites(WatchedInvariant):
+    """An invariant that gets a view while peers write. A writing peer has its earlier state there, or counts as down.
+
+    A view can cause a false alarm. So ``_try_view`` may leave the decision to one call with the nodes as they are.
+    """
+
+    def check(self, nodes: Nodes) -> BrokenInvariant | None:
         observed = self._observed
+        if not observed.world.writing:
+            return super().check(nodes)
+
+        arguments = observed.arguments(self.wanted)
         idle = [node for node in nodes if node.id not in observed.world.writing]
-        view = nullcontext(idle) if self._view is View.HIDDEN else observed.written.shown(nodes)
+        view = observed.written.shown(nodes) if self.sees_earlier_states else nullcontext(idle)
         with view as visible:
-            why = self._check_visible(function, visible, arguments, asserts)
+            down = observed.world.processes.keys() - {node.id for node in visible}
+            verdict = _try_view(self.function, Nodes(visible, down), arguments)
+        has_earlier_states = len(visible) > len(idle)
+        hides_peers = len(visible) < len(nodes)
 
-        if why is None:
-            why = why_violated(function, nodes, observed.with_held_messages(arguments), asserts)
-            # If earlier states have caused a false alarm, they would do so again. Each such alarm shows the invariant
-            # an unfinished write, which it may remember. So it gets no earlier states from now on.
-            saw_earlier_states = len(visible) > len(idle)
-            if not why and saw_earlier_states:
-                self._view = View.HIDDEN
+        if isinstance(verdict, _Decided):
+            broken = verdict.broken
+        else:
+            broken = self._decide_without_view(nodes, arguments, verdict)
+            # Earlier states would cause this false alarm again, and each time the invariant sees an unfinished write.
+            if broken is None and has_earlier_states:
+                self.sees_earlier_states = False
 
-        if not why and len(visible) < len(nodes):
+        if broken is None and hides_peers:
+            return None  # ``is_broken`` stays, since an earlier violation may lie in a hidden peer.
+        return self._record(broken)
+
+    def _decide_without_view(self, nodes: Nodes, arguments: dict[str, Any], doubt: _InDoubt) -> BrokenInvariant | None:
+        """Calls the invariant with the nodes as they are. A violation has the last assert that failed in any call."""
+        broken = find_violation(self.function, nodes, self._observed.with_held_messages(arguments))
+        if broken is None:
             return None
-        return why
+        return broken._replace(failed_assert=broken.failed_assert or doubt.failed_assert)
 
-    def _check_visible(
-        self, function: Callable[..., Any], visible: list[Any], arguments: dict[str, Any], asserts: list[AssertionError]
-    ) -> str | None:
-        """Does ``why_violated`` for the nodes of the view. Returns None if the view itself may have made it fail.
 
-        If the invariant fails, a second call separates two cases:
+class _Decided(NamedTuple):
+    """The result in a view can be trusted."""
 
-        - "No term goes down" remembers the terms of its last call. It fails for 3 -> 2, and then holds for 2 -> 2. The
-          violation is real, and a further call would miss it. So the first reason is returned.
-        - "The token is at a node or in a message" fails both times if a node has taken it in an unfinished write. Then
-          a last call with the nodes as they are has to decide.
-        """
-        if not visible:
-            return ""
-        down = self._observed.world.processes.keys() - {node.id for node in visible}
-        nodes = Nodes(visible, down)
+    broken: BrokenInvariant | None  # None if the invariant holds.
 
-        try:
-            why = why_violated(function, nodes, arguments, asserts)
-            if why and why_violated(function, nodes, arguments, asserts):
-                return None
-        except Exception:  # The invariant may need the hidden peers. A real error comes again in the last call.
-            return None
-        return why
+
+class _InDoubt(NamedTuple):
+    """The view itself may have made the invariant fail."""
+
+    failed_assert: AssertionError | None  # The last one, if there was any.
+
+
+def _try_view(function: Callable[..., Any], visible: Nodes, arguments: dict[str, Any]) -> _Decided | _InDoubt:
+    """Calls an invariant with a view, and once more if it fails.
+
+    | calls | verdict | example |
+    |---|---|---|
+    | holds | it holds | |
+    | fails, holds | it is violated | "No term goes down" fails for 3 -> 2, and then holds for 2 -> 2. |
+    | fails, fails | in doubt | "A node or a message has the token", which a node took in an unfinished write. |
+    | raises | in doubt | It needs a hidden peer. A real error is raised again by the call without the view. |
+    """
+    if not visible:
+        return _Decided(broken=None)
+
+    try:
+        first = find_violation(function, visible, arguments)
+    except Exception:
+        return _InDoubt(failed_assert=None)
+    if first is None:
+        return _Decided(broken=None)
+
+    try:
+        second = find_violation(function, visible, arguments)
+    except Exception:
+        return _InDoubt(first.failed_assert)
+    if second is None:
+        return _Decided(broken=first)
+    return _InDoubt(second.failed_assert or first.failed_assert)

@@ -84,8 +84,6 @@ class WrittenStates:
             for node in nodes:
                 if node.id not in self._world.writing:
                     shown.append(node)
-                elif self._world.release < (0, 12):
-                    continue
                 elif type(node) is RaftNode:
                     raft = raft_host(node).node
                     if not (raft.cut_log or raft.news & INSTALL):  # then it no longer has its earlier log
