@@ -15,7 +15,8 @@ The files of this package; start with ``over_time.py``:
   2. ``plan.py`` decides on the panes (``pane_content.py``): the whole run, and the close-ups that ``closeups.py``
      chooses, if ``least_height.py`` finds room for them.
   3. ``panes.py`` makes axes for the panes.
-  4. ``lanes.py`` draws each pane, in the place that ``room.py`` gives it, along ``scales.py``. ``painter.py``,
+  4. ``lanes.py`` draws each pane, in the place that ``room.py`` gives it.
+     ``sized_pane.py`` makes its shapes, along ``scales.py``. ``painter.py``,
      ``group_line.py`` and ``hidden_legend.py`` make its artists, and ``pixels.py`` has its units.
 
 - ``row_bars.py``: the rows of peers in ``leadership`` and ``roles``.

@@ -1,0 +1,181 @@
+"""``SizedPane``: computes the layout and the shapes of one run, for the size that its axes have at one moment.
+
+It only reads the axes, and knows neither the room nor any artist. Shapes are measured in pixels (see ``pixels.py``),
+from the top left corner of the lanes, with y downwards.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from matplotlib.axes import Axes
+from matplotlib.backend_bases import RendererBase
+from matplotlib.font_manager import FontProperties
+from matplotlib.transforms import Affine2D, Bbox, ScaledTranslation, Transform
+
+from groupkit.plot.closeups import MOMENTS, PERIODS, numbers
+from groupkit.plot.glyphs import drawable
+from groupkit.plot.pane_content import BADGE_ROOM, Pane
+from groupkit.plot.pixels import POINTS_PER_INCH, width_in
+from groupkit.plot.scales import AxisScale, TickedScale
+from groupkit.timeline.figure.heading import AIR, LEADING, HeadingLine, text_lines
+from groupkit.timeline.figure.layers import Layers
+from groupkit.timeline.figure.layout import NAMES_WIDTH, Layout
+from groupkit.timeline.figure.line_marks import LAST_INDEX_GAP
+from groupkit.timeline.figure.shapes import (
+    BADGE_RADIUS,
+    BOLD,
+    TEXT,
+    Label,
+    Scale,
+    Shape,
+    badge,
+    fitting,
+    time_ticks,
+)
+
+BADGE_CLEARANCE = 4  # Pixels on each side of the middle of a close-up's number, which the labels of outages avoid.
+
+
+@dataclass(frozen=True, kw_only=True)
+class SizedPane:
+    """A pane with its present size. Make a new one for each use, since the user may resize the figure."""
+
+    pane: Pane
+    ax: Axes
+    box: Bbox  # The place of the heading and all lanes, in dots.
+    font: FontProperties
+    pixel: float  # In inches.
+
+    # -- sizes and scales
+
+    @property
+    def dots_per_pixel(self) -> float:
+        """The size of a pixel in matplotlib's display coordinates. It changes with the dpi, as in ``savefig``."""
+        return self.pixel * float(self.ax.figure.dpi)
+
+    def measure(self, text: str, size: float) -> float:
+        """Returns the width of a text in pixels."""
+        return width_in(self.font, text, size)
+
+    @property
+    def height(self) -> float:
+        """The height of the heading and all lanes, in pixels."""
+        return self.box.height / self.dots_per_pixel
+
+    @property
+    def width(self) -> float:
+        """The width of the lanes, in pixels."""
+        return self.box.width / self.dots_per_pixel
+
+    def _axes_height(self) -> float:
+        return self.ax.bbox.height / self.dots_per_pixel
+
+    def _time_scale(self) -> Scale:
+        """Returns the scale of the time, from left to right even if the axis is inverted."""
+        return AxisScale(self.ax.xaxis, 0.0, self.width)
+
+    def _y_scale(self, axes_top: float) -> Scale:
+        axes_bottom = axes_top + self._axes_height()
+        if self.ax.yaxis_inverted():
+            return TickedScale(self.ax.yaxis, axes_top, axes_bottom)
+        return TickedScale(self.ax.yaxis, axes_bottom, axes_top)
+
+    def time_ticks(self) -> Sequence[float]:
+        """Returns the times that have a label on the x axis."""
+        return time_ticks(self._time_scale(), self.measure)
+
+    def middle_ticks(self) -> Sequence[float]:
+        """Returns the values that have a label on the y axis."""
+        return self.pane.middle.ticks(AxisScale(self.ax.yaxis, self._axes_height(), 0.0))
+
+    def layout(self, height: float) -> Layout:
+        """Returns where the lanes would stand in so many pixels of height."""
+        return Layout(self.pane.content, self._time_scale(), height, self.measure)
+
+    def extent(self) -> Bbox:
+        """Returns the box of the lanes in dots, with their names on the left and the last index on the right."""
+        box = self.box
+        last_index_width = self.measure(self.pane.middle.beside, TEXT) * BOLD + LAST_INDEX_GAP
+        left = box.x0 - NAMES_WIDTH * self.dots_per_pixel
+        right = box.x1 + last_index_width * self.dots_per_pixel
+        return Bbox.from_extents(left, box.y0, right, box.y1)
+
+    def pixels_to_dots(self, axes_top: float) -> Transform:
+        """Returns the transform that puts the point (0, ``axes_top``) at the top left corner of the axes."""
+        to_inches = Affine2D().translate(0, -axes_top).scale(self.pixel, -self.pixel)
+        to_corner = ScaledTranslation(0, 1, self.ax.transAxes)  # type: ignore[arg-type]
+        return to_inches + self.ax.figure.dpi_scale_trans + to_corner
+
+    # -- shapes
+
+    def lane_layers(self, layout: Layout, axes_top: float, *, is_outermost: bool, has_right_axis: bool) -> Layers:
+        """Returns the shapes of all lanes. ``axes_top`` is the y of the top of the axes."""
+        pane = self.pane
+        if not is_outermost:  # Only the outermost run has numbers of close-ups.
+            pane = pane._replace(closeups=())
+
+        # The numbers of close-ups stand above the plot. But a plot with a line puts those of moments at that line.
+        styles = PERIODS if pane.has_line else PERIODS + MOMENTS
+        badges: list[Shape] = []
+        taken = []
+        for number, x in numbers(pane.closeups, layout.time, styles):
+            badges += badge(number, x, layout.outages_y)
+            taken.append((x - BADGE_CLEARANCE, x + BADGE_CLEARANCE))
+
+        bars = list(layout.bars(names=not pane.is_closeup, avoided=taken))
+        middle = pane.middle.layers(layout, self._y_scale(axes_top), pane)
+        layers = middle.with_background(bars).with_foreground(badges)
+
+        if has_right_axis or self.ax.xaxis_inverted():  # The last index would overlap the ticks of a y axis.
+            layers = layers.without_labels_beyond(layout.time.last)
+        if self.ax.xaxis_inverted():
+            layers = layers.mirrored(layout.time.last)
+        return layers
+
+    def heading_shapes(self, lines: Sequence[HeadingLine], renderer: RendererBase, top: float) -> list[Shape]:
+        """Returns the heading, from y = ``top`` downwards. That of a close-up begins with its number."""
+        if self.pane.is_closeup:
+            top += AIR  # The free space goes above the caption, to part it from the plot of the whole run.
+
+        shapes: list[Shape] = []
+        for line in lines:
+            y = top + line.size * LEADING / 2
+            if self.pane.is_closeup:
+                shapes += badge(self.pane.number, BADGE_RADIUS, y)
+                shapes += self._heading_labels(renderer, line, BADGE_ROOM, y)
+            else:
+                shapes += self._heading_labels(renderer, line, -NAMES_WIDTH, y)
+            top += line.size * LEADING
+        return shapes
+
+    def _heading_labels(self, renderer: RendererBase, line: HeadingLine, x: float, y: float) -> list[Label]:
+        """Returns a label for each colour in a line of the heading. Each begins exactly where the one before ends."""
+        font = self.font.copy()
+        font.set_weight("bold" if line.bold else "normal")
+        font.set_size(line.size * self.pixel * POINTS_PER_INCH)
+        dots_per_pixel = float(renderer.points_to_pixels(self.pixel * POINTS_PER_INCH))  # type: ignore[arg-type]
+
+        labels = []
+        for words, colour in line.parts:
+            text = drawable(words, line.bold)
+            labels.append(Label(text, x, y, colour, "left", line.size, line.bold))
+            x += _rendered_width(renderer, text, font) / dots_per_pixel
+        return labels
+
+    def heading(self, panes: Sequence[Pane]) -> list[HeadingLine]:
+        """Returns the lines above the lanes. If the axes have several ``panes``, these are only their captions."""
+        if len(panes) == 1:
+            return self.pane.heading(self.width, self.height, self.font)
+
+        captions = [fitting(pane.captions, self.width / len(panes), self.measure, TEXT) for pane in panes]
+        text = " | ".join(caption for caption in captions if caption)
+        return text_lines(text, "quiet", self.width + NAMES_WIDTH, self.measure)
+
+
+def _rendered_width(renderer: RendererBase, text: str, font: FontProperties) -> float:
+    """Returns the exact width of a text in dots. A space at its end counts only if a letter follows, here a bar."""
+    with_bar, _, _ = renderer.get_text_width_height_descent(f"{text}|", font, False)
+    bar, _, _ = renderer.get_text_width_height_descent("|", font, False)
+    return with_bar - bar
