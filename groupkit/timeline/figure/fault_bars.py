@@ -19,6 +19,7 @@ from groupkit.timeline.figure.bars import (
     DOWN,
     DURATION,
     FAULT,
+    FOR_DURATION,
     POINTED_END_MARGIN,
     SPLIT,
     WHOLE_NETWORK,
@@ -259,15 +260,15 @@ def _setting_labels(subject: str, setting: Setting, links: Sequence[str]) -> lis
     else:
         phrases = [f"{name}: {setting.text}" for name in _names(links, are_links=True)]
 
-    timed = [f"{phrase} for {DURATION}" for phrase in phrases]
+    timed = [f"{phrase} {FOR_DURATION}" for phrase in phrases]
     if setting.is_everywhere:
-        timed.append(f"{subject} for {DURATION}")
+        timed.append(f"{subject} {FOR_DURATION}")
     return [*timed, *phrases, setting.value_label, subject]
 
 
 def _split_labels(split: Trouble) -> list[str]:
     """Returns the labels of a partition. Its sides say more than its duration, so the short labels keep the sides."""
-    timed = f"{split.text} for {DURATION}"
+    timed = f"{split.text} {FOR_DURATION}"
     if split.is_partly_healed:
         return [timed, split.text, SPLIT]
     return [f"network {timed}", timed, split.text, split.value, SPLIT]
@@ -288,7 +289,8 @@ def _labels(trouble: Trouble, members: Sequence[str], place: str) -> list[str]:
         if has_details and not are_links:
             phrases.append(f"{names[-1]}: {subject}")
 
-    timed = [f"{phrase}{' for ' if has_details else ' '}{DURATION}" for phrase in phrases]
+    duration = FOR_DURATION if has_details else DURATION
+    timed = [f"{phrase} {duration}" for phrase in phrases]
     return [*timed, *phrases, subject]
 
 

@@ -106,7 +106,9 @@ def _leader_bar(peer: str, term: int | None, start: float) -> Bar:
         labels.append(f"term {term}")
 
     subject = f"{LEADS} {term} {peer}"  # Saved forks have the leader only in this form: see ``stored_bars.py``.
-    return Bar(subject, start, math.inf, LEADS, term=term, labels=tuple(labels), lasts=True, leader=peer)
+    return Bar(
+        subject, start, math.inf, LEADS, term=term, labels=tuple(labels), lasts=True, leader=peer, name_label=short
+    )
 
 
 def _without_majority(bar: Bar) -> Bar:

@@ -1,6 +1,7 @@
 """How the bars of each style look in a row of the figure: their colours, their ends, and the rules for their labels.
 
-A new style needs a line in ``LOOKS``. Colours are names from ``palette`` in ``shapes.py``, and lengths are pixels.
+A new style needs a line in ``LOOKS``, and a subject that departs from its style needs one in ``VARIANTS``. Other files
+ask ``look_of``. Colours are names from ``palette`` in ``shapes.py``, and lengths are pixels.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from groupkit.timeline.figure.bars import (
+    DISCARD,
     DOWN,
     FAULT,
     LEADERLESS,
@@ -20,6 +22,7 @@ from groupkit.timeline.figure.bars import (
     NOTE,
     OUTAGE,
     REVERTED,
+    SPLIT,
     STUCK,
     VIOLATION,
     WAITS,
@@ -27,6 +30,7 @@ from groupkit.timeline.figure.bars import (
     Bar,
 )
 from groupkit.timeline.figure.shapes import Scale, colour_of_leader
+from groupkit.timeline.verbs import LINK_SETTINGS
 
 BAR_HEIGHT: Final = 3.5
 LEAST_WIDTH: Final = 2.0  # No bar is narrower, so that a mark can be seen.
@@ -73,6 +77,10 @@ class Look(NamedTuple):
     anchor: Anchor = Anchor.START
     widest_label: Callable[[float], float] = lambda bar_width: math.inf
     is_minor: bool = False  # Its label only gets the room that the labels of other bars leave.
+    allows_name_label: bool = True  # Its label may be the mere name of its leader.
+    equally_good_texts: int = 1  # Of so many first texts, an ended bar prefers one that begins exactly where it does.
+    least_room: float = 0.0  # However short it is, it takes this much of its row, so that no other bar hides it.
+    severity: int = 0  # Merged marks look like the one with the highest.
 
 
 def _within_bar(bar_width: float) -> float:
@@ -100,28 +108,52 @@ _LEADER: Final = Look(
 LOOKS: Final = {
     LEADS: _LEADER,
     MINORITY: _LEADER._replace(
-        paint=Paint(OF_LEADER, 0.35, "quiet"), widest_label=_within_bar_unless_short, is_minor=True
+        paint=Paint(OF_LEADER, 0.35, "quiet"),
+        widest_label=_within_bar_unless_short,
+        is_minor=True,
+        allows_name_label=False,  # The name alone would read as a leader that works.
     ),
     LEADERLESS: _LEADER._replace(paint=ONLY_LABEL, widest_label=_within_half_of_bar, is_minor=True),
     OUTAGE: Look(ONLY_LABEL, anchor=Anchor.BAND),  # ``layout.py`` paints its band and its label.
-    DOWN: Look(AMBER, points_if_lasting=True),
-    FAULT: Look(AMBER, points_if_lasting=True),
+    DOWN: Look(AMBER, points_if_lasting=True, least_room=1.0),
+    FAULT: Look(AMBER, points_if_lasting=True, least_room=1.0),
     STUCK: Look(Paint("slate", 1.0, "soft"), points_if_lasting=True),
     WAITS: Look(Paint("slate", 0.5, "soft"), points_if_lasting=True),
     REVERTED: Look(RED),
-    VIOLATION: Look(RED),
+    VIOLATION: Look(RED, severity=2),
     MARK: Look(Paint("quiet", 1.0, "soft")),
     NOTE: Look(ONLY_LABEL),
 }
 
 
+def _like_a_fault(look: Look) -> Look:
+    return look._replace(paint=AMBER, severity=1)
+
+
+def _with_good_second_text(look: Look) -> Look:
+    return look._replace(equally_good_texts=2)
+
+
+# How the bars of some subjects depart from the look of their style.
+VARIANTS: Final[dict[str, Callable[[Look], Look]]] = {
+    WIPE: _like_a_fault,
+    **dict.fromkeys([SPLIT, STUCK, DISCARD, *LINK_SETTINGS], _with_good_second_text),
+}
+
+
+def look_of(bar: Bar) -> Look:
+    """Returns how a bar is drawn and labelled."""
+    look = LOOKS[bar.style]
+    if bar.subject in VARIANTS:
+        return VARIANTS[bar.subject](look)
+    return look
+
+
 def paint_of(bar: Bar, *, is_original: bool) -> Paint:
     """Returns the colours of a bar. ``is_original`` is true if it belongs to the run from which a fork was made."""
-    paint = LOOKS[bar.style].paint
+    paint = look_of(bar).paint
     if is_original and paint != ONLY_LABEL:
         return GREY
-    if bar.subject == WIPE:  # It is a mark, but also a fault.
-        return AMBER
 
     if paint.fill == OF_LEADER:
         paint = paint._replace(fill=colour_of_leader(bar.colour or bar.term))

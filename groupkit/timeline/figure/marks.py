@@ -6,8 +6,8 @@ of each kind. To mark another event, add its kind to ``MARKED_KINDS``, and a cas
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from collections.abc import Collection
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from groupkit.timeline.figure.bars import MARK, VIOLATION, Bar
 from groupkit.timeline.figure.board import Board
@@ -21,6 +21,17 @@ if TYPE_CHECKING:
 MARKED_KINDS: Final = frozenset({"join", "leave", "changed", "violation", "fault", "election"})
 
 
+class _Voters(NamedTuple):
+    """As much as a mark shows of a set of voters. Two large sets may look the same."""
+
+    names: str
+    size: int
+
+    @classmethod
+    def of(cls, voters: Collection[str]) -> _Voters:
+        return cls(short_names([short_name(name) for name in sorted(voters)]), len(voters))
+
+
 class EventMarks:
     """Puts marks on a ``board``. ``has_violation`` is true if the run had one before the ``start`` of the recording."""
 
@@ -28,31 +39,32 @@ class EventMarks:
         self._board = board
         self._start = start
         self._has_violation = has_violation
-        self._shown_voters: Sequence[str] = ()  # The labels of the newest mark of voters.
+        self._shown_voters: _Voters | None = None  # Those of the newest mark of voters.
 
     def take(self, row: Row) -> None:
         """Adds the mark for a row of one of ``MARKED_KINDS``, if the row gets one."""
-        time, kind = row[TIME], row[KIND]
-        style = VIOLATION if kind == "violation" else MARK
-        mark = Bar(kind, time, time, style, labels=_labels(row))
-        if not mark.labels or not self._is_news(mark):
+        labels = _labels(row)
+        if not labels:
             return
 
-        self._board.add(mark)
-        if kind == "violation":
-            self._has_violation = True
-        elif kind == "changed":
-            self._shown_voters = mark.labels
+        style = MARK
+        match row:
+            case (time, "join", *_) if time == self._start:  # Every run begins with the joins of its first peers.
+                return
 
-    def _is_news(self, mark: Bar) -> bool:
-        match mark.subject:
-            case "join":  # Every run begins with the joins of its first peers.
-                return mark.start != self._start
-            case "violation":  # Later violations mostly follow from the first.
-                return not self._has_violation
-            case "changed":  # A new leader may commit the same voters again, which would repeat the mark.
-                return mark.labels != self._shown_voters
-        return True
+            case (_, "violation", *_):
+                if self._has_violation:  # Later violations mostly follow from the first.
+                    return
+                self._has_violation = True
+                style = VIOLATION
+
+            case (_, "changed", _, voters, _):
+                shown = _Voters.of(voters)
+                if shown == self._shown_voters:  # A new leader may commit the same voters again.
+                    return
+                self._shown_voters = shown
+
+        self._board.add(Bar(row[KIND], row[TIME], row[TIME], style, labels=labels))
 
 
 def _labels(row: Row) -> tuple[str, ...]:
@@ -65,8 +77,8 @@ def _labels(row: Row) -> tuple[str, ...]:
             return f"{peer} leaves", f"{short_name(peer)} leaves"
 
         case (_, "changed", _, voters, old_voters) if not old_voters:  # A joint change is marked when it is complete.
-            names = short_names([short_name(name) for name in sorted(voters)])
-            return f"voters: {names}", counted(len(voters), "voter"), "voters"
+            shown = _Voters.of(voters)
+            return f"voters: {shown.names}", counted(shown.size, "voter"), "voters"
 
         case (_, "fault", peer, "restart", ("wipe",)):
             return f"{peer} restarts with an empty disk", f"{short_name(peer)}: disk wiped"

@@ -14,16 +14,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from groupkit.timeline.figure.bars import DISCARD, MINORITY, SPLIT, STUCK, Bar
-from groupkit.timeline.figure.looks import LABEL_GAP, LOOKS, OVERHANG, ROUNDING, Anchor, Span, ends
-from groupkit.timeline.figure.names import short_name
+from groupkit.timeline.figure.bars import Bar
+from groupkit.timeline.figure.looks import LABEL_GAP, OVERHANG, ROUNDING, Anchor, Span, ends, look_of
 from groupkit.timeline.figure.shapes import TEXT, Measure, Scale
-from groupkit.timeline.verbs import LINK_SETTINGS
 
 MOST_LABELLED: Final = 60  # Only this many bars of a row get a turn, since each looks at all the others.
 BESIDE_NUMBER: Final = 4 * LABEL_GAP  # A label may move this far off its band, to pass the number of a close-up.
 RIGHT_BIAS: Final = 1.0  # A label that can move equally far to either side moves to the right.
-WORDY: Final = (SPLIT, STUCK, DISCARD, *LINK_SETTINGS)  # Subjects whose second text says almost as much as the first.
 
 
 class PlacedLabel(NamedTuple):
@@ -42,11 +39,11 @@ class PlacedLabel(NamedTuple):
 
 def place_labels(bars: Sequence[Bar], time: Scale, measure: Measure, avoided: Sequence[Span] = ()) -> list[PlacedLabel]:
     """Returns the labels that have room. They keep clear of ``avoided``, where the numbers of close-ups stand."""
-    in_turn = sorted(bars, key=lambda bar: (LOOKS[bar.style].is_minor, -bar.duration))[:MOST_LABELLED]
+    in_turn = sorted(bars, key=lambda bar: (look_of(bar).is_minor, -bar.duration))[:MOST_LABELLED]
     row = _LabelRow(in_turn, time, measure, avoided)
 
     for index, bar in enumerate(in_turn):
-        if not LOOKS[bar.style].is_minor:
+        if not look_of(bar).is_minor:
             row.place(index, [min(_texts(bar), key=len)])
 
     for index, bar in enumerate(in_turn):
@@ -57,9 +54,9 @@ def place_labels(bars: Sequence[Bar], time: Scale, measure: Measure, avoided: Se
 def _texts(bar: Bar) -> list[str]:
     """Returns the texts of a bar that suit a row, which is one line high."""
     texts = [text for text in bar.texts() if "\n" not in text]
-    if bar.style == MINORITY:  # The name alone would read as a leader that works.
-        return [text for text in texts if text != short_name(bar.leader)]
-    return texts
+    if look_of(bar).allows_name_label:
+        return texts
+    return [text for text in texts if text != bar.name_label]
 
 
 class _LabelRow:
@@ -68,6 +65,7 @@ class _LabelRow:
     def __init__(self, bars: Sequence[Bar], time: Scale, measure: Measure, avoided: Sequence[Span]) -> None:
         self.placed: dict[int, PlacedLabel] = {}  # By the index of the bar.
         self._bars = bars
+        self._looks = [look_of(bar) for bar in bars]
         self._edges = [ends(bar, time) for bar in bars]
         self._time = time
         self._measure = measure
@@ -78,27 +76,30 @@ class _LabelRow:
         bar = self._bars[index]
         obstacles = self._obstacles(index)
 
-        fitting = []
-        for text in texts:
+        fitting: dict[int, PlacedLabel] = {}  # By the rank of the text, where 0 is the best.
+        for rank, text in enumerate(texts):
             width = self._measure(text, TEXT)
             left = self._find_room(index, width, obstacles)
             if left is not None:
-                fitting.append(PlacedLabel(bar, text, left, left + width))
-
-        # A wordy bar takes its second text if only that can begin exactly where the bar does.
-        if bar.subject in WORDY and not bar.lasts:
-            bar_left, _ = self._edges[index]
-            aligned = [label for label in fitting if label.left == bar_left and label.text in texts[:2]]
-            fitting = aligned or fitting
+                fitting[rank] = PlacedLabel(bar, text, left, left + width)
 
         if fitting:
-            self.placed[index] = fitting[0]
+            self.placed[index] = self._best(index, fitting)
+
+    def _best(self, index: int, by_rank: dict[int, PlacedLabel]) -> PlacedLabel:
+        """Returns the label of the best rank, or an equally good one that begins exactly where its ended bar does."""
+        bar_left, _ = self._edges[index]
+        if not self._bars[index].lasts:
+            for rank, label in by_rank.items():
+                if rank < self._looks[index].equally_good_texts and label.left == bar_left:
+                    return label
+        return by_rank[min(by_rank)]
 
     def _obstacles(self, index: int) -> list[Span]:
         """Returns the spans from which the label of a bar must stay ``LABEL_GAP`` away."""
         labels = [(label.left, label.right) for other, label in self.placed.items() if other != index]
 
-        if LOOKS[self._bars[index].style].anchor is Anchor.START:
+        if self._looks[index].anchor is Anchor.START:
             # Above another bar, the label would seem to belong to that one. It needs no gap from a bar, though.
             bars = [edges for other, edges in enumerate(self._edges) if other != index]
             return [*labels, *_widened(bars, -LABEL_GAP), *self._avoided]
@@ -108,7 +109,7 @@ class _LabelRow:
 
     def _find_room(self, index: int, width: float, obstacles: Sequence[Span]) -> float | None:
         """Returns the left edge for a label of this width, nearest to its anchor, or None if it has no room."""
-        look = LOOKS[self._bars[index].style]
+        look = self._looks[index]
         left, right = self._edges[index]
         if width > look.widest_label(right - left):
             return None
@@ -134,7 +135,7 @@ class _LabelRow:
 
     def _leeway(self, index: int) -> float:
         """Returns how far the label of a bar may slide past an edge of that bar."""
-        anchor = LOOKS[self._bars[index].style].anchor
+        anchor = self._looks[index].anchor
         if anchor is Anchor.START:
             return LABEL_GAP
 

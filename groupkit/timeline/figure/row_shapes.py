@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from groupkit.timeline.figure.bars import Bar
-from groupkit.timeline.figure.looks import BAR_HEIGHT, DOT_WIDTH, LOOKS, Anchor, ends, paint_of
+from groupkit.timeline.figure.looks import BAR_HEIGHT, DOT_WIDTH, Anchor, ends, look_of, paint_of
 from groupkit.timeline.figure.row_labels import place_labels
 from groupkit.timeline.figure.shapes import TEXT, Area, Label, Measure, Point, Scale, Shape, disc
 
@@ -39,7 +39,7 @@ class Row(NamedTuple):
         """Yields the labels that have room, with their middle at ``y``."""
         for label in place_labels(self.bars, time, measure):
             colour = paint_of(label.bar, is_original=self.is_original).text
-            if LOOKS[label.bar.style].anchor is Anchor.START:
+            if look_of(label.bar).anchor is Anchor.START:
                 yield Label(label.text, label.left, y, colour, "left", TEXT)
             else:
                 yield Label(label.text, label.middle, y, colour, "center", TEXT)
@@ -55,7 +55,7 @@ def lane(name: str, bars_by_row: Iterable[Sequence[Bar]], *, is_original: bool =
 
 def _outline(bar: Bar, time: Scale, y: float) -> list[Point]:
     """Returns the outline of a bar whose middle is at ``y``. An arrowhead shows that it goes on in that direction."""
-    look = LOOKS[bar.style]
+    look = look_of(bar)
     points_left = points_right = False
     if look.points_if_cut:
         points_left, points_right = time.cuts(bar.start, bar.end)

@@ -174,11 +174,13 @@ def time_text(time: float) -> str:
     return f"{time:.9f}".rstrip("0").rstrip(".") + " s"
 
 
-def moment_text(seconds: float) -> str:
+def moment_text(seconds: float, *, trailing_zero: bool = True) -> str:
     """Returns a time for a sentence, such as ``0.045 s``, ``4.2 s`` or ``27 s``."""
     if seconds >= 9.95:
         return f"{seconds:.0f} s"
-    return f"{seconds:.1f} s" if seconds >= 0.995 or seconds < 1e-4 else f"{seconds:.2g} s"
+    if 1e-4 <= seconds < 0.995:
+        return f"{seconds:.2g} s"
+    return f"{seconds:.1f} s" if trailing_zero else f"{round(seconds, 1):g} s"
 
 
 def duration_text(seconds: float) -> str:

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from groupkit.timeline.figure.bars import FAULT, LEADS, MINORITY, OUTAGE, STUCK, Bar, Setting
+from groupkit.timeline.figure.names import short_name
 from groupkit.timeline.verbs import LINK_SETTINGS
 
 
@@ -22,7 +23,8 @@ def from_stored(fields: Sequence[Any]) -> Bar:
     """Returns the bar that ``as_stored`` has stored. Of the other fields, only the leader is needed to draw it."""
     bar = Bar(*fields)
     if bar.style in (LEADS, MINORITY):
-        return bar._replace(leader=bar.subject.split(" ", 2)[-1])  # "leads 2 a"
+        leader = bar.subject.split(" ", 2)[-1]  # "leads 2 a"
+        return bar._replace(leader=leader, name_label=short_name(leader))
     return bar
 
 
