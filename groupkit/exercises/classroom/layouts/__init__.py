@@ -15,11 +15,21 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
+from typing import Final
 
-from groupkit.exercises.classroom.layouts import nbgrader, plain, platforms
-from groupkit.exercises.classroom.layouts.common import LAYOUTS, Name, Owner, UnclearLayout, unclear
+from groupkit.exercises.classroom.layouts import nbgrader, plain
+from groupkit.exercises.classroom.layouts.common import Doubt, Name, Owner, UnclearLayout
+from groupkit.exercises.classroom.layouts.platforms import PLATFORMS
 
 __all__ = ["LAYOUTS", "Name", "Owner", "UnclearLayout", "owners"]
+
+# The values of --layout, and what messages call them.
+LAYOUTS: Final = {
+    **{layout: platform.title for layout, platform in PLATFORMS.items()},
+    "nbgrader": "nbgrader",
+    "folders": "a folder for each student",
+    "files": "a file for each student",
+}
 
 
 def owners(
@@ -33,16 +43,23 @@ def owners(
     if layout:
         owner_of = _stated_owners(files, layout, assignment)
     else:
-        layout, owner_of = _guess(files, exercise, assignment)
+        try:
+            layout, owner_of = _guess(files, exercise, assignment)
+        except Doubt as doubt:
+            raise _unclear(str(doubt)) from None
 
     if not owner_of:
-        raise unclear(f"no file is named as in the layout {layout!r}")
+        raise _unclear(f"no file is named as in the layout {layout!r}")
     return layout, owner_of
 
 
+def _unclear(why: str) -> UnclearLayout:
+    return UnclearLayout(f"it is not clear who handed in what: {why}. State it with --layout {'|'.join(LAYOUTS)}")
+
+
 def _stated_owners(files: Mapping[Name, Path], layout: str, assignment: str) -> dict[Name, Owner]:
-    if layout in platforms.PATTERNS:
-        return platforms.owners(files, layout, assignment)
+    if layout in PLATFORMS:
+        return PLATFORMS[layout].owners(files, assignment)
     if layout == "nbgrader":
         return nbgrader.owners(files, assignment)
     if layout == "files":
@@ -51,20 +68,15 @@ def _stated_owners(files: Mapping[Name, Path], layout: str, assignment: str) -> 
 
 
 def _guess(files: Mapping[Name, Path], exercise: str, assignment: str) -> tuple[str, dict[Name, Owner]]:
-    """Returns the first layout that fits, and its owners. Raises ``UnclearLayout`` if it may fit only by chance."""
-    platform = platforms.recognise(files)
-    if platform:
-        platforms.check_all_named(files, platform)
-        owner_of = platforms.owners(files, platform, assignment)
-        platforms.check_plausible(owner_of, platform)
-        return platform, owner_of
+    """Returns the first layout that fits, and its owners. Raises ``Doubt`` if it may fit only by chance."""
+    for layout, platform in PLATFORMS.items():
+        if platform.fits(files):
+            return layout, platform.guessed_owners(files, assignment)
 
     if assignment:  # Of the remaining layouts, only nbgrader's has assignments.
         return "nbgrader", nbgrader.owners(files, assignment)
 
     if nbgrader.fits(files):
-        owner_of = nbgrader.owners(files)
-        nbgrader.check_plausible(owner_of)
-        return "nbgrader", owner_of
+        return "nbgrader", nbgrader.guessed_owners(files)
 
     return plain.guess(files, exercise)

@@ -23,16 +23,20 @@ from groupkit.exercises.classroom.layouts.common import (
 )
 from groupkit.exercises.grading.file_formats import decoded
 
-PATTERN: Final = re.compile(
-    r"""
-    (?P<prefix>.+?_.+?)
-    _[^\W\d_]+                  # "attempt", in the language of the course
-    _(?P<time>\d{4}(-\d\d){5})  # such times can be compared as text
-    (_(?P<file>.+) | \.txt)     # a student's file, or the receipt
-    """,
-    re.VERBOSE,
-)
 RECEIPT: Final = re.compile(r".*?: *(?P<student>.+) \((?P<user>.+)\)")  # its first line: "Name: Ann Lee (a_lee)"
+
+
+class Upload(NamedTuple):
+    """The parts of the name of one file."""
+
+    prefix: str  # "Lab 1_a_lee"
+    time: str  # "2026-01-31-12-00-00"; such times can be compared as text
+    file: str  # "vote.py", or "" for a receipt
+
+    @property
+    def is_receipt(self) -> bool:
+        """Whether Blackboard has written the file, and not the student."""
+        return not self.file
 
 
 class _Receipt(NamedTuple):
@@ -41,55 +45,53 @@ class _Receipt(NamedTuple):
     student: str  # "Ann Lee"
 
 
-def owners(
-    matches: Mapping[Name, re.Match[str]], files: Mapping[Name, Path], stated_assignment: str
-) -> dict[Name, Owner]:
-    """Returns the owners of Blackboard's files. ``matches`` has the match of ``PATTERN`` for each of them."""
-    if not matches:
+def owners(uploads: Mapping[Name, Upload], files: Mapping[Name, Path], stated_assignment: str) -> dict[Name, Owner]:
+    """Returns the owners of Blackboard's files. ``files`` has their places on the disk."""
+    if not uploads:
         return {}
 
-    receipts = _read_receipts(matches, files)
+    receipts = _read_receipts(uploads, files)
     user_of = {receipt.prefix: receipt.user for receipt in receipts}
     student_of = {receipt.user: receipt.student for receipt in receipts}
 
-    latest = _latest_times(matches.values())
+    latest = _latest_times(uploads.values())
     assignment_of = {prefix: _assignment_in(prefix, user_of.get(prefix), stated_assignment) for prefix in latest}
     graded = one_assignment(set(assignment_of.values()), stated_assignment)
 
     owner_of = {}
-    for name, match in matches.items():
-        prefix = match["prefix"]
+    for name, upload in uploads.items():
+        prefix = upload.prefix
         if assignment_of[prefix] != graded:
             aside = "another assignment"
-        elif match["time"] < latest[prefix]:
+        elif upload.time < latest[prefix]:
             aside = "an earlier attempt"
-        elif not match["file"]:
+        elif upload.is_receipt:
             aside = "Blackboard's receipt"
         else:
             aside = ""
 
         user = prefix.removeprefix(f"{assignment_of[prefix]}_")
         student = student_of.get(user, user)
-        owner_of[name] = Owner(student, id=user, file=(match["file"] or "",), aside=aside)
+        owner_of[name] = Owner(student, id=user, file=(upload.file,), aside=aside)
     return owner_of
 
 
-def _read_receipts(matches: Mapping[Name, re.Match[str]], files: Mapping[Name, Path]) -> list[_Receipt]:
+def _read_receipts(uploads: Mapping[Name, Upload], files: Mapping[Name, Path]) -> list[_Receipt]:
     """Returns the receipts whose user fits the name of their file."""
     receipts = []
-    for name, match in matches.items():
-        if match["file"]:
+    for name, upload in uploads.items():
+        if not upload.is_receipt:
             continue
         line = RECEIPT.match(decoded(files[name].read_bytes()))
-        if line and match["prefix"].endswith(f"_{line['user']}"):
-            receipts.append(_Receipt(match["prefix"], line["user"], line["student"]))
+        if line and upload.prefix.endswith(f"_{line['user']}"):
+            receipts.append(_Receipt(upload.prefix, line["user"], line["student"]))
     return receipts
 
 
-def _latest_times(matches: Iterable[re.Match[str]]) -> dict[str, str]:
+def _latest_times(uploads: Iterable[Upload]) -> dict[str, str]:
     """Returns the time of the latest attempt for each prefix."""
-    oldest_first = sorted(matches, key=lambda match: match["time"])
-    return {match["prefix"]: match["time"] for match in oldest_first}
+    oldest_first = sorted(uploads, key=lambda upload: upload.time)
+    return {upload.prefix: upload.time for upload in oldest_first}
 
 
 def _assignment_in(prefix: str, user: str | None, stated: str) -> str:

@@ -11,16 +11,6 @@ from groupkit.internal.bases import GroupkitError
 # The folders and the name of a file, such as ("ann", "vote.py"). An empty folder is ("ann", "").
 Name = tuple[str, ...]
 
-# The values of --layout, and what messages call them.
-LAYOUTS: Final = {
-    "moodle": "Moodle",
-    "blackboard": "Blackboard",
-    "ilias": "ILIAS",
-    "canvas": "Canvas",
-    "nbgrader": "nbgrader",
-    "folders": "a folder for each student",
-    "files": "a file for each student",
-}
 # Files that a platform adds to the submissions.
 CLASS_LIST: Final = re.compile(r".*\.(xlsx?|ods|csv|tsv)|index\.html?|readme(\.\w+)?", re.IGNORECASE)
 STUDENT_WORK: Final = re.compile(r".*\.(py|ipynb|zip)", re.IGNORECASE)
@@ -32,6 +22,10 @@ class UnclearLayout(ValueError, GroupkitError):
     """It is not clear which files belong to which student. The text names the option that states it."""
 
 
+class Doubt(Exception):
+    """Why a layout may not fit. The package's ``owners`` turns it into an ``UnclearLayout`` that lists all layouts."""
+
+
 class Owner(NamedTuple):
     """The student to whom a file belongs."""
 
@@ -39,11 +33,6 @@ class Owner(NamedTuple):
     id: str  # of the student on the platform, or ""
     file: Name  # the file as the student has named it
     aside: str = ""  # why the file is not graded, or ""
-
-
-def unclear(why: str) -> UnclearLayout:
-    """Returns the error for a doubt about the layout, for the caller to raise."""
-    return UnclearLayout(f"it is not clear who handed in what: {why}. State it with --layout {'|'.join(LAYOUTS)}")
 
 
 def first_few(names: Iterable[str]) -> str:

@@ -5,23 +5,31 @@ The lecturer may give the folder of the whole course, ``submitted`` itself, or a
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
-from typing import Final
+from collections.abc import Collection
+from typing import Final, NamedTuple
 
 from groupkit.exercises.classroom.layouts.common import (
     ASSIGNMENT_NAME,
+    Doubt,
     Name,
     Owner,
     first_few,
     is_empty_folder,
     is_student_work,
     one_assignment,
-    unclear,
     without_class_lists,
     wrapper_depth,
 )
 
 PARTS: Final = 3  # of STUDENT/ASSIGNMENT/FILE
+
+
+class _Path(NamedTuple):
+    """The end of a name, from the folder of the student on."""
+
+    student: str
+    assignment: str  # or the name of a file that stands directly in the student's folder
+    file: Name  # the rest; empty for such a file
 
 
 def fits(files: Collection[Name]) -> bool:
@@ -36,33 +44,35 @@ def fits(files: Collection[Name]) -> bool:
 def owners(files: Collection[Name], stated_assignment: str = "") -> dict[Name, Owner]:
     """Returns the owners of the files in the students' folders; none if there is no assignment in them."""
     paths = _paths_from_student(files)
-    assignments = {assignment for _, assignment, *file in paths.values() if file}
+    assignments = {path.assignment for path in paths.values() if path.file}
     if not assignments:
         return {}
     graded = one_assignment(assignments, stated_assignment)
 
     owner_of = {}
-    for name, (student, assignment, *file) in paths.items():
-        aside = "" if assignment == graded else f"not in the assignment {graded}"
-        owner_of[name] = Owner(student, id=student, file=tuple(file), aside=aside)
+    for name, path in paths.items():
+        aside = "" if path.assignment == graded else f"not in the assignment {graded}"
+        owner_of[name] = Owner(path.student, id=path.student, file=path.file, aside=aside)
     return owner_of
 
 
-def check_plausible(owner_of: Mapping[Name, Owner]) -> None:
-    """Raises ``UnclearLayout`` if the guessed assignment seems to be a student's own folder, such as ``bob/data``.
+def guessed_owners(files: Collection[Name]) -> dict[Name, Owner]:
+    """Does ``owners``, but raises ``Doubt`` if the assignment seems to be a student's own folder, as in ``bob/data``.
 
     That is so if most students have work outside it, and it has no name such as "hw1".
     """
+    owner_of = owners(files)
     work = {name: owner for name, owner in owner_of.items() if is_student_work(name)}
     students = {owner.student for owner in work.values()}
     outside = {owner.student: "/".join(name) for name, owner in work.items() if owner.aside}
     if len(outside) <= len(students) / 2:
-        return
+        return owner_of
 
-    # The folder of the assignment is the one just above the student's own path.
-    assignments = {name[-len(owner.file) - 1] for name, owner in work.items() if not owner.aside}
+    paths = _paths_from_student(files)
+    assignments = {paths[name].assignment for name, owner in work.items() if not owner.aside}
     if not any(map(ASSIGNMENT_NAME.fullmatch, assignments)):
-        raise unclear(f"the folders look like those of nbgrader, but {first_few(outside.values())} would not count")
+        raise Doubt(f"the folders look like those of nbgrader, but {first_few(outside.values())} would not count")
+    return owner_of
 
 
 def _is_from_nbgrader(name: Name, wrappers: int) -> bool:
@@ -76,18 +86,19 @@ def _is_from_nbgrader(name: Name, wrappers: int) -> bool:
 
 def _subfolders_are_assignments(names: list[Name]) -> bool:
     """Whether the folders inside those of the students seem to be assignments. The names begin with the student."""
-    subfolders = {name[:2] for name in names if len(name) >= PARTS}  # (student, folder)
+    paths = [_as_path(name) for name in names if len(name) > 1]
+    subfolders = {(path.student, path.assignment) for path in paths if path.file}
     named_like_assignments = {folder for _, folder in subfolders if ASSIGNMENT_NAME.fullmatch(folder)}
     if len(named_like_assignments) > 1:
         return True
 
     students = {student for student, _ in subfolders}
     a_student_has_several = len(students) < len(subfolders)
-    a_file_is_outside = any(len(name) == 2 for name in names)  # STUDENT/FILE
+    a_file_is_outside = any(not path.file for path in paths)
     return a_student_has_several and not a_file_is_outside
 
 
-def _paths_from_student(files: Collection[Name]) -> dict[Name, Name]:
+def _paths_from_student(files: Collection[Name]) -> dict[Name, _Path]:
     """Returns, for each file in a student's folder, the end of its name that begins with that folder."""
     wrappers = wrapper_depth(files, keep=PARTS)
     paths = {name: name[wrappers:] for name in files}
@@ -96,4 +107,9 @@ def _paths_from_student(files: Collection[Name]) -> dict[Name, Name]:
     submitted = {name: path[1:] for name, path in paths.items() if path and path[0] == "submitted"}
     if submitted:  # The folder of the whole course was given.
         paths = submitted
-    return {name: path for name, path in paths.items() if len(path) > 1}
+    return {name: _as_path(path) for name, path in paths.items() if len(path) > 1}
+
+
+def _as_path(name: Name) -> _Path:
+    student, assignment, *file = name
+    return _Path(student, assignment, tuple(file))

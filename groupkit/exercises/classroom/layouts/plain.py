@@ -12,11 +12,11 @@ from typing import Final
 
 from groupkit.exercises.classroom.layouts.common import (
     ASSIGNMENT_NAME,
+    Doubt,
     Name,
     Owner,
     first_few,
     is_empty_folder,
-    unclear,
     without_class_lists,
     wrapper_depth,
 )
@@ -45,7 +45,7 @@ def owners_by_folder(files: Collection[Name]) -> dict[Name, Owner]:
 
 
 def guess(files: Collection[Name], exercise: str) -> tuple[str, dict[Name, Owner]]:
-    """Returns the layout and the owners. Raises ``UnclearLayout`` if the names do not seem to be those of students."""
+    """Returns the layout and the owners. Raises ``Doubt`` if the names do not seem to be those of students."""
     wrappers = wrapper_depth(files)
     loose = owners_by_file(files)
     in_folders = _owners_of_folders(files, wrappers)
@@ -62,7 +62,7 @@ def guess(files: Collection[Name], exercise: str) -> tuple[str, dict[Name, Owner
         if len(students) == 1:
             return "folders", owners_by_folder(files)
         if len(unlikely) >= len(students) / 2:
-            raise unclear(f"{first_few(unlikely)} would be the name of a student")
+            raise Doubt(f"{first_few(unlikely)} would be the name of a student")
 
     if in_folders:
         return "folders", owner_of
@@ -84,14 +84,14 @@ def _check_no_class_folder(in_folders: Mapping[Name, Owner]) -> None:
     folders = {owner.student for owner in in_folders.values()}
     if len(folders) == 1 and len(in_folders) > 1:
         folder = first_few(folders)
-        raise unclear(f"the folder {folder} may belong to one student or to all. If to all, name that folder")
+        raise Doubt(f"the folder {folder} may belong to one student or to all. If to all, name that folder")
 
 
 def _check_no_assignment(students: Iterable[str], exercise: str) -> None:
     """Refuses students with the name of the exercise, or with one such as "hw1"."""
     unlikely = [student for student in students if student == exercise or ASSIGNMENT_NAME.fullmatch(student)]
     if unlikely:
-        raise unclear(f"{first_few(unlikely)} would be the name of a student")
+        raise Doubt(f"{first_few(unlikely)} would be the name of a student")
 
 
 def _names_content(name: str, exercise: str) -> bool:
