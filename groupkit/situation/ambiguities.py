@@ -6,7 +6,7 @@ A *reading* is a ``Table``: one ``Row`` for each peer, whose ``cells`` are the t
 docstring begins with an example of its sign. ``Situation`` shows the readings in a warning or an error.
 
 For the line ``S1: 1 _ 3``, a row has the ``name`` "S1", the ``text`` "1 _ 3" and the ``cells`` (1, None, 3).
-``line`` is the whole line, or "" for logs from a list or a dict. ``cells`` is () for an empty log, and None for "?"
+``line`` is the whole line, if the table ``is_stacked``. ``cells`` is () for an empty log, and None for "?"
 (any log). A table's ``heading`` is the line above the logs, and ``first`` is the index of their first entries.
 """
 
@@ -44,8 +44,16 @@ class Ambiguity(NamedTuple):
     certain: bool = False
 
 
-def readings(plain: Table, are_lines: bool) -> tuple[list[str], list[Table]]:
-    """Returns why the text is ambiguous, and all readings. The ``plain`` one comes first, unless it cannot be meant.
+class Readings(NamedTuple):
+    """The ways to read a text."""
+
+    reasons: list[str]  # why it is ambiguous
+    others: list[Table]  # all readings but the plain one
+    may_be_plain: bool  # False if the plain reading cannot be meant
+
+
+def readings(plain: Table, are_lines: bool) -> Readings:
+    """Returns the other readings of a text, whose ``plain`` one is given.
 
     ``are_lines``: the rows come from lines of text, and not from a dict, so they may be something else than peers."""
     signs: list[Callable[[Table], Ambiguity | None]] = []
@@ -67,7 +75,9 @@ def readings(plain: Table, are_lines: bool) -> tuple[list[str], list[Table]]:
         if found:
             reasons.append(found[0].why)
         tables = kept[:MOST_READINGS]
-    return reasons, tables
+
+    others = [table for table in tables if table is not plain]
+    return Readings(reasons, others, may_be_plain=len(others) < len(tables))
 
 
 def counts(cells: Sequence[Any] | None) -> bool:
@@ -107,7 +117,7 @@ def _several_logs(table: Table) -> Ambiguity | None:
     if others or row.name or not (logs := logs_on_one_line(row.text)):
         return None
     rows = [row_of(None, log, "") for log in logs]
-    return Ambiguity(f"{_quoted(row)} can be one log, or {len(logs)}", [table._replace(rows=rows)])
+    return Ambiguity(f"{_quoted(row)} can be one log, or {len(logs)}", [table._replace(rows=rows, is_stacked=False)])
 
 
 def logs_on_one_line(text: str) -> list[str]:
@@ -163,16 +173,17 @@ def _without_rows(table: Table, left_out: list[int]) -> Table:
     kept = [row for position, row in enumerate(table.rows) if position not in left_out]
     indexes = next((table.rows[position] for position in left_out if _may_be_indexes(table, position)), None)
     if indexes and (first := _numbers(indexes.cells)[0]) != 0:  # no log begins at index 0
-        return Table(kept, first, indexes.line)
+        heading = indexes.line if table.is_stacked else ""
+        return table._replace(rows=kept, first=first, heading=heading)
     return table._replace(rows=kept)
 
 
 def _may_be_no_peer(table: Table, position: int) -> bool:
     """Whether the row may be a title, the indexes, or one value for each peer, such as ``nextIndex: 4 3 3``."""
     rows = table.rows
-    name, cells, _, line = rows[position]
+    name, cells = rows[position].name, rows[position].cells
     if name is None:
-        return bool(line) and _may_be_indexes(table, position)
+        return table.is_stacked and _may_be_indexes(table, position)
     names, own = [row.name or "" for row in rows], tuple(_numbers(cells))
     shared_prefix = max(common(own, tuple(_numbers(row.cells))) for row in rows if row is not rows[position])
     if name.lower() == "leader":  # as in figure 7. Above or below the logs, "Leader: 2" may name the leader
@@ -228,7 +239,7 @@ def _in_series(name: str, names: Sequence[str]) -> bool:
 def _numbered_rows(table: Table) -> Ambiguity | None:
     """Lines without names that begin with 1, 2 and 3. Below a heading, any different numbers."""
     rows = table.rows
-    column = [row.cells[0] for row in rows if row.cells and row.line and row.name is None]
+    column = [row.cells[0] for row in rows if table.is_stacked and row.cells and row.name is None]
     if len(_numbers(column)) < max(2, len(rows)) or all(len(row.cells or ()) == 1 for row in rows):
         return None
     all_differ = len(set(column)) == len(rows)
@@ -270,7 +281,7 @@ def _read_again(table: Table, change: Callable[[str], str]) -> list[Table]:
     """Returns the reading in which the text of each log is changed; none if such a text cannot be read."""
     with suppress(ValueError):
         rows = [row_of(row.name, change(row.text), "") if row.text else row for row in table.rows]
-        return [table._replace(rows=rows)]
+        return [table._replace(rows=rows, is_stacked=False)]
     return []
 
 
@@ -336,6 +347,8 @@ def _has_long_term_that_falls(row: Row) -> bool:
 
 def _skipped_columns(table: Table) -> Ambiguity | None:
     """``1 1   3`` below ``1 2 3 4``: spaces in place of an entry."""
+    if not table.is_stacked:
+        return None
     lines = [(row.line, len(row.cells or ())) for row in table.rows if _only_numbers(row.cells)]
     # The line with the most numbers defines the columns. ``[-size:]`` skips a number in the name, such as that of S1.
     columns = max([_spans(table.heading), *[_spans(line)[-size:] for line, size in lines if size]], key=len)

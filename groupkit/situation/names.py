@@ -56,6 +56,7 @@ TABLE_FORM: Final = re.compile(
 QUOTED_CELL: Final = re.compile(r'"[^":]*"[,;\t]')  # CSV may quote each cell
 EMPTY_CELL: Final = re.compile(r" *[|\t;,]")
 WORDS_IN_BRACKETS: Final = re.compile(r" *\([^\d)][^)]*\)")  # "(leader)", but not the log "(1, 1)"
+LEADER_BESIDE_TEXT: Final = re.compile(r".\bleader\b|\bleader\b.", re.IGNORECASE)  # "S1 leader", but not "leader"
 TITLE: Final = re.compile(r"(figure|fig\.|question|exercise|example)\b.*", re.IGNORECASE)
 
 
@@ -100,4 +101,4 @@ def _suggests_argument(name: str, log: str) -> bool:
     brackets = WORDS_IN_BRACKETS.match(log)
     if brackets:
         words += brackets[0]
-    return bool(ARGUMENT_WORDS.search(words))
+    return bool(ARGUMENT_WORDS.search(words) or LEADER_BESIDE_TEXT.search(words))

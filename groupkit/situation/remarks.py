@@ -15,15 +15,9 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 REMARK: Final = re.compile(r"leads|is down|is gone|(term|committed) [0-9]{1,9}")
-# Words that suggest an argument of ``Situation``, as in "S1 (leader)" or "S2 crashed".
-ARGUMENT_WORDS: Final = re.compile(
-    r"""
-      term\b | \bcommit | \b(leads|down|crashed)\b
-    | .\bleader\b | \bleader\b.  # only beside other text, since a peer may have the name "leader"
-    | \*                         # slides mark the leader with a star
-    """,
-    re.IGNORECASE | re.VERBOSE,
-)
+# Words that suggest an argument of ``Situation``, in a comment or in a name. Slides mark the leader with a star.
+ARGUMENT_WORDS: Final = re.compile(r"term\b|\bcommit|\b(leads|down|crashed)\b|\*", re.IGNORECASE)
+LEADER_WORD: Final = re.compile(r"\bleader\b", re.IGNORECASE)  # It does so in a comment, but it can be a name.
 
 
 class Remarks(NamedTuple):
@@ -82,8 +76,7 @@ def _remarks_in(comment: str) -> list[str]:
 
 
 def _suggests_argument(comment: str) -> bool:
-    # The space lets the pattern find "leader" alone, which in a comment is not the name of a peer.
-    return bool(ARGUMENT_WORDS.search(f" {comment}"))
+    return bool(ARGUMENT_WORDS.search(comment) or LEADER_WORD.search(comment))
 
 
 def _peers_with(remark: str, remarks: Mapping[str, list[str]]) -> tuple[str, ...]:

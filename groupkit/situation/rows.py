@@ -26,7 +26,7 @@ class Row(NamedTuple):
     name: str | None
     cells: tuple[Any, ...] | None  # None in place of the tuple: the user wrote "?", which stands for any log
     text: str = ""  # of the log, if it was given as text
-    line: str = ""  # the whole line, if it stands in a text of several lines
+    line: str = ""  # name and log as they were typed, if they are from a text
 
 
 class Table(NamedTuple):
@@ -35,6 +35,7 @@ class Table(NamedTuple):
     rows: list[Row]
     first: int = 1  # the index of the first entry of each log
     heading: str = ""  # the line with the indexes
+    is_stacked: bool = False  # the rows are lines of a text, one below the other, so they may form columns
 
     def logs(self) -> dict[str, Log | None]:
         """Returns the log of each peer. Raises ``ValueError`` for a cell that is no term."""

@@ -61,6 +61,7 @@ class RawTable(NamedTuple):
     rows: list[RawRow]
     heading: str = ""  # the line with the indexes
     term: int | None = None  # from a comment such as "# term 4" above all rows
+    is_stacked: bool = False  # the rows are lines of a text, one below the other, so they may form columns
 
 
 class _Line(NamedTuple):
@@ -77,16 +78,10 @@ class _Line(NamedTuple):
 def split_text(text: str, first: int | None) -> RawTable:
     """Returns the parts of a text. ``first`` is the user's argument ``first=``, which helps to recognise a heading."""
     lines, term = _split_off_comments(text)
-    if len(lines) != 1:
-        return _table_of(lines, term, first)
+    is_stacked = len(lines) != 1
+    if not is_stacked:
+        lines = _split_single_line(lines[0])
 
-    # Rows that stand side by side have no columns. So numbers in the first row are not the indexes above the others,
-    # whatever ``first`` is, and ``ambiguities.py`` gets no lines whose alignment it would compare.
-    table = _table_of(_split_single_line(lines[0]), term, first=None)
-    return table._replace(rows=[row._replace(line="") for row in table.rows])
-
-
-def _table_of(lines: list[_Line], term: int | None, first: int | None) -> RawTable:
     is_markdown = len(lines) > 1 and bool(MARKDOWN_RULE.fullmatch(lines[1].content.strip()))
     if is_markdown:
         lines = [lines[0], *lines[2:]]
@@ -94,12 +89,14 @@ def _table_of(lines: list[_Line], term: int | None, first: int | None) -> RawTab
     rows = _rows_of(lines)
 
     heading = ""
-    if rows and _begins_with_heading(rows, is_markdown, first):
-        heading = _checked_heading(rows[0])
-        rows = rows[1:]
+    if rows:
+        has_indexes = is_stacked and _counts_from(first, rows)
+        if has_indexes or _begins_with_heading(rows, is_markdown):
+            heading = _checked_heading(rows[0])
+            rows = rows[1:]
 
     _check_rows(rows, has_blank_line=any(line.is_blank for line in lines))
-    return RawTable(rows, heading, term)
+    return RawTable(rows, heading, term, is_stacked)
 
 
 def numbers_in(text: str) -> list[int]:
@@ -149,7 +146,9 @@ def _split_single_line(line: _Line) -> list[_Line]:
     if len(parts) > 1:
         # An empty part is an empty log. The comment belongs to none of the peers.
         return [_Line(part.strip() or "-") for part in parts]
-    if _has_name(plain(line.content)):
+
+    name, _ = split_off_name(plain(line.content))
+    if name is not None:
         return [_Line(line.content.strip(), line.comment)]
 
     quoted = short_repr(line.content.strip())
@@ -186,19 +185,16 @@ def _rows_of(lines: list[_Line]) -> list[RawRow]:
         raise ValueError(f"the text has {len(filled):,} lines: give one for each peer, and at most {MOST_PEERS} peers")
 
     # Among logs with names, ",,," is an empty row of a spreadsheet. A name in the first line may be that of a heading.
-    if any(_has_name(line.content) for line in filled[1:]):
+    later_rows = map(_parse_row, filled[1:])
+    if any(row.name is not None for row in later_rows):
         filled = [line for line in filled if line.content.strip(" \t,;")]
-
-    rows = []
-    for line in filled:
-        name, log = split_off_name(line.content)
-        rows.append(RawRow(name, log, line.content, line.comment))
-    return rows
+    return [_parse_row(line) for line in filled]
 
 
-def _has_name(line: str) -> bool:
-    name, _ = split_off_name(line)
-    return name is not None
+def _parse_row(line: _Line) -> RawRow:
+    """Returns the row of a line. Raises ``ValueError`` if it begins with words that are not clearly a name."""
+    name, log = split_off_name(line.content)
+    return RawRow(name, log, line.content, line.comment)
 
 
 def _check_rows(rows: list[RawRow], has_blank_line: bool) -> None:
@@ -218,21 +214,27 @@ def _check_rows(rows: list[RawRow], has_blank_line: bool) -> None:
 # -- the heading
 
 
-def _begins_with_heading(rows: list[RawRow], is_markdown: bool, first: int | None) -> bool:
+def _begins_with_heading(rows: list[RawRow], is_markdown: bool) -> bool:
     """Whether the first row can only be a heading."""
     top, *others = rows
     if top.name:
         return bool(HEADING_NAME.fullmatch(top.name))
 
-    # With ``first=10``, the line "10 11 12" above logs with lower terms has the indexes.
-    indexes = numbers_in(top.log)
-    terms = numbers_in(" ".join(row.log for row in others))
-    counts_from_first = counts(indexes) and indexes[0] == first
-    if counts_from_first and terms and indexes[0] > max(terms):
-        return True
-
     others_have_names = bool(others) and all(row.name for row in others)
     return is_markdown or others_have_names
+
+
+def _counts_from(first: int | None, rows: list[RawRow]) -> bool:
+    """Whether the top row has bare indexes, as "10 11 12" has with ``first=10``, above logs with lower terms."""
+    top, *others = rows
+    if top.name:
+        return False
+
+    indexes = numbers_in(top.log)
+    terms = numbers_in(" ".join(row.log for row in others))
+    if not terms or not counts(indexes):
+        return False
+    return indexes[0] == first and indexes[0] > max(terms)
 
 
 def _checked_heading(row: RawRow) -> str:
