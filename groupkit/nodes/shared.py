@@ -37,6 +37,7 @@ class Shared(Requests):
     # These defaults stand in the class, since the pickled searches of earlier versions lack them.
     around: Surroundings | None = None  # A cluster sets it, and a search has none.
     long_queue = sys.maxsize  # A storm lowers it, to notice a flood of messages.
+    has_flooded = False  # A storm has ended the run because of such a flood.
     on_long_queue: Callable[[], None]  # Called when a node has sent, and at least ``long_queue`` events wait.
 
     def __init__(self, groups: Mapping[str, Names], latency: tuple[float, float]) -> None:

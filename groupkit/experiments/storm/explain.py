@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from groupkit.experiments.storm.play import Storm, play
-from groupkit.experiments.storm.shrink import NOT_REPEATED, smallest_run
+from groupkit.experiments.storm.shrink import Outcome, smallest_run
 from groupkit.internal.printing import silence
 
 if TYPE_CHECKING:
@@ -27,9 +27,9 @@ def explain_failure(failed: Storm, *, shrink: bool, director: Director | None = 
         return failed
 
     with silence(logs=True):
-        shrunk, note = smallest_run(failed, play, director)
-    repeats = note != NOT_REPEATED
-    return replace(with_shrunk(failed, shrunk), note=note, repeats=repeats)
+        shrunk, outcome = smallest_run(failed, play, director)
+    repeats = outcome is not Outcome.NOT_REPEATED
+    return replace(with_shrunk(failed, shrunk), note=outcome.value, repeats=repeats)
 
 
 def with_shrunk(storm: Storm, shrunk: Storm) -> Storm:

@@ -75,6 +75,10 @@ class Failure:
     undecided: bool = False  # There is no verdict: the history was too hard to check, or messages have flooded.
 
 
+# What has ended a run: a check of the end that has failed, an exception, or None if all checks have passed.
+_Ending = Failure | Exception | None
+
+
 class RaftRun:
     """A run of groupkit's Raft. The constructor builds ``cluster`` and starts ``apps``. Await ``play`` once.
 
@@ -97,28 +101,40 @@ class RaftRun:
         )
         self.cluster.recorder.keep_rows = sys.maxsize  # The checks of the end need the whole history.
         self._early_end = _EarlyEnd(self.cluster, until)
+        self._stage = Stage.MAIN  # How far the run has come.
         self.apps = Apps(self.cluster, plan.setup)
 
     async def play(self) -> Failure | None:
         """Plays the plan, and returns its failure. Every exception but ``WrongSetup`` counts as one."""
-        stage = Stage.MAIN
+        ending = await self._play_stages()
+        stopped = _failed_host(self.cluster)
+
+        if self._early_end.timed_out:
+            failure = None
+        elif stopped is None:
+            failure = self._as_failure(ending)
+        elif self.cluster.violations:
+            # Raft stays safe when a peer stops. So a violation is a finding of its own, and keeps its text.
+            failure = self._as_failure(ending)
+            if failure is not None:
+                failure = replace(failure, stopped_peer=str(stopped.id))
+        else:
+            failure = self._machine_failure(stopped, ending)
+            self.plan = _with_command_for_stopped_peer(self.plan, self.cluster)
+        return _conclude(self.cluster, failure)
+
+    async def _play_stages(self) -> _Ending:
+        """Plays until something ends the run, and returns that without judging it."""
         try:
             failure = await self._play_main_stage()
-            if failure is None and self._can_isolate():
-                stage = Stage.ISOLATION
-                failure = await self._play_isolation()
+            if failure is not None or not self._can_isolate():
+                return failure
+            self._stage = Stage.ISOLATION
+            return await self._play_isolation()
         except WrongSetup:
             raise
-        except (SafetyViolated, AppFailed, CheckFailed) as error:
-            failure = _failure_from(error, stage)
-        except Undecided as error:
-            failure = Failure(str(error), stage, undecided=True)
         except Exception as error:
-            # This includes ``_EndedEarly``. One of the next two steps then replaces the failure, or discards it.
-            failure = Failure(self._describe_unexpected(error), stage, cause=error)
-
-        failure = self._blame_machine(failure)
-        return _conclude(self.cluster, failure, self._early_end)
+            return error
 
     async def _play_main_stage(self) -> Failure | None:
         """Does the actions, lets the apps finish, and checks the end."""
@@ -151,6 +167,16 @@ class RaftRun:
             return Failure(text, Stage.ISOLATION)
         return None
 
+    def _as_failure(self, ending: _Ending) -> Failure | None:
+        match ending:
+            case SafetyViolated() | AppFailed() | CheckFailed():
+                return _failure_from(ending, self._stage)
+            case Undecided():
+                return Failure(str(ending), self._stage, undecided=True)
+            case Exception():
+                return Failure(self._describe_unexpected(ending), self._stage, cause=ending)
+        return ending
+
     def _describe_unexpected(self, error: Exception) -> str:
         """Returns the text for an exception that no check raises on purpose."""
         has_ended_simulation = self.cluster.view(wires=False)["ended"]
@@ -161,33 +187,31 @@ class RaftRun:
         notes = [note for note in getattr(error, "__notes__", ()) if WAY_OUT not in note]
         return "\n".join([f"an event raised {short_repr(error)}", *notes])
 
-    def _blame_machine(self, failure: Failure | None) -> Failure | None:
-        """Returns the error of a state machine, if there is one, in place of the ``failure`` that it has caused."""
-        host = _failed_host(self.cluster)
-        if host is None:
-            return failure
-
-        # Raft stays safe when a peer stops. So a violation is a finding of its own, and keeps its text.
-        if self.cluster.violations:
-            if failure is None:
-                return None
-            return replace(failure, stopped_peer=str(host.id))
-
-        # The printed cell raises the error by executing ``plan.last`` at the stopped peer. If apps are the only
-        # clients, that has to be one of their commands.
-        if self.plan.only_apps:
-            commands = submitted(self.cluster)
-            if commands:
-                self.plan = replace(self.plan, last=commands[0])
-
+    def _machine_failure(self, host: RaftHost, ending: _Ending) -> Failure:
+        """Returns the error of the state machine of ``host``. The ``ending`` of the run only follows from that."""
         # A try of shrinking ends at the error, so its cell must not go on to the query, app or check that failed.
         culprit = None
-        if failure is not None and not self._early_end.is_active:
-            culprit = failure.culprit
+        if not self._early_end.is_active:
+            consequence = self._as_failure(ending)
+            if consequence is not None:
+                culprit = consequence.culprit
 
         assert isinstance(host.failed, ApplyError)
         text = str(apply_failed(host, host.failed))
         return Failure(text, cause=host.failed.cause, culprit=culprit, stopped_peer=str(host.id))
+
+
+def _with_command_for_stopped_peer(plan: Plan, cluster: Cluster) -> Plan:
+    """Returns ``plan`` with a command ``last``, which the printed cell executes to raise the error of a machine.
+
+    If apps are the only clients, that has to be one of the commands that they have given to ``cluster``.
+    """
+    if not plan.only_apps:
+        return plan
+    commands = submitted(cluster)
+    if not commands:
+        return plan
+    return replace(plan, last=commands[0])
 
 
 class NodeRun:
@@ -227,7 +251,9 @@ class NodeRun:
         except _EndedEarly:
             failure = None
 
-        return _conclude(self.cluster, failure, self._early_end)
+        if self._early_end.timed_out:  # An app may have received ``_EndedEarly``, and failed with it.
+            failure = None
+        return _conclude(self.cluster, failure)
 
     async def _do_plan(self) -> None:
         """Does the actions of the plan, and then the repairs that end its faults."""
@@ -299,11 +325,11 @@ async def _do_actions(cluster: Cluster, actions: Iterable[StormAction]) -> dict[
     return queries
 
 
-def _conclude(cluster: Cluster, failure: Failure | None, early_end: _EarlyEnd) -> Failure | None:
+def _conclude(cluster: Cluster, failure: Failure | None) -> Failure | None:
     """Drops the errors that ``cluster`` would still raise, and returns ``failure`` if it counts."""
     run_of(cluster).pump.errors.forget()
     # A ``Storm`` without a text is true, so a failure needs one.
-    if failure is None or not failure.text or early_end.timed_out:
+    if failure is None or not failure.text:
         return None
     return failure
 

@@ -14,7 +14,7 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import AsyncGenerator, Hashable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from random import Random
 from typing import TYPE_CHECKING, Final
 
@@ -65,7 +65,7 @@ class Director:
     scale: float | None = None
     run_class: type[DirectedRun] | None = None  # a subclass with other tactics
     rest: float = 0.0  # seconds for which the last fault stays after the last request
-    runs_before: int = 0  # see ``prepare_next_run``
+    runs_before: int = 0  # see ``for_next_run``
     spent_before: float = 0.0  # the share of the budget that these runs have used
     spent: float = field(default=0.0, init=False)  # the same with the last run
     played: list[Round] = field(default_factory=list, init=False)
@@ -92,15 +92,14 @@ class Director:
             self.learned, self.spent = run.scale.seconds, run.spent()
             watcher.stop()
 
-    def prepare_next_run(self) -> bool:
-        """Moves on to other rounds if the last run has left enough of the budget. Returns whether it has.
+    def for_next_run(self) -> Director | None:
+        """Returns a director with other rounds, or None if the run of this one has left too little of the budget.
 
         A run ends early if the protocol no longer answers, or if its history gets too hard to check.
         """
         if self.spent + 2 * SHARE_PER_RUN >= 1:
-            return False
-        self.runs_before, self.spent_before = self.runs_before + 1, self.spent + SHARE_PER_RUN
-        return True
+            return None
+        return replace(self, runs_before=self.runs_before + 1, spent_before=self.spent + SHARE_PER_RUN)
 
     def stream(self, purpose: str) -> Random:
         """Returns new random numbers for one purpose in the present run."""

@@ -39,6 +39,12 @@ def deep_plan(
     return replace(usual, latency=latency, kinds=(), actions=(), options=options, deep=True, director=director)
 
 
+def director_of_extra_run(last: Director, length: float) -> Director | None:
+    """Returns a new director for the run after that of ``last``, or None if the seed has no extra run."""
+    director = replace(last)
+    return director if prepare_extra_run(director, length) else None
+
+
 def prepare_extra_run(director: Director, length: float) -> bool:
     """Sets ``director`` up for the extra run of its seed, if it has one. ``length`` is that of its first run.
 
