@@ -26,7 +26,6 @@ from groupkit.nodes.node import Nodes
 from groupkit.sim import links
 
 if TYPE_CHECKING:
-    from groupkit.check.checker import GrowingHistory
     from groupkit.cluster.protocols.nodes import NodeProtocol
     from groupkit.cluster.protocols.raft_cluster import RaftCluster
     from groupkit.sim.world import World
@@ -147,7 +146,7 @@ class WatchedInvariant:
 class _Continuable(Protocol):
     """An invariant, such as ``Linearizable``, that offers a faster check which continues from its last call."""
 
-    def _continued_in_run(self, history: Callable[[], GrowingHistory]) -> Callable[[Nodes], object] | None:
+    def _continued_in_run(self, history: Callable[[], Any]) -> Callable[[Nodes], object] | None:
         """Returns that check, which reads the history itself. None means that the invariant has to be called."""
 
 
