@@ -12,7 +12,7 @@ Start reading at ``checker.py``. Of the rest of groupkit, this package needs onl
 - ``search/``: the algorithm, which searches for an order of the operations
 - ``failing_prefix.py``: finds the shortest prefix of a history that fails, and a start value that explains it
 - ``witness.py``: continues a check while the history grows
-- ``result.py``, ``picture.py``: the result as text, HTML and a plot; ``plot_history``
+- ``result.py``, ``picture.py``, ``bar_label.py``: the result as text, HTML and a plot; ``plot_history``
 - ``doubts.py``: warnings about a verdict that says little
 - ``formats/``: ``read_history``, for the files of Jepsen and for tables
 - ``monitor.py``: the memory limit and progress reports

@@ -127,23 +127,11 @@ def plot(drawn: Drawing, ax: Axes | None) -> Axes:
         _, ax = pyplot.subplots(figsize=(10, 1.6 + 0.5 * len(drawn.rows)), layout="constrained")
     elif not hasattr(ax, "barh"):
         raise TypeError(f"ax takes matplotlib axes, such as plt.figure().subplots(), not {short_repr(ax)}")
-    least = (drawn.end - drawn.start) * 0.004  # so that calls without duration are visible
+
+    min_width = (drawn.end - drawn.start) * 0.004  # so that calls without duration are visible
     for bar in drawn.bars:
-        [patch] = ax.barh(
-            bar.row,
-            max(bar.end - bar.start, least),
-            left=bar.start,
-            height=0.7,
-            facecolor=(RED if bar.failed else GREY, 0.25),
-            edgecolor=RED if bar.failed else GREY,
-            linewidth=2.5 if bar.failed else 1,
-            linestyle="-" if bar.returned else "--",
-            hatch="//" if bar.failed else None,
-        )
-        if bar.effect is not None:
-            ax.plot(bar.effect, bar.row + 0.35, marker="^", color=ax.xaxis.label.get_color(), markersize=6)
-        text = _literal(f" ✗ {bar.label}" if bar.failed else f" {bar.label}")
-        ax.text(bar.start, bar.row, text, va="center", fontsize=8, clip_on=True).set_clip_path(patch)
+        _plot_bar(ax, bar, min_width)
+
     ax.set_yticks(range(len(drawn.rows)), [_literal(name) for name in drawn.rows])
     ax.set_ylim(max(len(drawn.rows), 1) - 0.4, -0.6)
     ax.set_xlim(drawn.start - (drawn.end - drawn.start) * 0.01, drawn.end)
@@ -155,6 +143,32 @@ def plot(drawn: Drawing, ax: Axes | None) -> Axes:
         title.append(f"{drawn.left_out:,} more calls are not drawn")
     ax.set_title(_literal("\n".join(title)), fontsize=10)
     return ax
+
+
+def _plot_bar(ax: Axes, bar: CallBar, min_width: float) -> None:
+    """Draws one bar, with the mark of its effect and its label."""
+    from groupkit.check.bar_label import BarLabel
+
+    colour = RED if bar.failed else GREY
+    [patch] = ax.barh(
+        bar.row,
+        max(bar.end - bar.start, min_width),
+        left=bar.start,
+        height=0.7,
+        facecolor=(colour, 0.25),
+        edgecolor=colour,
+        linewidth=2.5 if bar.failed else 1,
+        linestyle="-" if bar.returned else "--",
+        hatch="//" if bar.failed else None,
+        in_layout=False,  # The axes clip it, so the layout need not look at it.
+    )
+    if bar.effect is not None:
+        ax.plot(bar.effect, bar.row + 0.35, marker="^", color=ax.xaxis.label.get_color(), markersize=6)
+
+    text = f" ✗ {bar.label}" if bar.failed else f" {bar.label}"
+    label = BarLabel(bar.start, bar.row, _literal(text), verticalalignment="center", fontsize=8)
+    ax.add_artist(label)
+    label.set_clip_path(patch)
 
 
 def _literal(text: str) -> str:

@@ -1,5 +1,7 @@
 """``plot_history`` draws the operations of a history, and no verdict."""
 
+import io
+
 import matplotlib.pyplot as plt
 import pytest
 
@@ -23,3 +25,40 @@ def test_what_is_no_operation_is_named():
 def test_the_axis_of_a_history_with_dates_has_its_times():
     html = linearizable([Operation("a", 1769860800, 1769860805.25, ("read",))], RegisterModel)._repr_html_()
     assert ">1769860800</text>" in html and ">1769860805.25</text>" in html
+
+
+def drawn_labels(ax):
+    """Returns the labels of the bars that a saved picture has."""
+    picture = io.StringIO()
+    with plt.rc_context({"svg.fonttype": "none"}):
+        ax.figure.savefig(picture, format="svg")
+    return [label for label in ax.texts if f"{label.get_text()}</text>" in picture.getvalue()]
+
+
+@pytest.fixture
+def ax():
+    """Has three bars, about 3, 7 and 600 points wide."""
+    ax = plot_history([Operation(f"c{end}", 0, end, ("write", end)) for end in (1, 11, 1000)])
+    yield ax
+    plt.close(ax.figure)
+
+
+def test_each_bar_has_a_container_and_a_label(ax):
+    assert [list(container) for container in ax.containers] == [[bar] for bar in ax.patches]
+    assert [list(container.datavalues) for container in ax.containers[1:]] == [[11], [1000]]
+    assert [label.get_in_layout() for label in ax.texts] == [False, True, True]
+
+
+def test_a_label_is_drawn_only_if_its_bar_has_room_for_a_letter(ax):
+    assert drawn_labels(ax) == ax.texts[1:]
+
+
+@pytest.mark.parametrize("limits", [(0, 20), (20, 0)])
+def test_a_hidden_label_appears_after_a_zoom(ax, limits):
+    ax.set_xlim(limits)
+    assert drawn_labels(ax) == list(ax.texts)
+
+
+def test_a_hidden_label_appears_without_clipping(ax):
+    ax.texts[0].set_clip_on(False)
+    assert drawn_labels(ax) == list(ax.texts)
