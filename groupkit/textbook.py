@@ -6,9 +6,8 @@
     PeerId('a')
 
 The paper is "In Search of an Understandable Consensus Algorithm (Extended Version)" by Diego Ongaro and John
-Ousterhout. One thing is missing: a new leader appends no empty entry of its own term (8). So entries of earlier terms
-wait for the next command, with which they are committed (5.4.2). groupkit's own Raft, in ``groupkit/raft/protocol.py``,
-has this entry, and also snapshots, pre-vote, leases and reads.
+Ousterhout. One thing is missing: a new leader appends no empty entry (8), so older entries are committed only with the
+next command (5.4.2). groupkit's own Raft (``raft/protocol.py``) has it, and also snapshots, pre-vote, leases and reads.
 """
 
 from __future__ import annotations
@@ -22,7 +21,8 @@ __all__ = ["Raft"]
 
 class Raft(Node):
     """One server. An entry of ``log`` is ``(term, command)``; the first entry has index 1. After a change of the
-    leader, a request may never get an answer. So give it a timeout: ``request("x", timeout=1)``."""
+    leader, a request may never get an answer. So give it a timeout: ``request("x", timeout=1)``. In long runs, use
+    tuples or frozen dataclasses as commands: each dict or list in the log is compared again after every handler."""
 
     durable = ("term", "vote", "log")  # on the disk before any message leaves (Figure 2)
     shows = ("vote",)
