@@ -28,7 +28,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from groupkit.raft.machine import ApplyError
-from groupkit.raft.machine_prints import MachineFingerprint, difference, fingerprint_of, outline, with_data
+from groupkit.raft.machine_prints import MachineFingerprint, difference, fingerprint_of, keep_snapshot, outline
 from groupkit.raft.violations import Violations, Watched
 from groupkit.sim.releases import Release
 
@@ -60,6 +60,7 @@ class MachineComparison:
 
         self._violations = violations
         self._release = release
+        self._splits_batches = release >= (0, 12)
         self._hosts: dict[str, Watched] = {}  # By peer.
         self._caches = _Caches(release)
         self._found_difference = False
@@ -93,8 +94,8 @@ class MachineComparison:
                 self._report_difference(host, first_peer, expected)
                 return
         else:
-            # The data is a snapshot. It serves to describe a difference, when this machine has long moved on.
-            fingerprint = with_data(fingerprint_of(host.replica), host.replica)
+            fingerprint = fingerprint_of(host.replica)
+            keep_snapshot(fingerprint, host.replica)  # It describes a difference when this machine has long moved on.
             self._add_checkpoint(index, host.id, fingerprint)
 
         self._adapt_intervals(index, fingerprint.size)
@@ -113,11 +114,12 @@ class MachineComparison:
         while size > CHARS_PER_INDEX * self._affordable_interval:
             self._affordable_interval *= 2
 
-        self.checkpoint_interval = self._affordable_interval
+        interval = self._affordable_interval
         if index >= LONG_LOG:
-            self.checkpoint_interval *= LONG_LOG_FACTOR
-        if self._release >= (0, 12):  # Earlier releases split no batch.
-            self.batch_interval = BATCH_FACTOR * self.checkpoint_interval
+            interval *= LONG_LOG_FACTOR
+        self.checkpoint_interval = interval
+        if self._splits_batches:
+            self.batch_interval = BATCH_FACTOR * interval
 
     # -- between checkpoints -------------------------------------------------------------------------------------------
 
@@ -158,7 +160,8 @@ class MachineComparison:
                 expected = fingerprint_of(first.replica)
                 for host in others:
                     if fingerprint_of(host.replica, like=expected) is not expected:
-                        self._report_difference(host, first.id, with_data(expected, first.replica))
+                        keep_snapshot(expected, first.replica)
+                        self._report_difference(host, first.id, expected)
                         return
 
     def _comparable_hosts(self) -> list[list[Watched]]:

@@ -1,0 +1,128 @@
+"""The shortcut for machines with simple attributes has the verdict, the cost and the words of the full comparison."""
+
+import math
+from functools import cached_property
+from itertools import product
+from random import Random
+
+import pytest
+
+from groupkit import Index, StateMachine
+from groupkit.raft import machine_prints
+from groupkit.raft.machine import ApplyError, Replica
+from groupkit.raft.machine_prints import difference, fingerprint_of, keep_snapshot
+
+
+class EqualToAll(int):
+    __hash__ = int.__hash__
+
+    def __eq__(self, other):
+        return True
+
+
+# Two values count as equal exactly if they stand in one row.
+ROWS = [
+    [0], [0.0], [-0.0], [False], [1, Index(1)], [1.0], [True], [2, EqualToAll(2)], [math.nan, float("nan")], [None],
+    ["None"], ["1"], [b"1"], ["x" * 300], [(1,), [1]], [(True,)], [10**5000],
+]  # fmt: skip
+VALUES = [value for row in ROWS for value in row]
+
+
+class Plain(StateMachine):
+    def apply(self, command, ctx):
+        pass
+
+
+class Slotted(Plain):
+    __slots__ = ("x",)
+
+
+class Cached(Plain):
+    @cached_property
+    def y(self):
+        return 0
+
+
+class Container(Plain, dict):
+    def __setattr__(self, name, value):
+        self[name] = value
+
+
+class Custom(Plain):
+    x = 0
+
+    def snapshot(self):
+        return {"only": self.x}
+
+    def restore(self, data):
+        self.x = data["only"]
+
+
+KINDS = [Plain, Slotted, Cached, Container, Custom]
+
+
+def replica_of(kind, state):
+    replica = Replica(kind())
+    for name, value in state.items():
+        setattr(replica.machine, name, value)
+    return replica
+
+
+def compared(first, second):
+    """Returns the cost and the difference (None for equal machines). The first machine moves on meanwhile."""
+    expected = fingerprint_of(first)
+    keep_snapshot(expected, first)
+    first.machine.x = "later"
+    if fingerprint_of(second, like=expected) is expected:
+        return expected.size, None
+    return expected.size, difference(second, expected)
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_machines_are_equal_exactly_if_their_values_stand_in_one_row(kind):
+    for row, other_row in product(ROWS, repeat=2):
+        for value, other in product(row, other_row):
+            _, found = compared(replica_of(kind, {"x": value}), replica_of(kind, {"x": other}))
+            assert (found is None) == (row is other_row)
+
+
+def generated_outcome(seed):
+    random = Random(seed)
+    values = random.choice([VALUES, [0, 1, "1", None], [1, 1.0, True]])
+    state = {name: random.choice(values) for name in random.sample("xyz", random.randint(0, 3))}
+    other = dict(reversed(state.items()))
+    if random.random() < 0.7:
+        other[random.choice("xyz")] = random.choice(values)
+
+    kind = random.choice([Plain, Plain, *KINDS])
+    other_kind = random.choice([kind, kind, random.choice(KINDS)])
+    return compared(replica_of(kind, state), replica_of(other_kind, other))
+
+
+def test_generated_machines_have_the_same_outcome_without_the_shortcut(monkeypatch):
+    outcomes = [generated_outcome(seed) for seed in range(500)]
+    assert 100 < sum(found is None for _, found in outcomes) < 400
+
+    monkeypatch.setattr(machine_prints, "_simple_state", lambda machine: None)
+    assert outcomes == [generated_outcome(seed) for seed in range(500)]
+
+
+def test_equal_simple_machines_need_one_hash_and_no_pickle(monkeypatch):
+    first, second = (replica_of(Plain, {"x": 1, "y": "a", "z": None}) for _ in range(2))
+    expected = fingerprint_of(first)
+    monkeypatch.delattr(machine_prints, "fingerprint")
+    monkeypatch.delattr(Replica, "snapshot")
+
+    keep_snapshot(expected, first)
+    assert fingerprint_of(second, like=expected) is expected
+
+
+def test_keys_in_the_dict_of_attributes_are_compared_as_strictly_as_values():
+    first, second = replica_of(Plain, {}), replica_of(Plain, {})
+    vars(first.machine)[1] = vars(second.machine)[True] = 0
+    assert not machine_prints.machines_equal(first, second)
+
+
+def test_an_attribute_that_hides_the_method_snapshot_is_an_error():
+    with pytest.raises(ApplyError):
+        fingerprint_of(replica_of(Plain, {"snapshot": None}))
