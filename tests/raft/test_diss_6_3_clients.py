@@ -23,13 +23,16 @@ class Client(ClientSubmission):
     def __init__(self, number: int, *commands: Any) -> None:
         self.fate: list[str] = []
         self.given: list[tuple[int, int]] = []
-        super().__init__(number, commands, lambda _, event, why: self.remember(event))
+        super().__init__(number, commands)
 
-    def remember(self, event: str) -> None:
-        if event == "indexed":
-            self.given.append((self.term, self.index))
-        else:
-            self.fate.append(event)
+    def on_indexed(self) -> None:
+        self.given.append((self.term, self.index))
+
+    def on_committed(self) -> None:
+        self.fate.append("committed")
+
+    def on_failed(self, outcome: str, why: Any) -> None:
+        self.fate.append(outcome)
 
 
 class Asked(ReadRequest):
