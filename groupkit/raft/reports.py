@@ -129,7 +129,8 @@ def log_changes(host: RaftHost, changes: Changes) -> None:
             last_term, _, _ = entries[-1]  # Not from ``node.log``, where a later change may have replaced it.
         else:
             last_term = node.log.term_at(last)
-        last_term = int(last_term)  # Under bonded quorum it is a ``Stamp``, which also names the leader.
+        if type(last_term) is not int:  # Under bonded quorum it is a ``Stamp``, which also names the leader.
+            last_term = int(last_term)
 
         if host.safety is not None:
             host.safety.logged(host, first, entries, cut)
