@@ -13,6 +13,7 @@ Start with ``state.py``.
 - ``writes.py``, ``losses.py``: the entries of each write; the acknowledged writes that are lost, and why.
 - ``divergence.py``, ``branches.py``: the peers that hold another history than the group; its line over time.
 - ``derived_rows.py``: puts discards, losses and divergences among the rows, for all other readers.
+- ``growth.py``: a quick check that a run has none of these.
 - ``statuses.py``: the status of each peer over time, with what it had committed before a restart.
 - ``committed_log.py``: the committed entries, and which commands of a lost call are among them.
 - ``steps.py``: a step line, the form of an index over time.

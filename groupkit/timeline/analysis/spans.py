@@ -13,6 +13,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from groupkit.internal.garbage import collector_paused
 from groupkit.timeline.analysis.committed_log import committed_parts
 from groupkit.timeline.analysis.periods import Band
 from groupkit.timeline.schema import CALL_KINDS, COMMAND_FAILURES, KIND, REPLIES, rows_of_kind
@@ -212,6 +213,7 @@ def with_losses(rows: Sequence[Row], losses: Sequence[tuple[Row | None, Loss]]) 
     return progress
 
 
+@collector_paused()
 def submissions(rows: Sequence[Row]) -> list[CommandProgress]:
     """Returns the progress of every submission, in order. ``submitted`` is None if the recorder dropped that row."""
     by_number: dict[int, CommandProgress] = {}
@@ -241,6 +243,9 @@ def submissions(rows: Sequence[Row]) -> list[CommandProgress]:
                 progress.take(indexed, "indexed", place)
         else:
             (by_number.get(number) or begin(number, peer, None, ())).take(time, event, info)
+
+    if all(one.count == 1 for one in found):  # Only a batch can be committed in part.
+        return found
     for number, count in committed_parts(rows).items():  # of each lost call: how many commands are committed even so
         if count:  # "lost" would promise that none of its commands is applied
             by_number[number].outcome, by_number[number].why = "unknown", ("partly_committed", count)
