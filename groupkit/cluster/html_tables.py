@@ -10,6 +10,7 @@ from html import escape
 from typing import TYPE_CHECKING, Final
 
 from groupkit.cluster.views import peer_view
+from groupkit.plain import cut
 from groupkit.timeline.pictures.colours import ALARM, term_colour
 from groupkit.timeline.sentences import counted
 
@@ -18,7 +19,8 @@ if TYPE_CHECKING:
     from groupkit.raft.config import Rules
     from groupkit.raft.host import RaftHost
 
-RAFT_COLUMNS: Final = ("peer", "role", "term", "follows", "committed", "log", "bonds", "online")
+RAFT_COLUMNS: Final = ("peer", "role", "term", "follows", "committed", "log", "bonds", "online", "state")
+MAX_STATE_LENGTH: Final = 40  # characters
 UNNOTICED_CUT: Final = "cut, not yet noticed"
 ROLE_SIGNS: Final = {"leader": "♛", "candidate": "?", "observer": "□", "down": "×", "follower": "·"}
 
@@ -63,6 +65,7 @@ def raft_row(host: RaftHost, *, bold: bool = False) -> str:
             str(last_index),
             _bonds_cell(host),
             "yes" if state["online"] else "no",
+            escape(_state_text(state["machine"])),
         ]
     )
 
@@ -81,6 +84,12 @@ def bond_state(host: RaftHost, other: str) -> str:
     if not process.alive or process.frozen:
         return f"{'frozen' if process.alive else 'down'}, not yet noticed"
     return "up"
+
+
+def _state_text(attributes: Iterable[tuple[str, str]]) -> str:
+    """Returns the ``machine_texts`` of a peer in one short line."""
+    text = ", ".join(f"{name}: {value}" if name else value for name, value in attributes)
+    return cut(text, MAX_STATE_LENGTH) or "–"
 
 
 def _bonds_cell(host: RaftHost) -> str:

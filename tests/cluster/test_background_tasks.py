@@ -1,0 +1,106 @@
+"""In a real kernel, a task that has used groupkit and fails says so: once, and below its own cell."""
+
+import pytest
+
+from tests.front_end import KEEPS_CELLS, front_end
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(not KEEPS_CELLS, reason="this kernel prints below the last cell")]
+
+REPORT = "a task in the background has failed"
+SETUP = """
+import asyncio, gc, ipywidgets, groupkit
+from groupkit.cluster.background_tasks import GRACE
+cluster = groupkit.Cluster(3, seed=7, pace=20)
+group = cluster["b"].group
+await cluster.when().converged()
+go = asyncio.Event()
+
+async def fail(error, wait=None):
+    await (cluster.when().leader_elected() if wait is None else wait)
+    await go.wait()
+    raise error
+
+async def in_group(*errors):
+    async with asyncio.TaskGroup() as tasks:
+        for error in errors:
+            tasks.create_task(fail(error))
+"""
+PAST_GRACE = "await asyncio.sleep(2 * GRACE)"
+LET_FAIL = f"go.set(); await asyncio.wait([task]); {PAST_GRACE}"
+AWAIT = """
+try:
+    await task
+except BaseException as error:
+    print(type(error).__name__)
+"""
+
+
+@pytest.fixture(scope="module")
+def kernel(tmp_path_factory):
+    with front_end(tmp_path_factory.mktemp("kernel")) as front:
+        yield front
+
+
+@pytest.fixture
+def front(kernel):
+    kernel.run(SETUP, cellId="setup")
+    return kernel
+
+
+def test_a_watcher_that_dies_between_cells_says_so_and_still_raises(front):
+    watcher = front.start("""
+label = ipywidgets.Label()
+async def follow():
+    async for status in group.when():
+        label.value = status.leader
+task = asyncio.create_task(follow())
+""")
+    kill = front.finish(front.start("cluster.kill(cluster.leader())"))
+    front.wait_text(watcher, "TraitError")
+    assert front.run(AWAIT) == "TraitError"
+    assert front.text(watcher).count(REPORT) == 1 and "label.value = status.leader" in front.text(watcher)
+    assert not front.text(kill) and not front.answers(watcher, "error")
+
+
+@pytest.mark.parametrize(
+    "awaitable",
+    [
+        "fail(KeyError())",
+        "fail(KeyError(), cluster.clock.sleep(5))",  # the cell makes the future, and the task only awaits it
+        "asyncio.gather(fail(KeyError()), fail(KeyError()))",
+        "asyncio.wait_for(fail(KeyError()), 60)",
+        "in_group(TimeoutError(), KeyError())",
+    ],
+)
+def test_a_failure_during_another_cell_is_shown_once(front, awaitable):
+    cell = front.finish(front.start(f"task = asyncio.ensure_future({awaitable})"))
+    assert front.run(LET_FAIL) + front.run(f"del task; gc.collect(); {PAST_GRACE}") == ""
+    assert front.text(cell).count(REPORT) == 1 and "KeyError" in front.text(cell)
+    assert "never retrieved" not in front.text(cell)
+
+
+@pytest.mark.parametrize(
+    "coroutine",
+    [
+        "fail(groupkit.Offline('down'))",
+        "fail(TimeoutError())",
+        "fail(asyncio.CancelledError())",
+        "fail(groupkit.GroupTerminated('closed'))",
+        "in_group(TimeoutError(), groupkit.Offline('down'))",
+        "fail(KeyError(), asyncio.sleep(0))",  # it has nothing to do with groupkit
+    ],
+)
+def test_these_failures_are_not_shown(front, coroutine):
+    cell = front.finish(front.start(f"task = asyncio.create_task({coroutine})"))
+    assert front.run(LET_FAIL) == "" and front.run(AWAIT)
+    assert front.text(cell) == ""
+
+
+def test_a_cell_may_handle_the_failure_late(front):
+    cell = front.finish(front.start(f"task = asyncio.create_task(fail(KeyError())); {LET_FAIL}{AWAIT}"))
+    assert front.run(PAST_GRACE) == "" and front.text(cell) == "KeyError"
+
+
+def test_a_task_that_no_variable_holds_is_shown_too(front):
+    text = front.run(f"go.set(); await asyncio.wait([asyncio.create_task(fail(KeyError()))]); {PAST_GRACE}")
+    assert text.count("Traceback") == 1 and REPORT in text
