@@ -26,7 +26,27 @@ class _Frame(pd.DataFrame, metaclass=_AcceptsPlainFrames):
         return pd.DataFrame, (), plain.__getstate__()
 
 
-class WideFrame(_Frame):
+class _FrameOverTime(_Frame):
+    """A frame whose index is the time in seconds."""
+
+    def resample(self, *args: Any, **options: Any) -> Any:
+        """Works as ``pandas.DataFrame.resample``. If the index is still in seconds, the error names ``every=``.
+
+        pandas asks for timedeltas instead. But an outage has no rows, so a plot of the resampled rows would lack it.
+        A single column is a plain ``Series``, and has pandas' own error.
+        """
+        try:
+            return super().resample(*args, **options)
+        except (TypeError, ValueError) as error:
+            if self.index.dtype != "float64" or "on" in options:
+                raise
+            raise type(error)(
+                "resample does not work on this index of seconds. For rows at equal distances, write "
+                'timeline.committed(every="1s"); log(), status() and leadership() take every=, too'
+            ) from None
+
+
+class WideFrame(_FrameOverTime):
     """A frame whose ``melt`` and ``stack`` give peers the categorical dtype that they have in all other frames.
 
     ``merge_asof`` needs equal dtypes. Categorical column labels are not enough: ``reset_index`` turns them into text.
@@ -55,7 +75,7 @@ class WideFrame(_Frame):
         return labels.astype(peers) if set(labels.unique()) <= set(self._peers) else labels
 
 
-class StatusFrame(_Frame):
+class StatusFrame(_FrameOverTime):
     """A frame with categorical peers among the labels of its columns."""
 
     @property

@@ -29,6 +29,8 @@ from groupkit.timeline.analysis.reads import READ_OUTCOMES, reads
 from groupkit.timeline.analysis.state import committed_steps, log_steps
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.analysis.timers import TimerSetting, timer_settings
+from groupkit.timeline.figure.bars import LEADS
+from groupkit.timeline.figure.run_bars import bars_between
 from groupkit.timeline.frame_classes import NotRecorded, ValuesFrame
 from groupkit.timeline.protocols import NO_ELECTIONS, RAFT_MESSAGES, carried, kind_of, recorded
 from groupkit.timeline.schema import KIND, PEER, TIME, event_rows, is_builtin_raft, rows_of_kind
@@ -118,6 +120,31 @@ def leadership(run: Recording) -> pd.DataFrame:
         }
     )
     return _drop_unless_terms(run, frame, "term")
+
+
+def sampled_leadership(run: Recording, every: Every) -> pd.DataFrame:
+    times, index = wide_frame.sample_times(run.start, run.end, every)
+    with_majority = sorted(bars_between(run, run.start, run.end, LEADS), key=attrgetter("start"))
+
+    # Each time gets the number of its leadership. Of two at once, the later one stays.
+    nobody = -1  # No row has this number, so ``reindex`` gives NaN.
+    numbers = np.full(len(times), nobody)
+    for number, bar in enumerate(with_majority):
+        numbers[_during(times, bar.start, bar.end, is_open=bar.lasts)] = number
+    # A leader may have links to a majority and still not work, as when most messages get lost.
+    for outage in outages_of(run):
+        numbers[_during(times, outage.start, outage.end, is_open=outage.open)] = nobody
+
+    leader, term = columns(with_majority, "leader", "term")
+    frame = pd.DataFrame({"leader": category(leader, run.peers), **_place_column(run, leader), "term": floats(term)})
+    frame = frame.reindex(numbers).set_axis(pd.Index(index, name="time"))
+    return _drop_unless_terms(run, frame, "term")
+
+
+def _during(times: wide_frame.Times, start: float, end: float, *, is_open: bool) -> slice:
+    """Returns the positions of the rising ``times`` that lie in a period."""
+    first, last = np.searchsorted(times, [start, end])
+    return slice(first, None if is_open else last)
 
 
 def outages(run: Recording, clients: bool) -> pd.DataFrame:
