@@ -101,10 +101,10 @@ class Ledger:
         ends = [look.time for look in changes[1:]] + [float("inf")]
         return [(look.time, end) for look, end in zip(changes, ends) if not look.serving]
 
-    def waits(self):
+    def waits(self, clients=None):
         """Returns (start, end) of each time from a client's call to its next success. An end may be inf."""
         waits = []
-        for client, start in self.clients:
+        for client, start in clients or self.clients:
             for time in sorted(call.ret for call in self.answers if call.client == client):
                 waits.append((start, time))
                 start = time + PAUSE

@@ -3,14 +3,15 @@
 import math
 import re
 from random import Random
+from statistics import median
 
 import pytest
 
 from groupkit import Cluster, Counter, Node, run, textbook
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.findings import tally
-from groupkit.timeline.figure.headline import SAFE, headline_of
+from groupkit.timeline.figure.findings import Window, findings_of, tally
+from groupkit.timeline.figure.headline import SAFE, headline_of, service
 from groupkit.timeline.figure.headline.service import NUMBERS
 from tests.helpers import others, virtual
 from tests.timeline.conftest import Story
@@ -27,6 +28,7 @@ RUNS = pytest.mark.parametrize(
     ],
 )
 TIME = r"([\d.]+ m?s)"
+HELD, PARTIAL = "(?:stuck or failing|stuck|failing)", "( in this recording)?"
 COUNTS = {word: number for number, word in NUMBERS.items()}
 
 
@@ -71,6 +73,11 @@ class Reader:
                 self.waited,
             ),
             (rf"(?:A|a) client has been (?:stuck|failing) for (at least )?{TIME} so far", self.waits_still),
+            (rf"(?:, (?=\d))?(\d) of (\d) clients (?:were {HELD} )?for up to {TIME}{PARTIAL}", self.several_waited),
+            (rf"(\d) of (\d) clients have been {HELD} for up to {TIME} so far{PARTIAL}", self.several_wait_still),
+            (rf"(\d) of (\d) clients are still {HELD}", self.are_waiting),
+            (r"In the longest wait, the client's peer (\w) ([^.]*)", self.peer_was),
+            (rf"calls waited up to {TIME}(?: (?:during|with) (.*))?", self.slowest_call),
             (r"([\d,]+) calls? failed", lambda count: int(count) == self.failed),
             (r"It coincided with ([^.]*)", self.overlapped),
             (r"a client is still (?:stuck|failing)", lambda: any(last == math.inf for _, last in self.waits)),
@@ -101,6 +108,33 @@ class Reader:
 
     def waits_still(self, at_least, text):
         return any(last == math.inf and self.has_lasted(first, at_least, text) for first, last in self.waits)
+
+    def several_waited(self, count, clients, text, partial):
+        """Each client with a long wait beyond the outages counts, and none that has only had short ones."""
+        surely, perhaps = 0, 0
+        for client in self.ledger.clients:
+            waits = [wait for wait in self.reaching(self.ledger.waits([client])) if wait[1] < math.inf]
+            inside = [(max(first, self.start, self.first_served), min(last, self.end)) for first, last in waits]
+            surely += any(last - first - self.out_seconds(first, last) > 3 * self.election for first, last in inside)
+            perhaps += any(last - first > 0.05 for first, last in waits)
+        is_counted = surely <= int(count) <= perhaps and int(clients) == len(self.ledger.clients)
+        return is_counted and self.waited(partial, text)
+
+    def several_wait_still(self, count, clients, text, partial):
+        return self.are_waiting(count, clients) and self.waits_still(partial, text)
+
+    def are_waiting(self, count, clients):
+        waiting = sum(last == math.inf and self.ledger.end - first > 0.05 for first, last in self.waits)
+        return int(count) <= waiting and int(clients) == len(self.ledger.clients)
+
+    def slowest_call(self, text, faults):
+        looks = self.ledger.between(self.start, self.end)
+        first_fault = next(look.time for look in looks if look.down or look.frozen or look.cut or look.settings)
+        calls = [(call.call, call.ret) for call in self.ledger.answers]
+        calls += [(first, self.ledger.end) for first, last in self.waits if last == math.inf]
+        since = max(first_fault, self.start)
+        longest = max(last - max(first, self.known_from) for first, last in calls if since <= last <= self.end)
+        return rounds_to(text, longest) and (not faults or self.had(faults, looks))
 
     def has_lasted(self, start, at_least, text):
         if at_least:
@@ -201,7 +235,7 @@ class Reader:
             return sum(kinds.values()) <= int(faults.split()[0]) <= sum(kinds.values()) + 2
         return all(bool(re.search(words, faults)) == is_there for words, is_there in kinds.items())
 
-    def read_slowdown(self, headline):
+    def read_slowdown(self, headline, found):
         ledger, looks = self.ledger, self.ledger.between(headline.moment, self.end)
         pattern, values = r"Calls slowed from (.*) to (\S+ m?s)(?: (?:during|with) (.*))?", []
         if headline.rates:
@@ -219,9 +253,10 @@ class Reader:
         for text in headline.texts[:-1]:
             *numbers, faults = re.fullmatch(pattern, text).groups()
             assert all(map(rounds_to, numbers, values)), text
-            for number in [] if values else numbers:  # a median of many is the time of a call, or between two
+            for number, (start, end, _) in [] if values else zip(numbers, (found.usual, found.slow)):
                 seconds = float(number.split()[0]) / (1000 if "ms" in number else 1)
-                assert any(abs(call.ret - call.call - seconds) < 0.2 * seconds for call in ledger.answers), text
+                calls = [call.ret - call.call for call in ledger.answers if start < call.ret <= end]
+                assert abs(median(calls) - seconds) < 0.2 * seconds, text
             assert not (faults and values) or self.had(faults, looks), text
             for setting in re.findall(r"\d+ (?:% packet loss|ms latency)(?: at (?:the leader|\w))?", faults or ""):
                 assert any(setting.replace("the leader", "".join(look.leaders)) in look.settings for look in looks), (
@@ -257,11 +292,21 @@ class Reader:
 
 def check(ledger, kind, timeline, start, end):
     headline, reader = headline_of(timeline, start, end), Reader(ledger, timeline, start, end, kind != "slow")
-    if headline.kind == "slowdown":
-        reader.read_slowdown(headline)
+    cause = headline.cause
+    if slowdown := findings_of(Window.of(timeline, start, end)).slowdown:  # it is named, wherever it stands
+        alone = service.slowdown(slowdown)
+        reader.read_slowdown(alone, slowdown)
+        faults = re.split(" during | with ", alone.texts[0])[1]
+        if headline.kind != "slowdown":
+            sentence = f"{alone.texts[0]}."
+        else:
+            reader.read_slowdown(headline, slowdown)
+            sentence = f"The slowdown coincided with {faults}." if reader.outages else ""
+        assert sentence in cause
+        cause = cause.replace(sentence, "")
     for text in [] if headline.kind == "slowdown" else headline.texts:
         reader.read(text)
-    reader.read(headline.cause)
+    reader.read(cause)
     reader.read_ending(headline.ending)
     assert headline.protocol == f"Raft, {len(ledger.names)} peers"
     out = reader.out_seconds(start, end)
@@ -404,7 +449,7 @@ async def test_a_client_at_a_leader_without_a_majority_has_its_whole_wait():
         cluster.heal()
         await cluster.clock.advance(2)
     assert re.fullmatch(
-        r"A network split stopped the cluster for \S+ s, a client for (14\.[7-9]|15\S*) s",
+        r"A network split stopped the cluster for \S+ s, 2 of 2 clients for up to (14\.[7-9]|15\S*) s",
         headline_of(cluster.timeline).texts[0],
     )
     whys = [why.split(" while ")[0] for why in cluster.timeline.outages(clients=True).why]

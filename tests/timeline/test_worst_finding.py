@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Node, NodeFailed, textbook
-from groupkit.timeline.figure.findings import service, tally
+from groupkit.timeline.figure.findings import Window, findings_of, service, tally
 from groupkit.timeline.figure.headline import SAFE, headline_of
 from tests.helpers import others, virtual
 from tests.timeline.eventful_runs import QUICK, cluster_of, disturb
@@ -366,3 +366,112 @@ async def test_an_outage_beside_a_longer_wait_is_named_exactly_once(has_same_cau
     assert headline.kind == "stuck"
     assert ("stopped the cluster" in headline.texts[0]) == has_same_cause
     assert ("stopped the cluster" in headline.cause) != has_same_cause
+
+
+@seeds(8)
+@virtual
+async def test_the_clients_behind_a_split_are_counted(seed):
+    random = Random(seed)
+    async with quick(5, seed) as cluster:
+        leader = await cluster.when().leader_elected()
+        followers = others(cluster, leader)
+        minority = followers[:2] if seed % 2 else [leader, followers[0]]
+        homes = [*minority, *random.choices([leader, *followers], k=random.randint(1, 4))]
+        for home in homes:
+            cluster.client(rate=5, peer=home)
+        await cluster.clock.advance(1)
+        cluster.partition(minority)
+        await cluster.clock.advance(4)
+        clients = f"{sum(home in minority for home in homes)} of {len(homes)} clients"
+        assert f"{clients} have been" in headline_of(cluster.timeline, is_live=True).texts[0]
+        cluster.heal()
+        await cluster.clock.advance(3)
+        longest = cluster.timeline.outages(clients=True).duration.max()
+        assert re.search(f"{clients} .*for up to {round(longest, 1):g} s$", headline_of(cluster.timeline).texts[0])
+
+
+@seeds(6)
+@virtual
+async def test_one_slow_client_among_quick_ones_has_its_wait_in_the_headline(seed):
+    async with Cluster(5, machine=Counter, seed=seed) as cluster:
+        for peer in cluster:
+            cluster.client(every=0.3, peer=peer)
+        await cluster.clock.advance(6)
+        slow = others(cluster, cluster.leader())[0]
+        cluster.set_latency(0.15, peer=slow)
+        await cluster.clock.advance(5)
+        cluster.recover()
+        await cluster.clock.advance(6)
+        longest = max(call.ret - call.call for call in cluster.history() if call.ret and call.ret > 6)
+        texts = headline_of(cluster.timeline).texts
+    assert all(f"calls waited up to {1000 * longest:.0f} ms" in text for text in texts)
+    assert texts[0].endswith(f"during 150 ms latency at {slow}")
+
+
+class AnswersLate(Successor):
+    def on_client_request(self, request, is_held):
+        if is_held:
+            self.after(0.75, self.done, request)
+        else:
+            self.done(request)
+
+    def done(self, request):
+        self.answer(request)
+
+
+@virtual
+async def test_a_call_that_a_later_one_has_overtaken_counts_while_it_waits_and_afterwards():
+    async with Cluster(3, node=AnswersLate, seed=1) as cluster:
+        await cluster.clock.advance(1)
+        cluster.kill("c")
+        cluster["a"].request(True)
+        await cluster["a"].request(False)
+        for waited in 500, 750:
+            await cluster.clock.advance(0.5)
+            assert f"calls waited up to {waited} ms" in headline_of(cluster.timeline).texts[0]
+
+
+@pytest.mark.parametrize(("options", "kind"), [({"rate": 10}, "outage"), ({"every": 0.05}, "slowdown")])
+@virtual
+async def test_the_fault_of_a_slowdown_beside_an_outage_stands_in_the_second_line(options, kind):
+    async with quick() as cluster:
+        cluster.client(**options)
+        await cluster.clock.advance(3)
+        cluster.set_latency(0.08)
+        await cluster.clock.advance(4)
+        cluster.recover()
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(2)
+        headline = headline_of(cluster.timeline)
+    assert headline.kind == kind
+    assert "80 ms latency" in headline.cause and "latency" not in headline.texts[0]
+
+
+@virtual
+async def test_a_setting_has_its_value_whatever_the_name_of_its_peer():
+    async with quick(["db:1", "db:2", "db:3"]) as cluster:
+        cluster.set_latency(0.05, peer="db:1")
+        await cluster.clock.advance(2)
+        assert headline_of(cluster.timeline).ending.endswith("50 ms latency at db:1 remains")
+
+
+class AlwaysPrimary(Node):
+    def __init__(self):
+        self.role = "primary"
+
+
+@seeds(20, main=(0, 1, 2, 3))
+@virtual
+async def test_without_terms_only_primaries_that_are_awake_are_rivals(seed):
+    random, awake = Random(seed), []  # the peers, for each step of two seconds
+    async with Cluster(3, node=AlwaysPrimary, seed=seed) as cluster:
+        for _ in range(8):
+            awake.append(set(random.sample("abc", random.randint(1, 1 + seed % 3))))
+            for name in "abc":
+                cluster.thaw(name) if name in awake[-1] else cluster.freeze(name)
+            await cluster.clock.advance(2)
+
+            spans = [awake[first:last] for last in range(len(awake) + 1) for first in range(last)]
+            worst = max(2 * len(span) * (len(set.intersection(*span)) - 1) for span in spans)
+            found = findings_of(Window.of(cluster.timeline)).rivalry
+            assert (found.surplus_seconds if found else 0) == worst

@@ -83,7 +83,7 @@ def findings_of(window: Window) -> Findings:
         lasting_outage=lasting_outage,
         past_outages=past_outages,
         slowdown=tally.slowdown,
-        stuck=service.stuck(run, tally.waits, past_outages, lasting_outage),
+        stuck=service.stuck(window, tally.waits, past_outages, lasting_outage),
         calm=service.calm(window, tally),
         damage_so_far=damage_so_far,
         also_violated=safety.also_violated(window),

@@ -2,6 +2,8 @@
 
 Leaders are *rivals* if they have the same term: a leader of an earlier term is only deposed, and commits nothing. Under
 bonded quorum, and in a protocol that commits without terms, all leaders with a majority are rivals.
+
+Without terms, a peer does not lead while it is frozen. The holder of a lease may step down as soon as it wakes.
 """
 
 from __future__ import annotations
@@ -12,7 +14,7 @@ from typing import Final, NamedTuple
 
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.figure.bars import LEADS, Bar
+from groupkit.timeline.figure.bars import FAULT, FROZEN, LEADS, Bar
 from groupkit.timeline.figure.run_bars import bars_between
 from groupkit.timeline.pictures.titles import title_bars
 from groupkit.timeline.protocols import attributes_of
@@ -43,14 +45,44 @@ class _Leadership(NamedTuple):
     term: int | None  # None if terms do not separate the leaders.
 
 
-def rivalries(run: Recording, start: float, end: float) -> Iterator[Rivalry]:
-    """Yields the rivalries that reach into this time. Each begins when a peer starts to lead beside others."""
+def rivalries(run: Recording, start: float, end: float) -> list[Rivalry]:
+    """Returns the rivalries that reach into this time. Each begins when a peer starts to lead beside others."""
+    leaderships = _leaderships(run, start, end)
+    suspected = list(_overlaps(run, leaderships, start, end))
+    if not suspected:
+        return []  # This is the usual case, in which a live update must not read old faults.
+
+    faults = bars_between(run, suspected[0].start, run.end, FAULT)
+    freezes = sorted((fault for fault in faults if fault.subject == FROZEN), key=attrgetter("start"))
+    awake: list[_Leadership] = []
+    for leadership in leaderships:
+        if leadership.term:
+            awake.append(leadership)
+        else:
+            awake += _parts_between(leadership, freezes)
+    return list(_overlaps(run, awake, start, end))
+
+
+def _parts_between(leadership: _Leadership, freezes: Sequence[Bar]) -> Iterator[_Leadership]:
+    """Yields the parts of a leadership in which its peer was not frozen. ``freezes`` are ordered by their start."""
+    start = leadership.start
+    for freeze in freezes:
+        if leadership.leader in freeze.members and freeze.start < leadership.end:
+            if start < freeze.start:
+                yield leadership._replace(start=start, end=freeze.start)
+            start = max(start, freeze.end)
+    if start < leadership.end:
+        yield leadership._replace(start=start)
+
+
+def _overlaps(run: Recording, leaderships: list[_Leadership], start: float, end: float) -> Iterator[Rivalry]:
+    """Yields the rivalries among these leaderships that reach into this time, by their start."""
     group_of: dict[str, str] = {}
     for group, peers in run.meta.get("groups", {}).items():
         group_of.update(dict.fromkeys(peers, group))
 
     leading: list[_Leadership] = []
-    for new in _leaderships(run, start, end):
+    for new in sorted(leaderships, key=attrgetter("start")):
         leading = [old for old in leading if old.end > new.start]
         in_group = [old for old in leading if group_of.get(old.leader) == group_of.get(new.leader)]
         rivals = [old for old in in_group if old.term == new.term]
@@ -61,7 +93,7 @@ def rivalries(run: Recording, start: float, end: float) -> Iterator[Rivalry]:
 
 
 def _leaderships(run: Recording, start: float, end: float) -> list[_Leadership]:
-    """Returns the leaderships that can have rivals in this time, by their start."""
+    """Returns the leaderships that can have rivals in this time."""
     attributes = attributes_of(run.recorder)
     commits_without_terms = "committed" in attributes and "term" not in attributes
     if run.meta.get("quorum") == "bonded" or commits_without_terms:
@@ -73,7 +105,7 @@ def _leaderships(run: Recording, start: float, end: float) -> list[_Leadership]:
 
     # A protocol that names no leader may have peers with a role such as "primary".
     found += [_Leadership(bar.leader, bar.start, bar.end, bar.term) for bar in title_bars(run, run.end)]
-    return sorted(found, key=attrgetter("start"))
+    return found
 
 
 def _shared_times(run: Recording, new: _Leadership, rivals: list[_Leadership]) -> Iterator[Rivalry]:

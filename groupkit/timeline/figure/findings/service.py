@@ -61,6 +61,20 @@ class Culprit(NamedTuple):
     peers: frozenset[str] = frozenset()  # Of a ``PEER_CRASH``.
 
 
+class HeldUp(NamedTuple):
+    """The clients that one sentence is about. Either all of them still wait, or all of these waits are over."""
+
+    longest: Outage
+    waits: Sequence[Outage]  # One for each of these clients.
+    all_clients: int  # How many clients the window has.
+    has_other_waits: bool  # ``longest`` is not the only wait of the window.
+
+    @property
+    def are_several(self) -> bool:
+        """Whether more than one client was held up."""
+        return len(self.waits) > 1
+
+
 class LastingOutage(NamedTuple):
     """An outage that is not over at the end of the run."""
 
@@ -77,16 +91,17 @@ class PastOutages(NamedTuple):
     longest: Outage
     missing: Missing
     culprit: Culprit | None  # Only if the service was missing.
-    wait: Outage | None  # The wait of a client that goes on, or that is clearly longer than the longest outage.
-    has_several_waits: bool
+    held_up: HeldUp | None  # Only if a wait goes on, or is clearly longer than the longest outage.
     cost: float
 
     @property
     def explains_wait(self) -> bool:
-        """Whether there is one outage, and its culprit has also held up a client for a known time."""
-        wait = self.wait
-        if wait is None or self.culprit is None or self.totals.number > 1:
+        """Whether there is one outage, and its culprit has also held up these clients for a known time."""
+        if self.held_up is None or self.culprit is None or self.totals.number > 1:
             return False
+        return all(map(self._explains, self.held_up.waits))
+
+    def _explains(self, wait: Outage) -> bool:
         has_known_length = not wait.open and not wait.is_partial
         return has_known_length and bool(wait.client) and wait.faults == self.longest.faults
 
@@ -94,8 +109,9 @@ class PastOutages(NamedTuple):
 class Stuck(NamedTuple):
     """Clients did not succeed, although the group worked."""
 
-    longest: Outage
-    waits: Waits
+    held_up: HeldUp  # With the longest wait.
+    still_held_up: HeldUp | None  # The clients that still wait, if the longest wait is over.
+    faults: Sequence[Bar]  # Those that overlap the longest wait.
     is_without_outage: bool  # The protocol can have outages, and the window has none.
     shared_outage: PastOutages | None  # An outage with the same culprit as the longest wait.
     cost: float
@@ -109,6 +125,7 @@ class Calm(NamedTuple):
     commits: int
     faults: Sequence[Bar]  # A few of each kind.
     calls_failed: bool  # After the first fault.
+    longest_call: float  # In seconds, after the first fault. 0 if no call has waited.
     cost: float = 0.0
 
 
@@ -148,20 +165,24 @@ def past_outages(window: Window, waits: Waits) -> PastOutages | None:
         longest=totals.longest,
         missing=missing,
         culprit=_culprit(run, totals) if missing is Missing.SERVICE else None,
-        wait=_wait_beyond(run, totals.longest, waits),
-        has_several_waits=waits.are_several,
+        held_up=_held_up_beyond(window, totals.longest, waits),
         cost=cost,
     )
 
 
-def stuck(run: Recording, waits: Waits, past: PastOutages | None, lasting: LastingOutage | None) -> Stuck | None:
+def stuck(window: Window, waits: Waits, past: PastOutages | None, lasting: LastingOutage | None) -> Stuck | None:
     """Returns the waits of a window as a finding, if they have a cost. ``past`` and ``lasting`` are its outages."""
     if waits.longest is None or not waits.cost:
         return None
+
+    still_held_up = None
+    if waits.lasting and not waits.longest.open:
+        still_held_up = _held_up(window, waits.lasting, waits)
     return Stuck(
-        longest=waits.longest,
-        waits=waits,
-        is_without_outage=needs_leader(run) and past is None and lasting is None,
+        held_up=_held_up(window, waits.longest, waits),
+        still_held_up=still_held_up,
+        faults=waits.faults,
+        is_without_outage=needs_leader(window.run) and past is None and lasting is None,
         shared_outage=past if past and past.explains_wait else None,
         cost=waits.cost,
     )
@@ -172,12 +193,17 @@ def calm(window: Window, tally: Tally) -> Calm:
     run = window.run
     first_served = run_bars_of(run.recorder).first_served
     first_fault = max(window.start, tally.first_fault_at)
+    longest_call = tally.longest_call
+    if tally.faults and window.reaches_end:
+        longest_call = max(longest_call, attempts_of(run).longest_pending(run.end))
+
     return Calm(
         needs_leader=needs_leader(run),
         had_leader=first_served is not None and first_served <= window.end,
         commits=commits_between(run, window.start, window.end) if _has_commits(run) else 0,
         faults=tally.faults,
         calls_failed=attempts_of(run).failed(first_fault, window.inner_end) > 0,
+        longest_call=longest_call,
     )
 
 
@@ -240,10 +266,23 @@ def _single_crash(run: Recording, crash: Trigger) -> Culprit:
     return Culprit(FaultKind.PEER_CRASH, peers=crash.peers)
 
 
-def _wait_beyond(run: Recording, outage: Outage, waits: Waits) -> Outage | None:
-    """Returns a wait that the length of this outage would hide: one that goes on, or is clearly longer."""
+def _held_up_beyond(window: Window, outage: Outage, waits: Waits) -> HeldUp | None:
+    """Returns the clients whose waits the length of this outage would hide: one goes on, or is clearly longer."""
     wait = waits.lasting or waits.longest
-    margin = CLEARLY_LONGER_TIMEOUTS * election_time(run.meta)
+    margin = CLEARLY_LONGER_TIMEOUTS * election_time(window.run.meta)
     if wait and (wait.open or duration_of(wait) > duration_of(outage) + margin):
-        return wait
+        return _held_up(window, wait, waits)
     return None
+
+
+def _held_up(window: Window, longest: Outage, waits: Waits) -> HeldUp:
+    """Returns the client of this wait, together with the other clients that have had more than a short delay."""
+    alike = [longest]
+    if longest.client:  # The rows do not show how many callers the user's own code has.
+        least = min(election_time(window.run.meta), duration_of(longest) / 2)
+        of_clients = [wait for wait in waits.of_each_client if wait.client]
+        alike = [wait for wait in of_clients if wait.open == longest.open and duration_of(wait) >= least]
+
+    clients = attempts_of(window.run).clients_between(window.start, window.end)
+    clients.update(wait.client for wait in alike)  # One may have made its last call before the window.
+    return HeldUp(longest, alike, all_clients=len(clients), has_other_waits=waits.are_several)

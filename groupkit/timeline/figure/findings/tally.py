@@ -50,7 +50,8 @@ class Waits(NamedTuple):
     longest: Outage | None = None
     faults: Sequence[Bar] = ()  # Those that overlap the longest wait.
     lasting: Outage | None = None  # The longest that is not over, unless it is shorter than an election timeout.
-    are_several: bool = False  # Waits that begin at the same moment count as one.
+    are_several: bool = False
+    of_each_client: Sequence[Outage] = ()  # The longest of its waits that are over, and the one that is not.
     cost: float = 0.0  # Of all waits.
 
 
@@ -62,6 +63,7 @@ class Tally(NamedTuple):
     rivalry: Rivalry | None = None  # The worst one.
     faults: Sequence[Bar] = ()  # Of each kind, the ``FAULTS_PER_KIND`` that end last.
     first_fault_at: float = math.inf
+    longest_call: float = 0.0  # In seconds, of the calls that have succeeded since the first fault.
     self_stop: Fault | None = None  # The first stop of a peer by its own error. Its only argument is the reason.
     explained_costs: Mapping[float, float] = {}  # ``_explained_cost`` of each fault that goes on, by its start.
 
@@ -126,13 +128,16 @@ class _Step:
         ended = [fault for fault in self._faults if fault.end < self._until]
         ended.sort(key=attrgetter("end"))
         starts = [fault.start for fault in self._faults]
+        first_fault_at = min([before.first_fault_at, *starts])
+        longest_call = attempts_of(self._run).longest_call(max(first_fault_at, self._since), self._end)
 
         return Tally(
             waits=self._all_waits(),
             slowdown=self._worst_slowdown(ended),
             rivalry=self._worst_rivalry(),
             faults=_last_of_each_kind([*before.faults, *ended]),
-            first_fault_at=min([before.first_fault_at, *starts]),
+            first_fault_at=first_fault_at,
+            longest_call=max(before.longest_call, longest_call),
             self_stop=before.self_stop or self._first_self_stop(),
             explained_costs={fault.start: self._explained_cost(fault) for fault in going_on},
         )
@@ -151,12 +156,13 @@ class _Step:
 
         lasting = [wait for wait in candidates if wait.open and duration_of(wait) >= timeout]
         costly = [wait for wait in self._waits if wait.has_failed or duration_of(wait) >= timeout]
-        starts = {wait.start for wait in candidates}
+        distinct = {(wait.client, wait.start) for wait in candidates}
         return Waits(
             longest=longest,
             faults=faults,
             lasting=min(lasting, key=attrgetter("start"), default=None),
-            are_several=before.are_several or len(starts) > 1,
+            are_several=before.are_several or len(distinct) > 1,
+            of_each_client=_longest_of_each_client([*before.of_each_client, *candidates]),
             cost=before.cost + _cost_of_waits(self._run, costly, self._since, self._end),
         )
 
@@ -229,6 +235,12 @@ def _is_search_for_leader(run: Recording, wait: Outage) -> bool:
     is_refused_at_once = not wait.waits
     is_short = duration_of(wait) < SEARCH_TIMEOUTS * election_time(run.meta)
     return is_refused_at_once and is_short and not wait.faults
+
+
+def _longest_of_each_client(client_waits: Sequence[Outage]) -> list[Outage]:
+    shortest_first = sorted(client_waits, key=duration_of)
+    longest = {(wait.client, wait.open): wait for wait in shortest_first}
+    return list(longest.values())
 
 
 def _cost_of_waits(run: Recording, client_waits: Sequence[Outage], start: float, end: float) -> float:

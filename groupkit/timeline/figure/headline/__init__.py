@@ -48,7 +48,11 @@ def headline_of(
     found = findings_of(window)
     worst = worst_of(found)
 
-    headline = _worded(worst, window, is_live)
+    if isinstance(worst, Slowdown) and (found.past_outages or found.lasting_outage):
+        headline = service.slowdown_above_outages(worst)
+    else:
+        headline = _worded(worst, window, is_live)
+
     others = [_worded(other, window, is_live).texts[0] for other in _also_named(found, worst)]
     return headline._replace(
         cause=sentences(headline.cause, *others, *_notes(found, worst, window)),
@@ -92,7 +96,9 @@ def _also_named(found: Findings, worst: Finding) -> Iterator[Finding]:
         if found.lasting_outage and found.lasting_outage is not worst:
             yield found.lasting_outage
         if found.past_outages and not _includes_past_outages(worst):
-            yield found.past_outages._replace(wait=None)  # The sentence is only about the outages.
+            yield found.past_outages._replace(held_up=None)  # The sentence is only about the outages.
+        if found.slowdown and found.slowdown is not worst:
+            yield found.slowdown
 
     if found.lacking_leader and found.lacking_leader is not worst:
         yield found.lacking_leader

@@ -111,8 +111,6 @@ def _simple_setting(fault: Bar) -> Setting | None:
     setting = fault.setting
     if setting is None or fault.subject not in ("loss", "latency"):
         return None
-    if ":" in setting.peer:  # Released headlines do not name a peer such as "db:1", and their texts stay.
-        return None
     if setting.is_everywhere or setting.peer:
         return setting
     return None

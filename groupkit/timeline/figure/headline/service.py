@@ -10,6 +10,7 @@ from groupkit.timeline.figure.findings.service import (
     Calm,
     Culprit,
     FaultKind,
+    HeldUp,
     LastingOutage,
     Missing,
     PastOutages,
@@ -31,6 +32,7 @@ CULPRITS: Final = {
     FaultKind.LEADER_ISOLATION: Noun("Isolating the leader", "isolations of the leader"),
     FaultKind.LEADER_FREEZE: Noun("Freezing the leader", "freezes of the leader"),
 }
+PEER_OF_LONGEST: Final = "In the longest wait, the client's peer"  # The peer's name and its trouble follow.
 
 
 # -- outages of the group
@@ -59,21 +61,25 @@ def past_outages(found: PastOutages, is_live: bool) -> Headline:
     full = _outages_in_full(found)
     short = _outages_in_short(found.totals)
     cause = _outages_cause(found)
-    wait = found.wait
-    if wait is None:
+    held_up = found.held_up
+    if held_up is None:
         return Headline("outage", _distinct(full, short), cause, moment=found.longest.start)
 
-    wait_text = _wait_text(wait, is_live, is_one_of_several=found.has_several_waits)
+    wait = held_up.longest
+    wait_text = _wait_text(held_up, is_live)
     if found.explains_wait:
-        client = "a client" if found.has_several_waits else "one client"
-        texts = [f"{full}, {client} for {_length(wait, is_live)}"]
+        clients = _clients_text(held_up) if held_up.has_other_waits else "one client"
+        texts = [f"{full}, {clients} for {_wait_length(held_up, is_live)}"]
     else:
-        texts = [f"{full}; a {wait_text}"]
-    texts.append(f"{short}; a {wait_text}")
+        texts = [f"{full}; {wait_text}"]
+    texts.append(f"{short}; {wait_text}")
     if wait.open:
-        texts.append(f"{short}; a {_caller(wait)} is still {client_word(wait)}")
+        verb = "are" if held_up.are_several else "is"
+        texts.append(f"{short}; {_clients_text(held_up)} {verb} still {_state_text(held_up)}")
 
-    if _is_due_to_own_peer(wait):
+    if _is_due_to_own_peer(wait) and held_up.are_several:
+        cause = sentences(cause, f"{PEER_OF_LONGEST} {wait.brief}")
+    elif _is_due_to_own_peer(wait):
         verb = "is" if wait.open else "was"
         cause = sentences(cause, f"A {_caller(wait)} {verb} {client_word(wait)}: its peer {wait.brief}")
     return Headline("outage", _distinct(*texts, short), cause, moment=found.longest.start)
@@ -136,33 +142,59 @@ def _beginning(subject: str, outage: Outage) -> str:
 
 def stuck(found: Stuck, is_live: bool) -> Headline:
     """Returns a headline such as "No outage, but a client was stuck for 15 s"."""
-    wait = found.longest
-    wait_text = _wait_text(wait, is_live, is_one_of_several=found.waits.are_several)
-    texts = [f"A {wait_text}"]
+    wait = found.held_up.longest
+    wait_text = _wait_text(found.held_up, is_live)
+    texts = [wait_text.capitalize()]
     if found.is_without_outage:
-        texts.insert(0, f"No outage, but a {wait_text}")
+        texts.insert(0, f"No outage, but {wait_text}")
 
     if found.shared_outage:  # Its longest wording has both the outage and the wait.
         both = past_outages(found.shared_outage, is_live)
         texts.insert(0, both.texts[0])
         cause = both.cause
     elif _is_due_to_own_peer(wait):
-        cause = f"Its peer {wait.why}"
+        whose = PEER_OF_LONGEST if found.held_up.are_several else "Its peer"
+        cause = f"{whose} {wait.why}"
     else:
-        cause = coincidence_text(found.waits.faults)
+        cause = coincidence_text(found.faults)
 
-    if found.waits.lasting and not wait.open:
-        cause = sentences(cause, f"A {_wait_text(found.waits.lasting, is_live)}")
+    if found.still_held_up:
+        cause = sentences(cause, _wait_text(found.still_held_up, is_live).capitalize())
     return Headline("stuck", texts, cause, moment=wait.start, lasts=wait.open)
 
 
-def _wait_text(wait: Outage, is_live: bool, *, is_one_of_several: bool = False) -> str:
-    """Returns a text without an article, such as "client was stuck for 15 s"."""
-    verb = "has been" if wait.open else "was"
-    text = f"{_caller(wait)} {verb} {client_word(wait)} for {_length(wait, is_live)}"
-    if is_one_of_several and not wait.open:
+def _wait_text(held_up: HeldUp, is_live: bool) -> str:
+    """Returns a text such as "a client was stuck for 15 s" or "2 of 5 clients were stuck for up to 15 s"."""
+    lasts = held_up.longest.open
+    if held_up.are_several:
+        verb = "have been" if lasts else "were"
+    else:
+        verb = "has been" if lasts else "was"
+
+    text = f"{_clients_text(held_up)} {verb} {_state_text(held_up)} for {_wait_length(held_up, is_live)}"
+    if held_up.has_other_waits and not held_up.are_several and not lasts:
         text += " at a stretch"  # Otherwise the length would read as the total of all waits.
     return text
+
+
+def _clients_text(held_up: HeldUp) -> str:
+    if held_up.are_several:
+        return f"{len(held_up.waits)} of {held_up.all_clients} clients"
+    return f"a {_caller(held_up.longest)}"
+
+
+def _state_text(held_up: HeldUp) -> str:
+    """Returns "stuck", "failing", or "stuck or failing"."""
+    words = {client_word(wait) for wait in held_up.waits}
+    return " or ".join(sorted(words, reverse=True))
+
+
+def _wait_length(held_up: HeldUp, is_live: bool) -> str:
+    wait = held_up.longest
+    if not held_up.are_several:
+        return _length(wait, is_live)
+    length = elapsed_text(duration_of(wait), lasts=wait.open, is_live=is_live, is_longest=True)
+    return f"{length} in this recording" if wait.is_partial else length
 
 
 def _caller(wait: Outage) -> str:
@@ -180,13 +212,8 @@ def _is_due_to_own_peer(wait: Outage) -> bool:
 
 def slowdown(found: Slowdown) -> Headline:
     """Returns a headline such as "Commits fell from 48 to 9.1 per second during a crash". It blames no fault."""
-    if found.cost:
-        change = f"Commits fell from {found.usual.number} to {found.slow.text}"
-        short = "Commits slowed down"
-    else:
-        change = f"Calls slowed from {length_text(found.usual_call)} to {length_text(found.slow_call)}"
-        short = "Calls slowed down"
-
+    bare = slowdown_above_outages(found)
+    change, short = bare.texts
     preposition = preposition_for(found.faults)
     texts = _distinct(
         f"{change} {preposition} {detailed_text(found.faults, found.leader)}",
@@ -194,12 +221,28 @@ def slowdown(found: Slowdown) -> Headline:
         change,
         short,
     )
+    return bare._replace(texts=texts, cause="")
+
+
+def slowdown_above_outages(found: Slowdown) -> Headline:
+    """Returns the headline of a slowdown with its faults in the second line, where they always fit.
+
+    Otherwise a narrow figure would name only the fault of an outage, and that would read as the slowdown's cause.
+    """
+    if found.cost:
+        change = f"Commits fell from {found.usual.number} to {found.slow.text}"
+        short = "Commits slowed down"
+    else:
+        change = f"Calls slowed from {length_text(found.usual_call)} to {length_text(found.slow_call)}"
+        short = "Calls slowed down"
+
+    cause = f"The slowdown coincided with {detailed_text(found.faults, found.leader)}"
     rates = (found.usual, found.slow) if found.cost else ()
-    return Headline("slowdown", texts, moment=found.slow.start, lasts=found.lasts, rates=rates)
+    return Headline("slowdown", [change, short], cause, moment=found.slow.start, lasts=found.lasts, rates=rates)
 
 
 def calm(found: Calm, window: Window, is_live: bool) -> Headline:
-    """Returns a headline such as "120 commits and no outage, despite a crash"."""
+    """Returns a headline such as "120 commits and no outage; calls waited up to 40 ms during a crash"."""
     if not found.needs_leader:
         texts = _leaderless_texts(found, window, is_live)
     elif found.had_leader:
@@ -231,9 +274,18 @@ def _no_outage_texts(found: Calm, window: Window, is_live: bool) -> list[str]:
     texts = [f"No outage{when}"]
     if found.commits > 1 and not is_live:  # One commit says nothing: each leader of Raft commits an empty entry.
         texts.insert(0, f"{found.commits:,} commits and no outage{when}")
-    if found.faults:
-        texts.insert(0, f"{texts[0]}, despite {kinds_text(found.faults)}")
-    return texts
+    if not found.faults:
+        return texts
+    if not found.longest_call:
+        return [f"{texts[0]}, despite {kinds_text(found.faults)}", *texts]
+
+    # A fault may have slowed one client, or a part of its time, and so be no slowdown. "Despite" would deny that harm.
+    waited = f"calls waited up to {length_text(found.longest_call)}"
+    faults = kinds_text(found.faults)
+    if len(found.faults) == 1:
+        faults = detailed_text(found.faults, leader="")
+    in_full = [f"{text}; {waited} {preposition_for(found.faults)} {faults}" for text in texts]
+    return [*in_full, f"{texts[-1]}; {waited}"]
 
 
 def _window_suffix(window: Window, is_live: bool) -> str:

@@ -42,20 +42,21 @@ def sentences(*texts: str) -> str:
     return " ".join(f"{text.removesuffix('.')}." for text in texts if text)
 
 
-def elapsed_text(seconds: float, *, lasts: bool, is_live: bool) -> str:
-    """Returns the length of a finding, such as "1.2 s" or "18 s so far"."""
+def elapsed_text(seconds: float, *, lasts: bool, is_live: bool, is_longest: bool = False) -> str:
+    """Returns the length of a finding, such as "18 s so far". If it ``is_longest`` of several, "up to 18 s so far"."""
+    up_to = "up to " if is_longest else ""
     if not lasts:
-        return length_text(seconds)
+        return f"{up_to}{length_text(seconds)}"
     has_just_begun = seconds < 0.001
     if not is_live and not has_just_begun:
-        return f"{length_text(seconds)} so far"
+        return f"{up_to}{length_text(seconds)} so far"
 
     # Whole seconds stay true between two updates of a live picture.
     if seconds < 1:
         return "under 1 s so far"
     if seconds < 9.5:
-        return f"about {round(seconds)} s so far"
-    return f"{int(seconds)} s so far"
+        return f"{up_to}about {round(seconds)} s so far"
+    return f"{up_to}{int(seconds)} s so far"
 
 
 def edge_text(time: float, window: Window) -> str:
