@@ -52,7 +52,7 @@ def beside_etcd() -> None:
 
 async def run_page(page: Path, wanted: Collection[str], use: Callable[[str, Figure], None]) -> None:
     """Runs the cells of a page up to its last wanted picture, and calls ``use(name, figure)`` for each of these."""
-    variables: dict[str, object] = {"__name__": "__main__", "display": lambda widget: None}
+    variables: dict[str, object] = {"__name__": "__main__", "display": lambda *widgets: None}
     cells = []
     for code, name in CELL_OR_PICTURE.findall(page.read_text(encoding="utf-8")):
         if code:

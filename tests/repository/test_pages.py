@@ -77,7 +77,7 @@ def test_each_task_can_be_copied_alone(task: str) -> None:
 @pytest.mark.parametrize("page", ["../README.md", "installing.md", "recording.md"])
 def test_the_examples_of_the_first_pages(page: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(TEXTS, page, (ROOT / "docs" / page).read_text(encoding="utf-8"))
-    monkeypatch.setattr("builtins.display", lambda widget: None, raising=False)  # as in IPython
+    monkeypatch.setattr("builtins.display", lambda *widgets: None, raising=False)  # as in IPython
     run_examples(page, 0, len(TEXTS[page]))
 
 
