@@ -77,7 +77,7 @@ class Reader:
             (rf"(\d) of (\d) clients have been {HELD} for up to {TIME} so far{PARTIAL}", self.several_wait_still),
             (rf"(\d) of (\d) clients are still {HELD}", self.are_waiting),
             (r"In the longest wait, the client's peer (\w) ([^.]*)", self.peer_was),
-            (rf"calls waited up to {TIME}(?: (?:during|with) (.*))?", self.slowest_call),
+            (rf"calls waited up to {TIME} (?:under faults|(?:during|with) (.*))", self.slowest_call),
             (r"([\d,]+) calls? failed", lambda count: int(count) == self.failed),
             (r"It coincided with ([^.]*)", self.overlapped),
             (r"a client is still (?:stuck|failing)", lambda: any(last == math.inf for _, last in self.waits)),

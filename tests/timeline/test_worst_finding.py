@@ -408,6 +408,17 @@ async def test_one_slow_client_among_quick_ones_has_its_wait_in_the_headline(see
     assert texts[0].endswith(f"during 150 ms latency at {slow}")
 
 
+@pytest.mark.parametrize(("fault_at", "client_at"), [(0, 0), (0, 3), (3, 0)])
+@virtual
+async def test_the_wait_for_the_first_leader_is_not_blamed_on_a_fault(fault_at, client_at):
+    async with Cluster(3, machine=Counter, seed=7) as cluster:
+        cluster.at(fault_at, "kill", "c")
+        cluster.at(client_at, cluster.client)
+        await cluster.clock.advance(5)
+        headline = headline_of(cluster.timeline)
+    assert ("waited up to 2." in headline.texts[0]) == ("first election" in headline.cause) == (fault_at == client_at)
+
+
 class AnswersLate(Successor):
     def on_client_request(self, request, is_held):
         if is_held:

@@ -126,6 +126,7 @@ class Calm(NamedTuple):
     faults: Sequence[Bar]  # A few of each kind.
     calls_failed: bool  # After the first fault.
     longest_call: float  # In seconds, after the first fault. 0 if no call has waited.
+    includes_first_election: bool  # Some of these calls had to wait for the first leader.
     cost: float = 0.0
 
 
@@ -197,6 +198,10 @@ def calm(window: Window, tally: Tally) -> Calm:
     if tally.faults and window.reaches_end:
         longest_call = max(longest_call, attempts_of(run).longest_pending(run.end))
 
+    includes_first_election = False
+    if longest_call and first_served is not None and first_fault < first_served <= window.end:
+        includes_first_election = attempts_of(run).has_call_before(first_served)
+
     return Calm(
         needs_leader=needs_leader(run),
         had_leader=first_served is not None and first_served <= window.end,
@@ -204,6 +209,7 @@ def calm(window: Window, tally: Tally) -> Calm:
         faults=tally.faults,
         calls_failed=attempts_of(run).failed(first_fault, window.inner_end) > 0,
         longest_call=longest_call,
+        includes_first_election=includes_first_election,
     )
 
 

@@ -251,7 +251,9 @@ def calm(found: Calm, window: Window, is_live: bool) -> Headline:
         texts = ["No leader yet"]
     else:
         texts = [f"No leader yet at {moment_text(window.end)}"]
-    return Headline("none", texts)
+
+    cause = "The first calls also waited for the first election" if found.includes_first_election else ""
+    return Headline("none", texts, cause)
 
 
 def _leaderless_texts(found: Calm, window: Window, is_live: bool) -> list[str]:
@@ -285,7 +287,7 @@ def _no_outage_texts(found: Calm, window: Window, is_live: bool) -> list[str]:
     if len(found.faults) == 1:
         faults = detailed_text(found.faults, leader="")
     in_full = [f"{text}; {waited} {preposition_for(found.faults)} {faults}" for text in texts]
-    return [*in_full, f"{texts[-1]}; {waited}"]
+    return [*in_full, f"{texts[-1]}; {waited} under faults"]
 
 
 def _window_suffix(window: Window, is_live: bool) -> str:
