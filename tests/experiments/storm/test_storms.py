@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from groupkit import Group, KeyValue, OutcomeUnknown, Rules, schedules, storm
+from groupkit.cluster.network import raft_of
 from groupkit.experiments.storm.members import possible_actions
 from groupkit.experiments.storm.plan import draw_plan
 from groupkit.experiments.storm.script import raft_code
@@ -30,6 +31,8 @@ def test_a_members_group_holds_in_storms(start: int) -> None:
     for seed in range(start, start + 20):
         found = storm(seed)
         assert found, str(found)
+        # The verdict leaves out the commands of former terms, which must have an outcome, too.
+        assert not any(host.requests.astray for host in raft_of(found.cluster).members()), seed
 
 
 @pytest.mark.slow
