@@ -5,18 +5,21 @@ from __future__ import annotations
 import logging
 import multiprocessing
 import os
+import shutil
 import signal
 import sys
+import tempfile
 import threading
 import warnings
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, ProcessPoolExecutor
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import partial
 from multiprocessing.context import SpawnContext, SpawnProcess
 from types import FrameType, ModuleType
 from typing import Any
 
+from groupkit.nodes.folder import Folder
 from groupkit.runtime.event_loop import pyodide
 
 
@@ -90,18 +93,28 @@ def own_processes(
     worker only while that runs the function ``interruptible``. ``hash_seed`` is the workers' ``PYTHONHASHSEED``.
     """
     workers = _Workers(hash_seed)
-    pool = ProcessPoolExecutor(min(cores(), runs), workers, _prepare_worker, (interruptible,))
+    with _folder_for_adapters() as folder:
+        pool = ProcessPoolExecutor(min(cores(), runs), workers, _prepare_worker, (interruptible, folder))
+        try:
+            yield pool
+        finally:
+            workers.terminate()  # after an interrupt some still compute, and the others have nothing to do
+            pool.shutdown(cancel_futures=True)
+
+
+def _folder_for_adapters() -> AbstractContextManager[str | None]:
+    """Returns a temporary folder for the files of the workers' adapters. A terminated worker cannot remove its own."""
     try:
-        yield pool
-    finally:
-        workers.terminate()  # after an interrupt some still compute, and the others have nothing to do
-        pool.shutdown(cancel_futures=True)
+        return tempfile.TemporaryDirectory(prefix="groupkit-", dir=Folder.location, ignore_cleanup_errors=True)
+    except OSError:  # Most runs need no files, so they also work on a read-only file system.
+        return nullcontext()
 
 
-def _prepare_worker(interruptible: Callable[..., Any] | None) -> None:
+def _prepare_worker(interruptible: Callable[..., Any] | None, folder: str | None) -> None:
     """Sets up a new worker process. It needs a signal handler, since Ctrl-C reaches all processes of a terminal."""
     from tqdm import tqdm
 
+    Folder.location = folder
     tqdm.set_lock(threading.RLock())  # its own is a semaphore, which a worker that is ended would leave behind
     signal.signal(signal.SIGINT, partial(_interrupt, interruptible))
     _hold_interrupts(False)
@@ -129,4 +142,6 @@ def _end_with_parent() -> None:
     parent = multiprocessing.parent_process()
     if parent is not None:
         parent.join()
+        if Folder.location is not None:
+            shutil.rmtree(Folder.location, ignore_errors=True)
         os._exit(1)

@@ -12,6 +12,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from groupkit.internal.arguments import is_number
 from groupkit.nodes.node import Node, given
 from groupkit.plain import class_name, short_repr
 
@@ -27,8 +28,12 @@ class Adapter(Node):
     ``time.monotonic()`` shows ``self.now``, and ``time.time()`` begins at 1,700,000,000 in every run. Each reading is
     at least a microsecond later than the last. ``time.sleep`` raises an error, since no time passes in a handler.
 
-    Threads, asyncio, sockets and compiled code stay real. So do ``time`` and ``random`` in properties, and in the
-    arguments of a factory such as ``lambda: Server(Core())``. ``explore`` and ``Stepper`` refuse an adapter.
+    Threads, asyncio, sockets, ``numpy.random`` and compiled code stay real. So do ``time`` and ``random`` in
+    properties, and in the arguments of a factory such as ``lambda: Server(Core())``. ``explore`` and ``Stepper`` refuse
+    an adapter.
+
+    If you patch a library, do it in ``__init__``. Sweeps and ``storm(hash_seed=...)`` use new processes, which lack the
+    patches of your script, notebook or test.
 
     Examples
     --------
@@ -56,7 +61,12 @@ class Adapter(Node):
     def after(
         self, seconds: float | tuple[float, float], method: Callable[..., Any], /, *arguments: Any, **named: Any
     ) -> None:
-        """Sets or restarts a timer as ``Node.after`` does, for any callable. ``partial(method)`` sets a second one."""
+        """Sets or restarts a timer as ``Node.after`` does, for any callable. ``partial(method)`` sets a second one.
+
+        A negative delay means now, as in asyncio. It returns no handle: stop the timer with ``self.cancel(method)``.
+        """
+        if is_number(seconds) and seconds < 0:
+            seconds = 0.0
         if iscoroutinefunction(method):
             raise TypeError(f"{short_repr(method)} is async, but asyncio is not simulated: give a plain function")
         if callable(method) and getattr(method, "__self__", None) is not self:

@@ -10,7 +10,7 @@ import tempfile
 import weakref
 from functools import cached_property
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 
 FILES: Final = "(files)"  # the key on a disk. Its value has the bytes of each file by its name, and None for a folder
 
@@ -18,13 +18,16 @@ FILES: Final = "(files)"  # the key on a disk. Its value has the bytes of each f
 class Folder:
     """The files of one life of a peer, which begins with ``disk``. Nothing is written until ``path`` is read."""
 
+    # Where the folders are made, or None for the system's usual place. A worker process sets it (``processes.py``).
+    location: ClassVar[str | None] = None
+
     def __init__(self, disk: dict[str, Any]) -> None:
         self._files: dict[str, bytes | None] = disk.get(FILES, {})
 
     @cached_property
     def path(self) -> Path:
         """The real folder. It is removed with this object or at the exit, but stays if the process is killed."""
-        root = Path(tempfile.mkdtemp(prefix="groupkit-"))
+        root = Path(tempfile.mkdtemp(prefix="groupkit-", dir=self.location))
         weakref.finalize(self, shutil.rmtree, root, ignore_errors=True)
         for name, data in self._files.items():  # sorted, so a folder comes before its files
             if data is None:

@@ -4,6 +4,9 @@ Python hashes texts with a secret that is drawn for each process, so the order o
 processes. A process cannot change its secret, and no ``PYTHONHASHSEED`` gives one that was drawn. So if the user's code
 has sets, the storm is run again in new processes with the hash seeds 0, 1, 2 and so on, until it fails in one.
 
+That is never done for a cluster with an ``Adapter``. A new process lacks the patches of the user's script, notebook or
+test, so the wrapped library might use its real transport there.
+
 A *storm* is a test with random faults. Its result, ``Storm``, is true if the test has passed (*held*). A failed one may
 have been shrunk: ``smallest`` is the shortest failing list of faults that was found, and ``shown`` the run of that.
 ``Storm.hashing`` calls ``hash_seed_of`` for the report and the script. ``storm(hash_seed=)`` calls ``in_new_process``.
@@ -99,6 +102,8 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
     own = own_hash_seed() if given is None else given
     again = partial(again, hash_seed=None)  # each new process uses its own
     unchecked = HashSeed(own, "not checked whether the failure depends on the order of a set" if own is None else "")
+    if failed.has_adapter:  # A new process might run the real transport of the wrapped library.
+        return unchecked
     if failed.note == INTERRUPTED:  # the user does not want to wait
         return unchecked
     outcomes: dict[int, tuple[str, ...]] = {}  # by hash seed: the ``_failure_text`` of the whole and the shrunk run

@@ -36,6 +36,7 @@ NO_MESSAGE: Final = "no message was sent: start the timers of your code, and pas
 NO_ANSWER: Final = "no request was answered: call self.answer(request, value) in the node"
 NO_LEADER: Final = "no peer became the leader: check that the timers of your code run, and that role becomes 'leader'"
 NO_COMMIT: Final = "no entry was checked, although requests were answered: see what log and committed return"
+MORE_TIME: Final = "If your timeouts are long, give the storm more time, such as seconds=120"
 # These calls never count as reads, even if they change nothing, as a "delete" of a missing key does.
 CHANGES: Final = frozenset({"write", "put", "delete", "reset"})
 FURTHER_VALUES: Final = 200  # that are drawn to see whether the clients of other seeds read
@@ -51,16 +52,19 @@ def node_notes(plan: NodePlan, cluster: Cluster, further: Iterable[Reached]) -> 
     """Returns lines about the real clock in the nodes, and about idle plain nodes. ``further``: the later runs."""
     lines, hosts = list(nodes_of(cluster).around.notices.values()), list(nodes_of(cluster).hosts.values())
     missing = [] if any(counts.answered for counts in further) else _missing(plan, cluster)
-    if missing and not any(host.has_adapter for host in hosts):
-        lines.append(f"{hosts[0].protocol}: {missing[0].partition(':')[0]} in this storm. {USE_ADAPTER}")
-        log_once(type(hosts[0].node), "idle", lines[-1])
+    if missing and not nodes_of(cluster).has_adapter():
+        line = f"{hosts[0].protocol}: {missing[0].partition(':')[0]} in this storm"
+        if NO_MESSAGE in missing:  # Existing code that waits for the real clock never begins to send.
+            line += f". {USE_ADAPTER}"
+        lines.append(line)
+        log_once(type(hosts[0].node), "idle", line)
     return "\n".join(lines)
 
 
 def node_doubt(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]) -> str:
     """Returns the warning for a user's protocol, or "". Idle adapters get one if they are idle without faults, too."""
     missing, leaders = [], set[str]()
-    if any(host.has_adapter for host in nodes_of(cluster).hosts.values()):
+    if nodes_of(cluster).has_adapter():
         missing = _missing(plan, cluster)
         if any(check in RAFT_SAFETY for check in plan.invariants) and reached_by(cluster, plan).leader_changes is None:
             missing.append(NO_LEADER)
@@ -72,17 +76,36 @@ def node_doubt(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]
         values = [value for action in plan.requests for value in action.sent_values]
         calm = play(replace(without_faults(plan, cluster, values[:1]), invariants=(note_leaders,))).cluster
         missing = [text for text in missing if text in _missing(plan, calm) or (text == NO_LEADER and not leaders)]
-    doubt = "\n".join(missing) or unanswered(plan, cluster, play) or unread_roles(plan, cluster)
-    return doubt or _unread_logs(plan, cluster)
+    if missing:
+        return "\n".join(missing) + f". {MORE_TIME}"
+    return unanswered(plan, cluster, play) or unread_roles(plan, cluster) or _unread_logs(plan, cluster)
 
 
 def _unread_logs(plan: NodePlan, cluster: Cluster) -> str:
     """Returns a warning if adapters have answered requests, but show the invariants of Raft no committed entry."""
     if not any(check in RAFT_SAFETY and check is not one_leader_a_term for check in plan.invariants):
         return ""
-    nodes = [host.node for host in nodes_of(cluster).hosts.values() if host.has_adapter]
-    shown = [bool(node.committed and node.log) for node in nodes if hasattr(node, "log") and hasattr(node, "committed")]
-    return NO_COMMIT if shown and not any(shown) and nodes_of(cluster).answers() else ""
+    adapters = [host.node for host in nodes_of(cluster).hosts.values() if host.has_adapter]
+    with_log = [node for node in adapters if hasattr(node, "log") and hasattr(node, "committed")]
+    if not with_log or not nodes_of(cluster).answers():
+        return ""
+    if any(_has_shown_a_commit(node, cluster) for node in with_log):
+        return ""
+    return NO_COMMIT
+
+
+def _has_shown_a_commit(node: Any, cluster: Cluster) -> bool:
+    """Whether the peer of ``node`` has had entries and a commit index above 0, now or earlier in the run."""
+    # A restart may have reset the node, and the recording lacks a log of an unusual shape. So both are asked.
+    had_entries = bool(node.log)
+    had_commit = bool(node.committed)
+    for row in cluster.recorder.rows:
+        match row:
+            case (_, "log", node.id, _, entries, _, _) if entries:
+                had_entries = True
+            case (_, "committed", node.id, index) if index > 0:
+                had_commit = True
+    return had_entries and had_commit
 
 
 def _missing(plan: NodePlan, cluster: Cluster) -> list[str]:

@@ -10,7 +10,7 @@ import pytest
 
 from groupkit import Adapter, Node, StormWarning, storm, textbook
 from groupkit.experiments.storm import flood
-from groupkit.invariants import RAFT_SAFETY, one_leader_a_term
+from groupkit.invariants import RAFT_SAFETY, committed_entries_equal, one_leader_a_term
 
 QUICK = {"seconds": 1, "faults": ["slow"], "shrink": False}
 Role = enum.Enum("Role", "FOLLOWER LEADER")
@@ -67,7 +67,7 @@ def test_an_idle_adapter_is_warned_of_and_an_idle_node_gets_a_line(sends, answer
     for _ in range(2):
         said, result = warnings_of(node=plain)
         assert said == []
-        assert ("groupkit.Adapter" in str(result)) is not (sends and answers)
+        assert ("groupkit.Adapter" in str(result)) is not sends
     assert caplog.messages == ([] if sends and answers else [result.note])
     assert (sends and answers) or result.note.startswith(f"Server: {expected[0]} in this storm")
 
@@ -85,6 +85,35 @@ def test_an_idle_adapter_is_warned_of_and_an_idle_node_gets_a_line(sends, answer
 @pytest.mark.sampled(1)
 def test_an_adapter_that_does_what_is_asked_of_it_gets_no_warning(arguments):
     assert warnings_of(**arguments)[0] == []
+
+
+@pytest.mark.parametrize("requests", [None, lambda random: 1])
+def test_an_adapter_with_long_timeouts_is_told_of_seconds_and_that_helps(requests):
+    slow = protocol(Adapter, start=40)
+    _, result = warnings_of(node=slow, requests=requests)
+    assert result.doubt.count("such as seconds=120") == 1
+    assert warnings_of(node=slow, requests=requests, seconds=120)[0] == []
+
+
+@pytest.mark.parametrize(("kept", "command"), [(True, "x"), (False, "x"), (True, object())])
+@pytest.mark.sampled(1)
+def test_entries_that_were_checked_before_a_restart_count(kept, command):
+    class Forgets(Adapter):
+        durable = ("entries",) if kept else ()
+        role, term = "leader", 1
+        log = property(lambda self: [(1, command)] * self.entries)
+
+        def __init__(self):
+            self.entries = self.committed = 0
+
+        def on_client_request(self, request, value):
+            self.entries = self.committed = 1
+            self.answer(request)
+
+    options = {"peers": 1, "requests": lambda random: 1, "faults": ["restarts"], "seconds": 10}
+    results = [storm(seed, node=Forgets, invariants=[committed_entries_equal], **options) for seed in range(10)]
+    assert all(result and not result.doubt for result in results)
+    assert any(result.cluster["a"].node.committed == 0 for result in results)
 
 
 def draw():

@@ -1,0 +1,196 @@
+"""Adapters and new processes: a report starts none, a patch in the right place reaches them, and no folder stays."""
+
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import pytest
+
+from groupkit import Adapter, Cluster, Node, storm, sweep
+from groupkit.experiments.storm import hash_seeds
+from groupkit.experiments.storm.command import main
+
+NOT_CHECKED = "not checked whether the failure depends on the order of a set"
+
+
+class Plain(Node):
+    def __init__(self):
+        self.votes = set()
+
+    def on_start(self):
+        self.broadcast("vote")
+
+    def on_vote(self, sender):
+        self.votes.add(sender)
+
+
+class Wrapped(Plain, Adapter):
+    pass
+
+
+def make_wrapped():
+    return Wrapped()
+
+
+def no_votes(nodes):
+    return not any(node.votes for node in nodes)
+
+
+def failed_storm(**arguments):
+    result = storm(0, seconds=1, invariants=[no_votes], **{"shrink": False, **arguments})
+    assert not result
+    return result
+
+
+def processes_of_report(result, monkeypatch):
+    """Returns the hash seeds of the processes that the report and the script of ``result`` try to start."""
+    started = []
+
+    def start(call, hash_seed, stack):
+        started.append(hash_seed)
+        raise OSError("no process")
+
+    monkeypatch.setattr(hash_seeds, "start", start)
+    assert "FAILED" in str(result)
+    assert "subprocess" not in result.script
+    return started
+
+
+@pytest.mark.parametrize("own", [None, 0, 7])
+@pytest.mark.parametrize(
+    "arguments",
+    [{"node": Wrapped, "shrink": True}, {"node": make_wrapped}, {"peers": {"a": Plain, "b": Wrapped, "c": Plain}}],
+)
+def test_the_report_of_an_adapter_starts_no_process_and_keeps_a_known_hash_seed(arguments, own, monkeypatch):
+    monkeypatch.setattr(hash_seeds, "own_hash_seed", lambda: own)
+    result = failed_storm(**arguments)
+    assert processes_of_report(result, monkeypatch) == []
+    assert (NOT_CHECKED in str(result)) is (own is None)
+    assert (f"hash_seed={own})" in str(result)) is (own is not None)
+
+
+def test_the_report_of_a_plain_node_tries_other_hash_seeds(monkeypatch):
+    assert processes_of_report(failed_storm(node=Plain), monkeypatch) == [0]
+
+
+@pytest.mark.slow
+def test_a_given_hash_seed_starts_no_further_process(monkeypatch):
+    result = failed_storm(node=make_wrapped, hash_seed=77)
+    assert processes_of_report(result, monkeypatch) == []
+    assert "hash_seed=77)" in str(result)
+
+
+# -- where a patch must stand
+
+LIBRARY = """
+def transmit(node):  # The file stands for a socket.
+    open("real_transport_ran", "w").close()
+"""
+PROGRAM = """
+import library
+from groupkit import Adapter, Cluster, storm, sweep
+
+def patch():
+    library.transmit = lambda node: node.broadcast("vote")
+
+class Peer(Adapter):
+    def __init__(self):
+        self.votes = set()
+        # in __init__
+
+    def on_start(self):
+        library.transmit(self)
+
+    def on_vote(self, sender):
+        self.votes.add(sender)
+
+def no_votes(nodes):
+    return not any(node.votes for node in nodes)
+
+invariants = [no_votes]
+options = dict(node=Peer, seconds=1, invariants=invariants, shrink=False)
+# at the top level
+
+async def scenario(seed):
+    await Cluster(2, node=Peer).clock.advance(1)
+    return {"done": True}
+
+def test_it():
+    # in a test
+    result = storm(0, **options)
+    assert result
+"""
+SCRIPT = ["program.py"]
+HASH_SEED = "print(storm(0, hash_seed=5, **options))"
+SWEEP = "print(sweep(scenario, {}, 1, executor='processes'))"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("place", "last_line", "command", "says", "is_patched"),
+    [
+        ("at the top level", "print(result := storm(0, **options), result.script)", SCRIPT, NOT_CHECKED, True),
+        ("in a test", "", ["-m", "pytest", "program.py"], NOT_CHECKED, True),
+        ("at the top level", "", ["-m", "groupkit", "storm", "program.py", "--seeds", "1"], "no_votes violated", True),
+        ("at the top level", "", ["-c", f"from program import *; {HASH_SEED}"], "no_votes violated", True),
+        ("in __init__", f"{HASH_SEED}; {SWEEP}", SCRIPT, "done", True),
+        ("at the top level", HASH_SEED, SCRIPT, "no message was sent", False),
+    ],
+    ids=["print", "pytest", "command", "imported module", "init", "script"],
+)
+def test_the_real_transport_runs_only_where_the_manual_says_so(place, last_line, command, says, is_patched, tmp_path):
+    (tmp_path / "library.py").write_text(LIBRARY, encoding="utf-8")
+    (tmp_path / "program.py").write_text(PROGRAM.replace(f"# {place}", "patch()") + last_line, encoding="utf-8")
+    variables = {**os.environ, "PYTHONHASHSEED": "random", "PYTHONUTF8": "1"}
+    done = subprocess.run(
+        [sys.executable, *command], cwd=tmp_path, env=variables, capture_output=True, encoding="utf-8", check=False
+    )
+    assert (tmp_path / "real_transport_ran").exists() is not is_patched
+    assert says in done.stdout, done.stderr
+
+
+# -- folders
+
+WITH_FILE = """
+from groupkit import Adapter
+
+invariants = []
+
+class Server(Adapter):
+    def on_start(self):
+        (self.folder / "log").write_bytes(b"x")
+"""
+
+
+@pytest.fixture
+def temporary(tmp_path, monkeypatch):
+    """An empty folder for the temporary files of this process, and of new ones."""
+    folder = tmp_path / "temporary"
+    folder.mkdir()
+    monkeypatch.setenv("TMPDIR", str(folder))
+    monkeypatch.setattr(tempfile, "tempdir", str(folder))
+    return folder
+
+
+@pytest.mark.slow
+def test_the_command_leaves_no_folder(tmp_path, temporary):
+    file = tmp_path / "server_with_file.py"
+    file.write_text(WITH_FILE, encoding="utf-8")
+    assert main([str(file), "--seeds", "4", "--peers", "1", "--faults", "drift"]) == 0
+    assert list(temporary.iterdir()) == []
+
+
+@pytest.mark.slow
+def test_a_sweep_removes_the_folders_of_adapters_and_keeps_those_of_the_user(temporary):
+    class Server(Adapter):
+        def on_start(self):
+            (self.folder / "log").write_bytes(b"x")
+
+    async def scenario(seed):
+        await Cluster(1, node=Server).clock.advance(1)
+        return {"own": tempfile.mkdtemp()}
+
+    runs = sweep(scenario, {}, 1, executor="processes")
+    assert list(temporary.iterdir()) == [Path(runs["own"][0])]
