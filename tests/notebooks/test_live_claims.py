@@ -102,7 +102,7 @@ async def test_01_the_leader_fails_and_comes_back(pause):
         assert health.level == HURT and f"{reader['leader']} is down" in health.rests[0]
 
     reader.reads("It stays a follower", "The five counters agree again", "It stays flat while this peer is down")
-    restart = cluster.clock.now
+    restart = cluster.clock.now + 2
     for _ in TWICE:
         assert await reader.run("client.stop()") == "follower"
         assert counters(cluster) == counters(cluster)[:1] * 5
@@ -112,6 +112,21 @@ async def test_01_the_leader_fails_and_comes_back(pause):
     reader.reads("falls to 0 for a moment. **No command is lost:** the log is on the disk")
     assert old.loc[restart:].min() == 0 and old.iloc[-1] == other.iloc[-1]
     assert cluster.timeline.log()[reader["leader"]].loc[restart:].min() >= old.loc[:crash].max()
+
+
+@pytest.mark.in_ci
+@pytest.mark.parametrize("pause", [0, 0.01, 0.03, 0.1])
+@virtual
+async def test_01_the_solid_line_goes_on_under_run_all(pause):
+    reader, cluster = await begin(1, pause)
+    reader.reads("It stays flat while this peer is down, and the solid line goes on")
+    for cell in reader.cells[3:]:
+        if cell.cell_type == "code":
+            await reader.run(cell.source)
+    crash, restart = cluster.timeline.faults()["time"]
+    while_down = reader["committed"].loc[crash : restart - 0.001]
+    assert while_down[reader["leader"]].nunique() == 1
+    assert while_down[reader["follower"]].nunique() >= 3
 
 
 @each_pause
