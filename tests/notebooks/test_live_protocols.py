@@ -99,7 +99,8 @@ async def test_09_the_own_servers_need_no_solution_and_a_read_repairs_the_copy_o
 @pytest.mark.parametrize("seed", [7, *range(6)])
 @virtual
 async def test_10_the_new_leader_copies_its_log_and_commits_only_with_a_command(seed):
-    says(10, "No peer leads at first", "The new leader copies its log to all, but commits nothing")
+    says(10, "No peer leads at first", "sends each follower the entries that it lacks", "The leader commits nothing")
+    says(10, "`d` keeps two more entries than the leader `a`", "the short Raft of lesson 11, which leaves that out")
     student = Student(10, reading=3)  # a minute at its pace
     await student.run("seed=7", f"seed={seed}")
     entries = student["question"].entries()
@@ -114,6 +115,9 @@ async def test_10_the_new_leader_copies_its_log_and_commits_only_with_a_command(
             log = cluster[cluster.leader()].node.log
             assert all(peer.node.log[: len(log)] == log for peer in cluster)  # a longer log keeps its end
             assert all(peer.node.committed == 0 for peer in cluster)
+            assert all(term < cluster[cluster.leader()].node.term for term, _ in log)  # It has appended no blank entry.
+            if seed == 7:
+                assert cluster.leader() == "a" and len(cluster["d"].node.log) == len(log) + 2
         for _ in range(2):
             await student.run('request("x")')
             log = cluster[student["leader"]].node.log

@@ -174,6 +174,14 @@ async def test_how_many_crashes_the_quorums_survive(servers, r, w, crashes):
 # -- lesson 10
 
 
+@pytest.mark.parametrize("seed", range(3))
+def test_the_solution_votes_as_the_table_of_elections_does(seed):
+    question = Situation.random(seed=seed)
+    logs = {line[0]: [*map(int, line.split()[1:])] for line in str(question).splitlines()}
+    for candidate, voters in question.elections().iloc[:, 0].items():
+        assert [peer for peer in logs if lesson(10)["would_vote"](logs[peer], logs[candidate])] == voters.split()
+
+
 def test_b_refuses_the_first_entries_of_e_and_takes_the_next():
     says(10, "(`prev_index=2, prev_term=3`), and `b` has term 2 there. So `e` tries one entry earlier")
     story = Situation(["1 2 4", "1 2", "1 2", "1", "1 3"], leader="a").overwrite(index=2, term=2)

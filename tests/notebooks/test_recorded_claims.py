@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from groupkit import Cluster, fork, storm
+from groupkit import Cluster, fork, storm, sweep
 from groupkit.check import Linearizable
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
@@ -114,6 +114,34 @@ async def test_04_the_second_day():
 
 
 @virtual
+async def test_05_the_last_timers_decide_unless_a_peer_has_missed_writes():
+    reader = SlowReader(5)
+    await reader.run("def story")
+    run = reader["run"]
+    reader.reads("The last messages arrived at about 5.92 seconds, and `c` drew the shortest timeout")
+    timers = run.timers().query("time < 6 and peer != 'd'").drop_duplicates("peer", keep="last").set_index("peer")
+    assert set(timers["time"].round(2)) == {5.92}
+    assert timers["timeout"].idxmin() == timers["due"].idxmin() == "c"
+
+    reader.reads("`c` wins about a quarter of the runs. With it, `c` never wins", "`range(100, 130)`")
+    solved = definitions(5)
+    solved["run"] = run
+    for seeds in (range(30), range(100, 130)):
+        trials = sweep(solved["trial"], {"cut": [False, True]}, seeds)
+        wins = trials.query("leader == 'c'")
+        assert 5 <= len(wins) <= 10 and not wins["cut"].any()
+
+    reader.reads("Its timer does run out first. But `c` has missed the last writes")
+    for seed in range(5):
+        async with fork(run, 5, seed=seed) as other:
+            other.cut("d", "c")
+            await other.clock.advance(4)
+        assert other.timeline.timers().query("due > 5 and ran_out").sort_values("due")["peer"].iloc[0] == "c"
+        logs = other.timeline.log().loc[:6].iloc[-1]
+        assert logs["c"] < logs.drop("c").min()
+
+
+@virtual
 async def test_05_the_forks_that_the_text_invites():
     reader = SlowReader(5)
     await reader.run("def story")
@@ -146,7 +174,7 @@ async def test_05_the_forks_that_the_text_invites():
     await again.clock.advance(5)
     assert again.timeline.digest() == reader["calm"].timeline.digest()
 
-    reader.reads("An election takes much less time than that", "`c` drew the shortest `timeout`")
+    reader.reads("That is why `c` wins every future", "`c` drew the shortest timeout")
     assert run.elections().query("start > 6")["duration"].sum() < 0.06
     assert (await reader.run("timers = ")).set_index("peer")["timeout"].idxmin() == "c"
 
