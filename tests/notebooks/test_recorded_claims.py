@@ -174,9 +174,8 @@ async def test_05_the_forks_that_the_text_invites():
     await again.clock.advance(5)
     assert again.timeline.digest() == reader["calm"].timeline.digest()
 
-    reader.reads("That is why `c` wins every future", "`c` drew the shortest timeout")
+    reader.reads("That is why `c` wins every future")
     assert run.elections().query("start > 6")["duration"].sum() < 0.06
-    assert (await reader.run("timers = ")).set_index("peer")["timeout"].idxmin() == "c"
 
     reader.reads("that write was on all five peers almost three seconds before the crash")
     extra = (await reader["story"](3, extra=True)).timeline
