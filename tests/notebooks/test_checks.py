@@ -128,6 +128,8 @@ STYLES = [
     (12, 0, "self.sold == 30", "not self.sold < 30"),
     (12, 1, "Office.apply(self, order, ctx)", "super().apply(order, ctx)"),
     (12, 1, "self.answers", "self.seats"),
+    (12, 2, "self.sold, self.answers = data", "self.sold, self.answers = min(30, len(data[1])), dict(data[1])"),
+    (12, 2, "self.sold, self.answers = data", "self.sold = data[0]\n        self.answers.update(data[1])"),
     (13, 0, "term < self.highest", "self.writes and term < self.writes[-1][1]"),
     (13, 0, "super().write(peer, term)", "self.writes.append((peer, term))"),
     (14, 0, BOTH_AT_ONCE, "await group.add_voter(spare)\n    await group.remove_voter(dead)"),

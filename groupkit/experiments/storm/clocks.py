@@ -55,6 +55,10 @@ class StormClocks:
 
         return at_time
 
+    def readings_at(self, time: float) -> tuple[float, float]:
+        """Returns what the clients' ``time.time()`` and ``time.monotonic()`` show at this virtual time."""
+        return self._drawing.start["time"] + time, self._drawing.start["monotonic"] + time
+
     @property
     def timestamps(self) -> bool:
         """Whether a client has read the clock."""

@@ -31,6 +31,8 @@ from groupkit.experiments.storm.apps import NO_APP
 from groupkit.experiments.storm.hash_seeds import own_hash_seed
 from groupkit.experiments.storm.reached import Reached, checked_text, reached_by, total
 from groupkit.experiments.storm.report import report, with_variable
+from groupkit.experiments.storm.secrets import without_secrets
+from groupkit.experiments.storm.twins.texts import Coverage
 from groupkit.experiments.storm.unchecked import ONLY_WRITES, cannot_fail, needs_history
 from groupkit.experiments.storm.user_files import load_file
 from groupkit.experiments.sweep.runs import error_text
@@ -70,6 +72,7 @@ class SeedResult(NamedTuple):
     doubt: str  # why a pass proves little, with one reason in each line; or ""
     invariants: tuple[str, ...]  # their names, also those of the default ones
     check: str  # the name of the final check that ``setup`` returned, or ""
+    twins: Coverage | None = None  # what a deep storm over a state machine has compared
 
 
 class Failure(NamedTuple):
@@ -149,7 +152,12 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--peers", type=int, help="how many")
     parser.add_argument("--seconds", type=float, help="how long the faults last, in virtual time")
     parser.add_argument("--faults", metavar="A,B", help="the kinds of faults, such as crash,partition")
-    parser.add_argument("--deep", action="store_true", help="aim the faults. Run both kinds of storms")
+    parser.add_argument(
+        "--deep",
+        action="store_true",
+        help="for a protocol: aim the faults; run both kinds of storms. For a state machine: also compare twins of it, "
+        "with each tenth seed in new processes, which have only the patches that the import of your file makes",
+    )
     parser.add_argument("--json", metavar="FILE", help="write the results to this file, too")
     parser.add_argument("--junit", metavar="FILE", help="the same as JUnit's XML")
     return parser
@@ -178,7 +186,9 @@ def _run_one(task: StormTask, seed: int) -> SeedResult:
     seconds = time.monotonic() - begun
     reached = total([reached_by(result.cluster, result.plan), *result.further])
     harm, invariants = result.harm, tuple(map(name_of, result.plan.invariants))
-    return SeedResult(seed, harm, seconds, reached, result.note, result.doubt, invariants, result.check)
+    return SeedResult(
+        seed, harm, seconds, reached, result.note, result.doubt, invariants, result.check, result.twin_coverage
+    )
 
 
 def _shrink_in_worker(task: StormTask, seed: int) -> Failure:
@@ -337,6 +347,9 @@ def _table(
         if issubclass(_class_to_run(task), Node):
             other = "without" if "deep" in task.options else "with"
             counts += f"\nRun both kinds of storms: {other} --deep, they find other mistakes."
+        coverages = [result.twins for result in results if result.twins is not None]
+        if coverages:
+            counts += "\n" + without_secrets(str(sum(coverages, Coverage())))
         return f"All {len(results)} storms over {subject} held, in {seconds:.1f} s.\n{counts}"
     # The shrunk run may fail at another time or peer. Show its text, so that the first row agrees with the report.
     failed[0] = failed[0]._replace(harm=failure.harm or failed[0].harm)

@@ -12,6 +12,10 @@ from contextlib import suppress
 from copy import deepcopy
 from typing import Any, NamedTuple
 
+from groupkit.experiments.storm.twins.pair import Kind
+from groupkit.experiments.storm.twins.texts import DETERMINISTIC, attributes_text
+from groupkit.experiments.storm.twins.trials import restart_after_each
+from groupkit.experiments.storm.twins.verdict import find_failure
 from groupkit.internal.bytecode import attributes_read, attributes_set, globals_read
 from groupkit.plain import attributes, short_repr
 from groupkit.raft.fingerprints import fingerprint, same
@@ -27,8 +31,11 @@ class Comparison(NamedTuple):
     warning: str = ""  # what may be a mistake
 
 
-def compare_replicas(make: Callable[[], StateMachine], commands: Sequence[Any]) -> Comparison:
-    """Applies the commands to three new machines, and compares them. The third restarts from its snapshot each time."""
+def compare_replicas(make: Callable[[], StateMachine], commands: Sequence[Any], *, guess: bool = True) -> Comparison:
+    """Applies the commands to three new machines, and compares them. The third restarts from its snapshot each time.
+
+    With ``guess``, it warns if the code of ``query`` seems to read an attribute that a restart resets.
+    """
     running, second, restarted = Replica(make(), make), make(), Replica(make(), make)
     first = running.machine
     name = type(first).__name__
@@ -39,23 +46,51 @@ def compare_replicas(make: Callable[[], StateMachine], commands: Sequence[Any]) 
             return Comparison()
         call, so_far = f"{name}.apply({short_repr(command)})", tuple(commands[:index])
         if not same(result, again):
-            return Comparison(
-                f"{call} returns {short_repr(result)} on one peer and {short_repr(again)} on another: it must not use "
-                "random numbers, the time, or a class attribute or global variable that changes",
-                so_far,
-            )
+            results = f"{short_repr(result)} on one peer and {short_repr(again)} on another"
+            return Comparison(f"{call} returns {results}: it {DETERMINISTIC}", so_far)
         try:
             restored = _apply(restarted.machine, command, index)
             if difference := _difference(running, result, restarted, restored):
-                harm = f"{call} {difference} after a restart: snapshot() and restore() must keep all state"
-                return Comparison(harm, so_far)
+                return Comparison(f"{call} {difference} {_why_restarted_differs(make, so_far)}", so_far)
             restarted.restore(restarted.snapshot(), index)
         except Exception as error:
             cause = short_repr(error.__cause__ or error)
             return Comparison(warning=f"{name} cannot go on from a snapshot: {cause}. Check snapshot() and restore()")
+    if not guess:
+        return Comparison()
     if lost := ", ".join(_lost_attributes(first, restarted.machine, make())):
         return Comparison(warning=f"{name}.query reads {lost}, which a restart resets: add it to the snapshot")
     return Comparison()
+
+
+def _why_restarted_differs(make: Callable[[], StateMachine], commands: Sequence[Any]) -> str:
+    """Returns the end of the sentence about a restarted machine that differs after these commands."""
+    text = "after a restart: snapshot() and restore() must keep all state"
+    with suppress(Exception):  # The search for the cause must not change the verdict.
+        finding = find_failure(make, restart_after_each(commands))
+        if finding is None or not finding.by_disturbance:
+            return f"on another peer: it {DETERMINISTIC}"
+        if finding.attributes:
+            return f"{text}. The difference comes from {attributes_text(finding.attributes)}"
+    return text
+
+
+def machine_mistake(make: Callable[[], StateMachine], commands: Sequence[Any], queries: Sequence[Any]) -> str:
+    """Returns a sentence on what new machines get wrong with the commands and queries of a failed run, or ""."""
+    finding = None
+    with suppress(Exception):  # The run may have failed because no further machine can be made.
+        finding = find_failure(make, restart_after_each(commands))
+        if finding is None and queries:
+            finding = find_failure(make, restart_after_each(commands, queries))
+
+    if finding is None or finding.difference.kind in (Kind.APPLY_ERROR, Kind.SNAPSHOT_ERROR):
+        return ""
+    if not finding.by_disturbance:
+        return f"Two machines differ even without a restart: apply {DETERMINISTIC}."
+    if not finding.attributes:
+        return ""
+    lost = attributes_text(finding.attributes)
+    return f"After snapshot() and restore(), the machine behaves differently. The difference comes from {lost}."
 
 
 def equal_after(machines: Sequence[StateMachine], command: Any) -> bool:

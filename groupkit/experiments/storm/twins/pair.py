@@ -1,0 +1,278 @@
+"""Plays a trial once on two new state machines, the *original* and its *twin*, and returns where they differ.
+
+The machines see a simulated ``time`` and ``random``, so a trial can be repeated. As on real servers, they get different
+random numbers, and the twin does its work a little later. But both answer a query at the same time: a right machine may
+hide the rows that have expired by its own clock.
+
+A play goes on after answers that differ, since a query may be random on purpose. Any other difference ends it.
+"""
+
+from __future__ import annotations
+
+import pickle
+from collections.abc import Callable, Collection
+from contextlib import suppress
+from copy import deepcopy
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from random import Random
+from typing import Any, Final
+
+from groupkit.experiments.storm.trace import value_text
+from groupkit.experiments.storm.twins.answers import equal_answers
+from groupkit.experiments.storm.twins.trials import Step, Trial
+from groupkit.plain import copied, short_repr
+from groupkit.plain.objects import set_state, state_of
+from groupkit.raft.fingerprints import same
+from groupkit.raft.machine import ApplyError, Context, Replica, StateMachine
+from groupkit.raft.machine_prints import machines_equal
+from groupkit.runtime.apps.time_and_random import TimeAndRandom
+from groupkit.runtime.apps.virtual_time import Clocks
+from groupkit.sim.world import World
+
+MakeMachine = Callable[[], StateMachine]
+DEFAULT_CLOCK: Final = (1_800_000_000.25, 1000.25)  # For a trial without the step "clock".
+STEP_SECONDS: Final = 0.002
+TWIN_DELAY_SECONDS: Final = STEP_SECONDS / 2  # Less than a step, so that the twin's clock never goes back.
+
+
+class Kind(Enum):
+    """What has gone wrong at a step."""
+
+    RESULT = auto()  # The results differ, or only the twin's ``apply`` has raised an error.
+    ANSWER = auto()
+    SNAPSHOT = auto()
+    APPLY_ERROR = auto()  # The original's ``apply`` has raised an error.
+    SNAPSHOT_ERROR = auto()  # ``snapshot`` or ``restore`` has raised one.
+
+
+@dataclass(frozen=True)
+class Difference:
+    """What the two machines did at the step with the index ``place``, in words such as "returns 3"."""
+
+    kind: Kind
+    place: int
+    original: str
+    twin: str = ""
+    error: BaseException | None = None
+    only_order: bool = False  # The two results have the same items.
+
+
+@dataclass
+class Played:
+    """What one play of a trial has shown."""
+
+    fatal: Difference | None = None  # The difference that has ended it.
+    answers: dict[int, Difference] = field(default_factory=dict)  # The answers that differ, by place.
+    equal_answers: int = 0
+    failed_queries: int = 0  # Both machines have raised the same kind of error.
+    attributes: set[str] = field(default_factory=set)  # The names that the original had when the twin was disturbed.
+
+    @property
+    def differences(self) -> list[Difference]:
+        """All differences, in the order of their steps."""
+        if self.fatal is None:
+            return list(self.answers.values())
+        return [*self.answers.values(), self.fatal]
+
+
+@dataclass(slots=True)
+class Outcome:
+    """What a call of ``apply`` or ``query`` has returned or raised."""
+
+    value: Any = None
+    error: Exception | None = None
+
+    def __str__(self) -> str:
+        if self.error is not None:
+            return f"raises {short_repr(self.error)}"
+        return f"returns {value_text(self.value)}"
+
+
+def apply_command(machine: StateMachine, command: Any, index: int, term: int = 1) -> Outcome:
+    """Applies a copy of ``command``, as the entry with this index and term."""
+    context = Context()
+    context._index, context._term = index, term
+    try:
+        return Outcome(machine.apply(_own_copy(command), context))
+    except Exception as error:
+        return Outcome(error=error)
+
+
+def _answer(machine: StateMachine, query: Any) -> Outcome:
+    try:
+        return Outcome(machine.query(_own_copy(query)))
+    except Exception as error:
+        return Outcome(error=error)
+
+
+def _own_copy(value: Any) -> Any:
+    """Returns a copy that a machine may change. With ``deepcopy``, copies would take half of the time of a play."""
+    try:
+        return pickle.loads(pickle.dumps(value))
+    except Exception:  # Its class is a local one, for example.
+        return copied(value)
+
+
+class Pair:
+    """The two machines of one play. Call ``play`` once.
+
+    The keywords serve the search for a cause. Each ``attempt`` has other random numbers. Without ``disturb``, the twin
+    is treated as the original is. After each disturbance, it gets copies of the original's ``repaired`` attributes.
+    """
+
+    def __init__(
+        self, make: MakeMachine, trial: Trial, *, attempt: int = 0, disturb: bool = True, repaired: Collection[str] = ()
+    ) -> None:
+        self._steps = trial.steps
+        self._disturb = disturb
+        self._repaired = repaired
+        self._played = Played()
+
+        self._index = 0
+        self._term = 1
+        self._twin_lags = False
+
+        self._clock = _Clock(trial, Random(attempt))
+        self._delay = trial.clock_skew + TWIN_DELAY_SECONDS
+        self._original = Replica(self._clock.call(make), make)
+        self._twin = Replica(self._clock.call(make, delay=self._delay), make)
+
+    def play(self) -> Played:
+        """Does the steps of the trial, up to the first difference that is not one of answers."""
+        # The outer call patches ``time`` and ``random`` once, which makes the thousands of inner ones cheap.
+        self._clock.call(self._do_steps)
+        return self._played
+
+    def _do_steps(self) -> None:
+        for place, step in enumerate(self._steps):
+            try:
+                self._played.fatal = self._do(step, place)
+            except ApplyError as error:
+                what = f"{error.call} raises {short_repr(error.cause)}"
+                self._played.fatal = Difference(Kind.SNAPSHOT_ERROR, place, what, error=error.cause)
+            if self._played.fatal is not None:
+                return
+
+    def _do(self, step: Step, place: int) -> Difference | None:
+        if self._twin_lags and step.verb not in ("miss", "clock", "election"):
+            self._catch_up()
+        self._clock.tick()
+
+        match step.verb:
+            case "clock":
+                self._clock.set(*step.value)
+            case "election":
+                self._index += 1
+                self._term += 1
+            case "apply" | "miss":
+                self._twin_lags = step.verb == "miss" and self._disturb
+                return self._apply(step.value, place)
+            case "query":
+                self._compare_answers(step.value, place)
+            case "snapshot":
+                return self._compare_snapshots(place)
+            case "restart" if self._disturb:
+                self._restart()
+            case "read" if self._disturb:
+                self._clock.call(_answer, self._twin.machine, step.value)
+                self._repair()
+        return None
+
+    # -- comparisons
+
+    def _apply(self, command: Any, place: int) -> Difference | None:
+        self._index += 1
+        entry = (command, self._index, self._term)
+
+        ours = self._clock.call(apply_command, self._original.machine, *entry)
+        if ours.error is not None:
+            return Difference(Kind.APPLY_ERROR, place, str(ours), error=ours.error)
+        if self._twin_lags:
+            return None
+
+        theirs = self._clock.call(apply_command, self._twin.machine, *entry, delay=self._delay)
+        if theirs.error is not None:
+            return Difference(Kind.RESULT, place, str(ours), str(theirs), error=theirs.error)
+        if same(ours.value, theirs.value):
+            return None
+        only_order = isinstance(ours.value, list | tuple) and equal_answers(ours.value, theirs.value)
+        return Difference(Kind.RESULT, place, str(ours), str(theirs), only_order=only_order)
+
+    def _compare_answers(self, query: Any, place: int) -> None:
+        # Each reading moves the clock a little, and a machine with an empty cache may read it more often. An answer
+        # such as the time to live of a row may differ by that much.
+        ours = self._clock.call(_answer, self._original.machine, query)
+        tolerance = self._clock.seconds_spent
+        theirs = self._clock.call(_answer, self._twin.machine, query)
+        tolerance += self._clock.seconds_spent
+
+        same_error = type(ours.error) is type(theirs.error)
+        if same_error and ours.error is not None:
+            self._played.failed_queries += 1
+        elif same_error and equal_answers(ours.value, theirs.value, tolerance):
+            self._played.equal_answers += 1
+        else:
+            self._played.answers[place] = Difference(Kind.ANSWER, place, str(ours), str(theirs), error=theirs.error)
+
+    def _compare_snapshots(self, place: int) -> Difference | None:
+        if self._clock.call(machines_equal, self._original, self._twin):
+            return None
+        ours = Outcome(self._clock.call(self._original.state))
+        theirs = Outcome(self._clock.call(self._twin.state))
+        return Difference(Kind.SNAPSHOT, place, str(ours), str(theirs))
+
+    # -- disturbances
+
+    def _restart(self) -> None:
+        self._clock.call(lambda: self._twin.restore(self._twin.snapshot(), self._index), delay=self._delay)
+        self._repair()
+
+    def _catch_up(self) -> None:
+        """Calls ``restore`` on the running twin, as real Raft libraries do. groupkit's peers make a new machine."""
+        self._clock.tick()
+        snapshot = self._clock.call(self._original.snapshot)
+        self._clock.call(lambda: self._twin.restore(snapshot, self._index, renew=False), delay=self._delay)
+        self._twin_lags = False
+        self._repair()
+
+    def _repair(self) -> None:
+        original, twin = self._original.machine, self._twin.machine
+        state = state_of(original)
+        self._played.attributes.update(state)
+
+        memo = {id(original): twin}  # With one memo, attributes that share an object also share its copy.
+        for name in self._repaired:
+            with suppress(Exception):  # It is not set yet, or cannot be copied, as a lock. Then it is never blamed.
+                set_state(twin, {name: deepcopy(state[name], memo)})
+
+
+class _Clock:
+    """The simulated ``time`` and ``random`` of a pair. A call does not change the time that the next call sees."""
+
+    def __init__(self, trial: Trial, random: Random) -> None:
+        self._clocks = Clocks(World(0))
+        self._functions = TimeAndRandom(self._clocks, "twins", lambda: self._clocks.world.now, random)
+        self._elapsed = 0.0  # Since the last ``set``.
+
+        # The machines are made a second before the first step.
+        time, monotonic = next((step.value for step in trial.steps if step.verb == "clock"), DEFAULT_CLOCK)
+        self.set(time - 1, monotonic - 1)
+
+    def set(self, time: float, monotonic: float) -> None:
+        self._clocks.start.update(time=time, monotonic=monotonic)
+        self._elapsed = 0.0
+
+    def tick(self) -> None:
+        self._elapsed += STEP_SECONDS
+
+    def call(self, function: Callable[..., Any], *arguments: Any, delay: float = 0.0) -> Any:
+        """Returns the result of ``function``, which sees the present time plus ``delay``."""
+        self._clocks.world.now = self._elapsed + delay
+        self._clocks.ahead.clear()
+        return self._functions.call(function, *arguments, watched=False)
+
+    @property
+    def seconds_spent(self) -> float:
+        """How far the last call has moved its clock by reading it."""
+        return sum(self._clocks.ahead.values())

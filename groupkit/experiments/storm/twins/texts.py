@@ -1,0 +1,113 @@
+"""The words of a deep storm over a state machine: how its twins have differed, or what they have compared."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from groupkit.experiments.storm.arguments import without_partial
+from groupkit.experiments.storm.twins.pair import Kind, MakeMachine
+from groupkit.experiments.storm.twins.verdict import Finding
+from groupkit.plain import short_repr
+from groupkit.plain.objects import ITEMS
+from groupkit.timeline.sentences import counted
+
+DETERMINISTIC: Final = "must not use random numbers, the time, or a class attribute or global variable that changes"
+
+# For each disturbance: when the twin differs, and what the user should do.
+CIRCUMSTANCES: Final = {
+    "restart": "after a restart",
+    "miss": "after it has lagged, and caught up from a snapshot",
+    "read": "after it has answered other queries",
+}
+ADVICE: Final = {
+    "restart": "snapshot() and restore() must keep all state, or rebuild it.",
+    "miss": "Raft libraries call restore() on a running machine, so it must replace all state, and clear caches.",
+    "read": "A query runs on one server only, so it must not change the state. A cache must not become stale.",
+}
+
+
+def failure_text(make: MakeMachine, finding: Finding) -> str:
+    """Returns a line that says what has happened, and lines with the cause and the way out."""
+    trial, difference = finding.trial, finding.difference
+    name = getattr(without_partial(make), "__name__", "machine")
+
+    if difference.kind is Kind.SNAPSHOT_ERROR:
+        advice = ADVICE["miss"] if trial.disturbance == "miss" else "snapshot() and restore() must work in each state."
+        return f"{name}.{difference.original}\n{advice}"
+
+    happened = f"{name}.{_last_call(finding)} {difference.original}"
+    if difference.kind is Kind.APPLY_ERROR:
+        return f"{happened}\nThat would stop every server. Return an error, or refuse the command in check_command."
+
+    happened += f", but its twin {difference.twin}"
+    if trial.hash_seeds:
+        return (
+            f"{happened} in a process with another hash seed\n"
+            "apply must not depend on hash(), the order of a set, or anything else that differs between processes."
+        )
+    if trial.disturbance is None or not finding.by_disturbance:
+        return f"{happened} after the same commands\napply {DETERMINISTIC}."
+
+    lines = [f"{happened} {CIRCUMSTANCES[trial.disturbance]}"]
+    if finding.attributes:
+        lines.append(f"The difference comes from {attributes_text(finding.attributes)}.")
+    lines.append(ADVICE[trial.disturbance])
+    if difference.only_order:
+        lines.append("Only the order differs. If it is that of a set, use sorted().")
+    if difference.kind is Kind.ANSWER:
+        lines.append("If this query asks for a server's own statistics, leave it out of queries=.")
+    return "\n".join(lines)
+
+
+def attributes_text(names: Sequence[str]) -> str:
+    """Returns attributes of a machine as its code writes them: "self.rows and self.index"."""
+    return " and ".join("the items of self" if name == ITEMS else f"self.{name}" for name in names)
+
+
+def _last_call(finding: Finding) -> str:
+    step = finding.trial.steps[-1]
+    if step.verb == "snapshot":
+        return "snapshot()"
+    if step.verb == "query":
+        return f"query({short_repr(step.value)})"
+    return f"apply({short_repr(step.value)})"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Coverage:
+    """What the twins of one or more deep storms have compared, and what they have not."""
+
+    commands: int = 0
+    answers: int = 0
+    gaps: frozenset[str] = frozenset()  # What was left out in this process, in words.
+    hash_seeds: bool = False  # Whether results were compared between processes.
+    hash_obstacle: str = ""  # Why that was tried in vain.
+
+    def __add__(self, other: Coverage) -> Coverage:
+        return Coverage(
+            commands=self.commands + other.commands,
+            answers=self.answers + other.answers,
+            gaps=self.gaps | other.gaps,
+            hash_seeds=self.hash_seeds or other.hash_seeds,
+            hash_obstacle=self.hash_obstacle or other.hash_obstacle,
+        )
+
+    def __str__(self) -> str:
+        if not self.commands:
+            return "Not compared: twins of the machine, since no command was sent."
+
+        compared = f"the results of {counted(self.commands, 'command')}"
+        if self.answers:
+            compared += f" and {counted(self.answers, 'answer')} to queries"
+        lines = [f"Compared between twins: {compared}, also after restarts and after restore() on a running machine."]
+        if self.hash_seeds:
+            lines.append("Compared between processes with different hash seeds: the results.")
+
+        gaps = sorted(self.gaps)
+        if self.hash_obstacle:
+            gaps.append(f"other hash seeds, since {self.hash_obstacle}")
+        elif not self.hash_seeds:
+            gaps.append("other hash seeds, which only the seeds 0, 10, 20 and so on try")
+        return "\n".join([*lines, *[f"Not compared: {gap}." for gap in gaps]])

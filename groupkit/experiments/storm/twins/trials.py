@@ -1,0 +1,163 @@
+"""The trials of a deep storm: lists of steps for a state machine, the *original*, and for its *twin*.
+
+Any part of a list of steps is a valid trial again, so shrinking may remove whichever steps it likes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from random import Random
+from typing import Any, Final, Literal, NamedTuple
+
+from groupkit.plain import stable_repr
+
+# Users keep printed cells, so these verbs keep their names and their meanings.
+Verb = Literal["apply", "query", "snapshot", "clock", "election", "restart", "miss", "read"]
+MEANINGS: Final[dict[Verb, str]] = {
+    "apply": "both machines apply this command",
+    "query": "both answer this query",
+    "snapshot": "their snapshots are compared",
+    "clock": "time.time() and time.monotonic() from now on",
+    "election": "a new term begins, with an entry that has no command",
+    "restart": "the twin restarts from its own snapshot",
+    "miss": "the twin misses this command, and catches up with restore()",
+    "read": "only the twin answers this query",
+}
+DISTURBANCES: Final = ("restart", "miss", "read")
+
+# A server may apply its log long after the others. With this skew, each field of the date and the time differs.
+CLOCK_SKEW_SECONDS: Final = 34_585_873.7
+DISTURBANCE_PROBABILITY: Final = 0.4  # After each command.
+LAG_LENGTHS: Final = (1, 1, 1, 2, 2, 3, 5, 8, 20)  # How many commands a twin may miss in a row.
+COMMANDS_PER_TERM: Final = 30
+COMMANDS_PER_SNAPSHOT: Final = 25  # How often the snapshots of undisturbed twins are compared.
+
+
+class Step(NamedTuple):
+    """One step of a trial. ``MEANINGS`` explains the verbs and their values."""
+
+    verb: Verb
+    value: Any = None
+
+
+class Turn(NamedTuple):
+    """One command of the clients, and the queries that follow it."""
+
+    clock: tuple[float, float]  # What ``time.time()`` and ``time.monotonic()`` show.
+    command: Any
+    queries: tuple[Any, ...]
+
+
+@dataclass(frozen=True)
+class Trial:
+    """What happens to two new machines."""
+
+    steps: tuple[Step, ...]
+    clock_skew: float = 0.0  # The seconds by which the twin's clock is ahead.
+    hash_seeds: tuple[int, ...] = ()  # If there are two, each machine runs in a new process with one of them.
+
+    @property
+    def disturbance(self) -> Verb | None:
+        """What happens only to the twin. A drawn trial has at most one kind, so that a failure has a clear cause."""
+        return next((step.verb for step in self.steps if step.verb in DISTURBANCES), None)
+
+    def up_to(self, place: int) -> Trial:
+        """Returns the trial that ends with the step at ``place``."""
+        return replace(self, steps=self.steps[: place + 1])
+
+    def queries_at(self, places: Iterable[int]) -> set[str]:
+        """Returns the queries of these steps as texts, since a query need not be hashable."""
+        return {stable_repr(self.steps[place].value) for place in places}
+
+    def without_queries(self, texts: Collection[str]) -> Trial:
+        """Returns the trial that does not compare the answers to these queries, which come from ``queries_at``."""
+        if not texts:
+            return self
+        kept = [step for step in self.steps if step.verb != "query" or stable_repr(step.value) not in texts]
+        return replace(self, steps=tuple(kept))
+
+
+def draw_trials(turns: Sequence[Turn], random: Random) -> Iterator[Trial]:
+    """Yields the trials that run in this process, those with the simplest causes first."""
+    has_queries = any(turn.queries for turn in turns)
+
+    # A query can hide a mistake, for example by rebuilding an index that ``apply`` needs. So these trials have none.
+    writes = [turn._replace(queries=()) for turn in turns]
+    yield Trial(tuple(_undisturbed(writes)), clock_skew=CLOCK_SKEW_SECONDS)
+    yield Trial(tuple(_with_restarts(writes, random)))
+    # Many machines return nothing from ``apply``. Without queries, only their snapshots can show a wrong state.
+    yield Trial(tuple(_with_lags(writes, random, compare_snapshots=not has_queries)))
+
+    if has_queries:
+        yield Trial(tuple(_with_reads_at_twin(turns, random)))
+        yield Trial(tuple(_with_restarts(turns, random)))
+        yield Trial(tuple(_with_lags(turns, random, compare_snapshots=False)))
+
+
+def restart_after_each(commands: Sequence[Any], queries: Sequence[Any] = ()) -> Trial:
+    """Returns the trial in which the twin restarts after each command. It compares answers, or else snapshots."""
+    steps = []
+    for command in commands:
+        steps.append(Step("apply", command))
+        if not queries:
+            steps.append(Step("snapshot"))
+        steps.append(Step("restart"))
+        steps += [Step("query", query) for query in queries]
+    return Trial(tuple(steps))
+
+
+def _undisturbed(turns: Sequence[Turn]) -> Iterator[Step]:
+    for number, turn in enumerate(turns, 1):
+        yield from _command_steps("apply", turn, number)
+        if number % COMMANDS_PER_SNAPSHOT == 0 or number == len(turns):
+            yield Step("snapshot")
+
+
+def _with_restarts(turns: Sequence[Turn], random: Random) -> Iterator[Step]:
+    for number, turn in enumerate(turns, 1):
+        yield from _command_steps("apply", turn, number)
+        if number == 1 or random.random() < DISTURBANCE_PROBABILITY:
+            yield Step("restart")
+        for query in turn.queries:
+            yield Step("query", query)
+
+
+def _with_lags(turns: Sequence[Turn], random: Random, *, compare_snapshots: bool) -> Iterator[Step]:
+    lag = range(2, 3)  # The numbers of the commands that the twin misses next, or has missed last.
+    asked_before: tuple[Any, ...] = ()
+
+    for number, turn in enumerate(turns, 1):
+        if number in lag:
+            yield from _command_steps("miss", turn, number)
+            if number == lag[-1]:
+                # The twin may still have the earlier answers in a cache, which its next command would clear.
+                for query in (*asked_before, *turn.queries):
+                    yield Step("query", query)
+            continue
+
+        yield from _command_steps("apply", turn, number)
+        if compare_snapshots and number == lag.stop:
+            yield Step("snapshot")
+        for query in turn.queries:
+            yield Step("query", query)
+
+        asked_before = turn.queries
+        if number >= lag.stop and random.random() < DISTURBANCE_PROBABILITY:
+            lag = range(number + 1, number + 1 + random.choice(LAG_LENGTHS))
+
+
+def _with_reads_at_twin(turns: Sequence[Turn], random: Random) -> Iterator[Step]:
+    """Yields steps in which some queries reach only the twin. In a real group, a query reaches only one server."""
+    for number, turn in enumerate(turns, 1):
+        yield from _command_steps("apply", turn, number)
+        verb: Verb = "read" if random.random() < DISTURBANCE_PROBABILITY else "query"
+        for query in turn.queries:
+            yield Step(verb, query)
+
+
+def _command_steps(verb: Verb, turn: Turn, number: int) -> Iterator[Step]:
+    yield Step("clock", turn.clock)
+    if number % COMMANDS_PER_TERM == 0:
+        yield Step("election")
+    yield Step(verb, turn.command)

@@ -1,0 +1,93 @@
+"""Gets the commands and queries for the twins of a deep storm from the user's functions.
+
+The twins begin with the commands of the ordinary storm, since later ones may build on them: a list of commands may
+first open an account, and then pay into it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from random import Random
+from typing import Any, Final
+
+from groupkit.experiments.storm.call import StormCall
+from groupkit.experiments.storm.clocks import StormClocks
+from groupkit.experiments.storm.plan import MakeValue, Plan, sent_values
+from groupkit.experiments.storm.twins.trials import Turn
+from groupkit.plain import copied, short_repr
+from groupkit.raft.machine import StateMachine, check_command
+from groupkit.sim.world import Seeds
+
+MORE_COMMANDS: Final = 200
+RECENT_QUERIES: Final = 5  # After each command, one of so many is asked again.
+PAUSE_SECONDS: Final = (0.05, 1.0)  # The range of the virtual time between two of these commands.
+WITHOUT_FUNCTION: Final = {
+    "commands": "other commands than those of the apps, since commands= was not given",
+    "queries": "answers, since queries= was not given",
+}
+
+
+@dataclass(frozen=True)
+class Workload:
+    """What the clients send to the twins. ``gaps`` says in words why it is less than usual."""
+
+    turns: list[Turn]
+    gaps: list[str]
+
+
+def draw_workload(call: StormCall, plan: Plan, clocks: StormClocks, sent: Sequence[Any]) -> Workload:
+    """Returns the commands that were ``sent`` in the run of ``plan`` and further ones, each with a few queries."""
+    random = Seeds(plan.seed).stream("twins' clients")
+    times = []
+    now = plan.length
+    for _ in range(len(sent) + MORE_COMMANDS):
+        now += random.uniform(*PAUSE_SECONDS)
+        times.append(now)
+
+    more_commands, commands_gap = _draw_values("commands", clocks.timed(call.commands), random, times[len(sent) :])
+    queries, queries_gap = _draw_values("queries", clocks.timed(call.queries), random, times)
+    gaps = [gap for gap in (commands_gap, queries_gap) if gap]
+
+    machine = plan.machine()
+    commands = [*sent, *more_commands]
+    earlier_queries = sent_values(plan, "query")
+    turns = []
+    for place, command in enumerate(commands):
+        if not _accepts(machine, command):
+            continue
+        new_queries = queries[place : place + 1]
+
+        # Only a query that is asked again can show a stale cache.
+        repeated = []
+        if earlier_queries:
+            repeated = [random.choice(earlier_queries[-RECENT_QUERIES:])]
+        turns.append(Turn(clocks.readings_at(times[place]), command, queries=(*repeated, *new_queries)))
+        earlier_queries += new_queries
+
+    if len(turns) < len(commands):
+        gaps.append("commands that the machine refuses")
+    return Workload(turns, gaps)
+
+
+def _draw_values(name: str, make: MakeValue | None, random: Random, times: Sequence[float]) -> tuple[list[Any], str]:
+    """Calls the argument ``name`` of ``storm`` at each time. Returns the values, and why some are missing, or ""."""
+    if make is None:
+        return [], WITHOUT_FUNCTION[name]
+
+    values = []
+    try:
+        for time in times:
+            values.append(copied(make(random, time)))
+    except Exception as error:
+        # The function may read from a list or a generator that has ended. That is no mistake of the machine.
+        return values, f"further {name}, since {name}= raised {short_repr(error)}"
+    return values, ""
+
+
+def _accepts(machine: StateMachine, command: Any) -> bool:
+    try:
+        check_command(machine, command)
+    except TypeError:
+        return False
+    return True

@@ -1,0 +1,264 @@
+"""Deep storms over state machines, and the causes that ordinary storms name."""
+
+import pickle
+import signal
+import subprocess
+import sys
+import threading
+from functools import partial
+from random import Random
+from types import ModuleType
+
+import pytest
+
+import groupkit
+from groupkit import Cluster, storm
+from groupkit.__main__ import main
+from groupkit.experiments.storm.twins import check
+from groupkit.experiments.storm.twins.answers import equal_answers
+from groupkit.experiments.storm.twins.cell import compare_twins
+from tests.experiments.storm import twin_machines as machines
+from tests.experiments.storm.twin_machines import Present, names
+from tests.front_end import front_end
+
+NO_SNAPSHOTS = 2  # The cluster of this seed takes no snapshots, and its twins start no processes.
+SMALL = {"commands": names, "peers": 1, "faults": [], "seconds": 5}
+
+
+def deep(machine, seed=NO_SNAPSHOTS, **options):
+    return storm(seed, machine=machine, deep=True, **{**SMALL, "queries": names, **options})
+
+
+def value_of(cell):
+    code, last_line = cell.rsplit("\n", 1)
+    variables = {}
+    exec(code, variables)
+    return eval(last_line, variables)
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.filterwarnings("ignore:.*datetime")
+@pytest.mark.parametrize("machine", machines.RIGHT)
+def test_a_right_machine_passes(machine):
+    result = deep(machine)
+    assert result
+    if machine not in (machines.Stamped, machines.Sticky):  # Whether their answers differ is up to real chance.
+        is_random = machine in (machines.Sampling, machines.Uptime)
+        assert ("Not compared: answers that differ" in str(result)) == is_random
+
+
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize(
+    "machine, most_steps, words",
+    [
+        (machines.Merging, 3, ["self.names.", "restore() on a running machine"]),
+        (machines.KeepsCache, 4, ["self.cache.", "caught up"]),
+        (machines.Stale, 4, ["self.cache.", "stale"]),
+        (machines.Tickets, 3, ["returns 2, but its twin returns 1 after a restart", "from self.count."]),
+        (machines.TwoLost, 3, ["self.cache and self.count."]),
+        (machines.Statistics, 3, ["query(8)", "self.count.", "leave it out of queries="]),
+        (machines.Overflowing, 101, ["raises OverflowError('full')", "check_command"]),
+        (machines.Dated, 1, ["after the same commands", "the time"]),
+        (machines.RestoresOnce, 3, ["restore() raises RuntimeError", "running machine"]),
+    ],
+)
+def test_a_mistake_is_named_and_has_a_short_cell(machine, most_steps, words):
+    result = deep(machine)
+    assert [word for word in words if word not in result.harm] == [], result.harm
+    assert len(result.twin_trial.steps) <= most_steps
+    assert value_of(result.cell) == result.harm == result.shrunk().harm
+    assert pickle.loads(pickle.dumps(result)).cell == result.cell
+    assert result.replay_line.endswith("deep=True)")
+
+
+def test_without_queries_the_snapshot_shows_a_restore_that_merges():
+    assert "Merging.snapshot() returns" in deep(machines.Merging, queries=None).harm
+
+
+def test_a_deep_storm_is_the_ordinary_one_and_200_more_commands():
+    def run(**options):
+        made = []
+
+        def commands(random):
+            made.append(names(random))
+            return made[-1]
+
+        return made, storm(1, machine=Present, **{**SMALL, "commands": commands}, **options)
+
+    (few, ordinary), (many, result) = run(), run(deep=True)
+    assert many[:-200] == few
+    assert result.cluster.timeline.digest() == ordinary.cluster.timeline.digest()
+    assert "twins" not in str(ordinary)
+    assert f"the results of {len(many)} commands" in str(result)
+    assert "Not compared: answers, since queries= was not given.\nNot compared: other hash seeds" in str(result)
+
+
+def test_commands_may_end_and_may_be_refused():
+    class Picky(Present):
+        def check_command(self, name):
+            assert name < 70
+
+        def apply(self, name, ctx):
+            assert name < 70
+
+    numbers = iter(range(80))
+    text = str(deep(Picky, commands=lambda random: next(numbers), queries=None))
+    assert "the results of 70 commands" in text
+    assert "commands= raised StopIteration" in text and "commands that the machine refuses" in text
+
+
+@pytest.mark.slow
+def test_the_commands_of_apps_reach_the_twins():
+    def setup(cluster):
+        @cluster.on_leader
+        async def job(group):
+            for _ in range(110):
+                await group.execute(8)
+
+    assert "caught up" in deep(machines.Merging, commands=None, queries=None, setup=setup).harm
+    assert "the results of 110 commands" in str(deep(Present, commands=None, queries=None, setup=setup))
+
+
+def test_bad_arguments_are_refused():
+    with pytest.raises(TypeError, match=r"needs a class as machine=.*For settings only"):
+        deep(lambda: Present())
+    with pytest.raises(ValueError, match="there is no step 'restrat'"):
+        compare_twins(Present, [("restrat",)])
+
+
+def test_answers_are_equal_in_any_order_but_not_with_other_values():
+    def answer(rows, random):
+        rows = random.sample(rows, len(rows))
+        return {"rows": [machines.Reply({"key": key, "values": random.sample(row, 3)}) for key, row in rows]}
+
+    for seed in range(20):
+        random = Random(seed)
+        numbers = random.sample(range(10, 30), 9)
+        rows = [(key, numbers[key::3]) for key in range(3)]
+        swapped = [(2 - key, row) for key, row in rows]
+        assert equal_answers(answer(rows, random), answer(rows, random))
+        assert not equal_answers(answer(rows, random), answer(swapped, random))
+    assert not equal_answers([1, 1, 2], [1, 2, 2])
+    assert not equal_answers(1.8e9, 1.8e9 + 0.01)
+
+
+def test_an_interrupt_ends_only_the_shrinking(monkeypatch):
+    monkeypatch.setattr(check, "_similar_difference", lambda *_: signal.raise_signal(signal.SIGINT))
+    result = deep(machines.Tickets, queries=None)
+    assert "self.count" in result.harm and "interrupted" in result.note
+
+
+# -- other processes
+
+
+@pytest.mark.slow
+def test_hash_is_found_and_its_script_repeats_it(tmp_path):
+    result = deep(machines.Sharding, seed=0)
+    assert "hash()" in result.harm and len(result.twin_trial.steps) == 1
+    done = subprocess.run([sys.executable, "-c", result.script], capture_output=True, encoding="utf-8", check=True)
+    assert done.stdout.strip() == result.harm
+
+
+@pytest.mark.slow
+def test_a_patch_and_sets_in_results_are_no_difference_between_processes(monkeypatch):
+    monkeypatch.setattr(machines.Unordered, "apply", lambda self, name, ctx: "patched")
+    assert "Compared between processes" in str(deep(machines.Unordered, seed=0, queries=None))
+
+
+@pytest.mark.slow
+def test_a_machine_that_cannot_reach_a_process_is_not_compared_there():
+    class Guarded(Present):
+        def __init__(self, lock):
+            super().__init__()
+
+    result = deep(partial(Guarded, threading.Lock()), seed=0, queries=None)
+    assert result and "Not compared: other hash seeds, since the machine cannot run" in str(result)
+    assert "Compared between processes" not in str(result)
+
+
+SOURCE = """
+from groupkit import StateMachine, storm
+
+PRICE = 1
+
+class Receipt:
+    def __init__(self, names):
+        self.names, self.price = set(names), PRICE
+
+class Shop(StateMachine):
+    def apply(self, names, ctx):
+        return Receipt(names)
+
+class Hashing(StateMachine):
+    def apply(self, names, ctx):
+        return Receipt([hash(names[0])])
+
+def commands(random):
+    return random.sample("abcdef", 3)
+"""
+
+
+@pytest.mark.slow
+def test_classes_of_a_notebook(tmp_path):
+    with front_end(tmp_path) as notebook:
+        notebook.run(SOURCE)
+        assert "Compared between processes" in notebook.run(
+            "print(storm(0, machine=Shop, commands=commands, deep=True))"
+        )
+        assert "77" in notebook.run("PRICE = 77\nprint(Receipt([]).price)")  # The class still has its own globals.
+        report = notebook.run("print(storm(0, machine=Hashing, commands=commands, deep=True))")
+        assert "another hash seed" in notebook.run(report.partition("as a cell:")[2])
+
+
+@pytest.mark.slow
+def test_a_module_that_no_import_finds(monkeypatch):
+    module = ModuleType("not_on_the_path")
+    monkeypatch.setitem(sys.modules, module.__name__, module)
+    exec(SOURCE, vars(module))
+    assert "hash()" in deep(module.Hashing, seed=0, commands=module.commands, queries=None).harm
+
+
+@pytest.mark.slow
+def test_the_command_takes_machines(tmp_path, capsys):
+    path = tmp_path / "deep_shop.py"
+    path.write_text(SOURCE, encoding="utf-8")
+    assert main(["storm", f"{path}:Shop", "--seeds", "2", "--deep"]) == 0
+    printed = capsys.readouterr().out
+    assert "Compared between processes" in printed and "Not compared: other hash seeds" not in printed
+
+    assert main(["storm", f"{path}:Hashing", "--seeds", "1", "--deep"]) == 1
+    printed = capsys.readouterr().out
+    assert "--seeds 0-0 --deep" in printed and "compare_twins(Hashing, steps" in printed
+
+
+# -- ordinary storms and clusters
+
+
+def test_an_ordinary_storm_names_the_lost_attribute_and_does_not_blame_chance_on_the_snapshot():
+    assert storm(NO_SNAPSHOTS, machine=machines.Tickets, **SMALL).harm.endswith("comes from self.count")
+    harm = storm(NO_SNAPSHOTS, machine=machines.Lucky, **SMALL).harm
+    assert "random numbers" in harm and "snapshot" not in harm
+    assert "even without a restart" in storm(0, machine=machines.Lucky, commands=names, peers=3, shrink=False).harm
+
+
+@pytest.mark.slow
+def test_a_failure_inside_the_group_names_the_lost_attribute():
+    class Numbering(machines.Tickets):
+        def apply(self, name, ctx):
+            self.names.add(super().apply(name, ctx))
+
+    result = storm(1, machine=Numbering, commands=names, peers=3, seconds=10)
+    assert result.cluster.violations
+    assert "comes from self.count" in result.harm and "comes from self.count" in str(result)
+
+
+@pytest.mark.parametrize("invariants, lines", [([], 1), ([lambda nodes: False], 0)])
+def test_a_cluster_logs_different_machines_if_that_is_its_first_violation(invariants, lines, caplog):
+    async def run():
+        cluster = Cluster(3, machine=machines.Lucky, invariants=invariants)
+        for name in range(3):
+            await cluster["a"].group.execute(name)
+        assert cluster.violations[-1].property == "Machines Equal"
+
+    groupkit.run(run, seed=1)
+    assert sum("Lucky.luck" in message for message in caplog.messages) == lines
