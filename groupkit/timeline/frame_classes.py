@@ -29,7 +29,7 @@ class _Frame(pd.DataFrame, metaclass=_AcceptsPlainFrames):
 class _FrameOverTime(_Frame):
     """A frame whose index is the time in seconds."""
 
-    def resample(self, *args: Any, **options: Any) -> Any:
+    def resample(self, *args: Any, **options: Any) -> Any:  # type: ignore[misc]  # The stubs call it final.
         """Works as ``pandas.DataFrame.resample``. If the index is still in seconds, the error names ``every=``.
 
         pandas asks for timedeltas instead. But an outage has no rows, so a plot of the resampled rows would lack it.
