@@ -36,7 +36,7 @@ export class Replay extends Picture {
     const box = (name, panel) => h("div", { class: name }, panel.element);
     this.root.append(
       h("div", { class: "gk-facts" },
-        h("span", {}, data.line.split(/, (?:bonded quorum|rules off: )/)[0]),
+        h("span", {}, data.line),
         legend.button, fullScreenButton(),
         data.origin ? h("em", {}, data.origin) : null,
         data.note ? h("em", {}, data.note) : null),

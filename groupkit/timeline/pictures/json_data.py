@@ -42,6 +42,7 @@ from groupkit.timeline.analysis.state import INDEX_KINDS, GroupIndex, PeerLog, P
 from groupkit.timeline.analysis.timers import election_time, election_timeouts, newest_timers_from, with_timers
 from groupkit.timeline.figure.content import fork_facts
 from groupkit.timeline.figure.run_bars import periods_with_bars
+from groupkit.timeline.figure.stored_bars import as_stored, from_stored
 from groupkit.timeline.pictures import still
 from groupkit.timeline.pictures.bands import outages_as_json
 from groupkit.timeline.pictures.clients import Clients, client_stops
@@ -100,7 +101,7 @@ def whole_run(timeline: Recording) -> Frame:
         "k": "full",
         "n": 0,
         "t": round(end, 6),
-        "line": still.headline(timeline),
+        "line": still.headline(timeline, with_settings=False),  # "meta" has the settings
         "origin": timeline.origin,
         "note": " ".join(notes),
         "meta": run_facts(recorder, peers),
@@ -144,7 +145,7 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
         "voters": [str(name) for name in meta.get("voters") or ()],
         "off": list(rules_off(meta)),
         "settings": settings_line(meta),
-        "fork": fork_facts(meta),
+        "fork": _fork_as_json(meta),
         "machine": str(meta.get("machine", "")),
         "latency": list(built.default),
         "latencies": {f"{src}>{dst}": list(latency) for (src, dst), latency in built.special(peers).items()},
@@ -153,6 +154,13 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
         "election": election_time(meta),
         "config": {name: value for name, value in config.items() if isinstance(value, int | float)},
     }
+
+
+def _fork_as_json(meta: dict[str, Any]) -> dict[str, Any]:
+    """Returns ``fork_facts``. After its stored fields, each bar of the original also has its colour and its leader."""
+    facts = fork_facts(meta)
+    bars = [[*as_stored(bar), bar.colour, bar.leader] for bar in map(from_stored, facts["bars"])]
+    return {**facts, "bars": bars}
 
 
 def _menu_item(verb: str, described: Description) -> Frame:

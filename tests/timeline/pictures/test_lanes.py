@@ -92,6 +92,20 @@ def test_a_fault_that_has_ended_at_this_moment_does_not_last():
         assert len(bar["points"]) == (5 if lasts else 4), "an arrowhead"
 
 
+def test_a_partly_healed_isolation_says_so():
+    timeline = story(10, lambda c: c.isolate("c"), 15, lambda c: c.heal("c", "a"), end=20)
+    assert [piece["texts"][0] for piece in lanes_of(chart_of(timeline))["Isolated"]] == [
+        "c isolated",
+        "c partly isolated",
+    ]
+
+
+def test_the_length_of_an_outage_without_its_beginning_is_a_lower_bound():
+    timeline = story(10, lambda c: c.kill("a", "b", "c"), end=20)
+    for part, text in (timeline, "10.0 s"), (timeline.last(5), "≥ 5.0 s"):
+        assert [piece["texts"] for piece in lanes_of(chart_of(part))["Outage"]] == [[text]]
+
+
 def test_near_waits_are_counted_and_have_the_length_of_the_longest():
     frame = whole_run(Story("abc").everybody(1, "a").at(100).timeline)
     wait = {"look": "stuck", "open": False, "noun": "client", "word": "stuck", "labels": ["client stuck"]}
