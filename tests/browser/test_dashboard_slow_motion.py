@@ -1,13 +1,20 @@
 """The switch Slow motion in JupyterLab, and the parts of the dashboard that hold still."""
 
+import re
+from pathlib import Path
+
 import pytest
 
-from tests.browser.dashboards import BUILD, LEADER, led_dashboard, value, wait_attribute, x_of
+from tests.browser.dashboards import BUILD, LEADER, choose, from_menu, led_dashboard, value, wait_attribute, x_of
 
 pytestmark = pytest.mark.browser
 
 SWITCH = "[data-do=slow-motion]"
 PAUSED = BUILD.replace("await", "cluster.clock.pause()\nawait").replace(', show="feed"', "")
+KEEP_SENTENCES = """(band) => {
+  window.said = "";
+  new MutationObserver(() => (window.said += band.textContent)).observe(band, { childList: true });
+}"""
 # Counts the frames of the browser in which the buttons of the past and of the present are seen together.
 COUNT_UNDRAWN = """() => {
   window.undrawn = 0;
@@ -43,6 +50,81 @@ def test_the_sentences_are_seen_while_the_pointer_rests_on_the_killed_leader(not
     nb.locator("[data-peer=d]").click()
     nb.wait_text(".gk-change", "No heartbeats come")
     assert nb.locator(".gk-change").evaluate("line => line.checkVisibility({ opacityProperty: true })")
+
+
+def lecture_cell():
+    """The cell of the manual's lecture."""
+    manual = (Path(__file__).parents[2] / "docs" / "dashboard.md").read_text(encoding="utf-8")
+    cell = re.search(r"A lecture with two leaders.*?```python\n(.*?)```", manual, re.DOTALL)[1]
+    return f"from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n{cell}"
+
+
+def draw_loop_around(nb, names):
+    boxes = [nb.locator(f"[data-peer={name}]").bounding_box() for name in names]
+    left, right = min(box["x"] for box in boxes) - 4, max(box["x"] + 0.7 * box["width"] for box in boxes)
+    top, bottom = min(box["y"] for box in boxes), max(box["y"] + box["height"] for box in boxes)
+    mouse = nb.page.mouse
+    mouse.move(left, bottom)
+    mouse.down()
+    for x, y in ((left, top), (right, top), (right, bottom), (left, bottom)):
+        mouse.move(x, y, steps=3)
+    mouse.up()
+
+
+def check_band(nb):
+    """The whole sentence is in view, below all peers, also while a peer has a hint."""
+    nb.locator("[data-peer=a]").hover()
+    nb.wait_text(".gk-hint", "a: click")
+    band = nb.locator(".gk-change")
+    assert band.evaluate("e => e.checkVisibility({ opacityProperty: true }) && e.scrollHeight <= e.clientHeight")
+    box, peers = band.bounding_box(), [peer.bounding_box() for peer in nb.locator(".gk-peer").all()]
+    assert max(peer["y"] + peer["height"] for peer in peers) <= box["y"]
+    assert box["y"] + box["height"] <= nb.page.evaluate("innerHeight")
+
+
+@pytest.mark.exhaustive  # It takes as long as the lecture.
+def test_the_lecture_with_two_leaders_by_clicks(notebook):
+    nb = notebook([lecture_cell(), 'cluster.timeline.commands()["outcome"].tolist()'])
+    nb.page.set_viewport_size({"width": 1366, "height": 635})
+    nb.page.evaluate("() => localStorage.clear()")  # a first visit: with the panel beside the text
+    nb.run_cell(0)
+    nb.wait_text(LEADER, "d leads term 1")
+    nb.locator(".gk-change").evaluate(KEEP_SENTENCES)
+
+    def hear(*parts):
+        """Waits for these sentences in their order, and then for the end of the scene."""
+        nb.page.wait_for_function("parts => new RegExp(parts.join('.*')).test(said)", arg=list(parts), timeout=120_000)
+        nb.locator(".gk-speed:empty").wait_for(state="attached")
+        check_band(nb)
+        nb.page.evaluate("said = ''")
+
+    def write_at(peer):
+        nb.locator(f"[data-peer={peer}]").click(button="right")
+        choose(nb, "Write a command here")
+
+    nb.click_on("[data-do=write]")
+    hear("is committed")
+    draw_loop_around(nb, "de")
+    hear("d is cut off from a, b and c", "Two leaders")
+    write_at("d")
+    hear("Only d and e have", "d cannot commit")
+    nb.wait_text(".gk-warning", "a call is stuck")
+    nb.screenshot("lecture-side", ".gk-side")
+
+    from_menu(nb, "Full screen")
+    nb.locator(".gk:fullscreen").wait_for()
+    write_at(value(nb, LEADER, "data-leader"))
+    hear("is committed")
+    rows = value(nb, ".gk-logs", "style")
+    nb.click("Recover")
+    hear("The network has healed", "d saw term 2", "d and e replaced .1 of term 1 with .1 of term 2", "call failed")
+    assert value(nb, ".gk-logs", "data-discarded") == "d:2–2 e:2–2" and value(nb, ".gk-logs", "style") == rows
+    assert value(nb, ".gk-ring", "data-named") == "d e" and not nb.locator(".gk-cause").is_visible()
+    nb.screenshot("lecture-full", ".gk")
+
+    from_menu(nb, "Full screen")
+    nb.run_cell(1)
+    assert nb.outputs()[1] == "['committed', 'lost', 'committed']"
 
 
 def test_no_button_flashes_and_neither_buttons_nor_the_top_line_move(notebook):

@@ -4,6 +4,8 @@
 import { clauseText } from "../../groupkit/timeline/js/chart.js";
 import { h, setAttribute, setText } from "../../groupkit/timeline/js/drawing.js";
 
+const TWO_LINES = 32; // pixels
+
 export class CauseLine {
   /** @param {any} store */
   constructor(store) {
@@ -15,12 +17,16 @@ export class CauseLine {
   draw(isWanted) {
     const { store, element } = this;
     const [lead, band] = store.history.sentence[0] ?? []; // without a band, nothing has gone wrong
-    element.hidden = !isWanted || !band;
+    // Slow motion tells the present. This line speaks only between its scenes, and only of what still lasts.
+    const isSlowMotion = store.slowPhase !== null;
+    const lasts = band?.open || store.cluster().health.level === "stopped";
+    element.hidden = !isWanted || !band || (isSlowMotion && (store.slowPhase !== "" || !lasts));
     if (!element.hidden) {
       setText(element, clauseText([lead, band], store.now()));
       setAttribute(element, "title", element.textContent);
     }
-    // The logs above it get lower by as much, see panels.css.
-    element.parentElement?.style.setProperty("--gk-cause", `${element.hidden ? 0 : element.offsetHeight}px`);
+    // The logs above it get lower by as much, see panels.css. In slow motion its room stays free, so that no row moves.
+    const height = isSlowMotion ? TWO_LINES : element.offsetHeight;
+    element.parentElement?.style.setProperty("--gk-cause", `${height}px`);
   }
 }

@@ -8,6 +8,7 @@
 // "stopped" (an outage, a split brain, lost writes or a violation). Its `leaders` are names of peers.
 
 import { deepColour, h, setAttribute, setData, setText } from "./drawing.js";
+import { isFocused } from "./story.js";
 
 /** @import {Band} from "./chart_layout.js" */
 /** @typedef {[text: string, kind: "damage" | "fault" | "fine" | "warning"]} Phrase */
@@ -37,6 +38,17 @@ export function healthText(store) {
   return [head, ...rests.slice(0, 1)].join(", ");
 }
 
+/**
+ * The verdict's warnings outlast a heal by milliseconds. Slow motion would keep them below "all 5 up" for many seconds.
+ * @type {(store: any) => Phrase[]}
+ */
+function shownPhrases(store) {
+  const { phrases } = healthOf(store);
+  if (!isFocused(store) || store.broken) return phrases;
+  const ofVerdict = store.cluster().health.phrases;
+  return phrases.filter((phrase) => phrase[1] !== "warning" || !ofVerdict.includes(phrase));
+}
+
 export class HealthLine {
   /** @param {any} store */
   constructor(store) {
@@ -52,7 +64,8 @@ export class HealthLine {
   /** @param {any} theme */
   draw(theme) {
     const { store } = this;
-    const { level, present, phrases } = healthOf(store);
+    const { level, present } = healthOf(store);
+    const phrases = shownPhrases(store);
     const { health: { leaders }, peers } = store.cluster();
     setData(this.element, { level });
     setText(this.head, present);
@@ -60,7 +73,7 @@ export class HealthLine {
     // A single leader is good news also while something else is broken, unless the chart has an outage.
     const serves = leaders.length === 1 && !lastingBands(store).some(({ look }) => look === "outage");
     setAttribute(this.head, "style", serves ? `color:${deepColour(theme, peers.get(leaders[0])?.term)}` : "");
-    const wanted = [present, phrases, store.meta.settings, this.text.clientWidth].join();
+    const wanted = [present, phrases, store.meta.settings, Boolean(store.story), this.text.clientWidth].join();
     if (wanted !== this.fitted) this.fill(phrases);
     this.fitted = wanted;
     // `obstacle` says why no election or commit is possible now, or is "". It applies only while the present is shown,
@@ -77,9 +90,19 @@ export class HealthLine {
     // The ring shows the faults too, but not the warnings. So all faults but one go first.
     const further = others.filter(([, kind]) => kind === "fault").slice(1);
     fillWith(this.second, this.second, others, [...others.filter((phrase) => !further.includes(phrase)), ...further], 1);
-    if (settings) this.second.append(h("span", { class: "gk-off" }, settings));
+    if (settings) appendSettings(this.second, settings, this.store.story ? 1 : 2);
     setAttribute(this.second, "title", [...others.map(([text]) => text), settings].filter(Boolean).join(", "));
   }
+}
+
+/**
+ * Adds the rules that are off to a `line`. If it then has more than so many `rows`, their explanations in brackets go.
+ * @type {(line: HTMLElement, settings: string, rows: number) => void}
+ */
+function appendSettings(line, settings, rows) {
+  const element = line.appendChild(h("span", { class: "gk-off" }, settings));
+  const fits = line.scrollHeight < (rows + 0.5) * parseFloat(getComputedStyle(line).lineHeight);
+  if (!fits) setText(element, settings.replace(/ \(.*?\)/g, ""));
 }
 
 /**

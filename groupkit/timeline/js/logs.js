@@ -1,17 +1,21 @@
 // @ts-nocheck
 // The logs of all peers, in the rows of log_rows.js, with equal indexes below each other. log_columns.js folds those that are too long.
-// The entries that a peer has discarded last stand struck through in a row below its own.
+// The entries that a peer has discarded last stand struck through in a row below its own. In slow motion they stand at
+// the end of its own row, so that no row moves.
 
 import { CanvasPanel, clamp, deepColour, drawArrow, formatTime, h, hasValue, label, setAttribute, setText, shorten, strokeLines, termColour } from "./drawing.js";
 import { columnsOf, firstDifference, piecesOf } from "./log_columns.js";
 import { MOST_SINGLE_ROWS, rowsOf } from "./log_rows.js";
 import { SLOW_MOTION, recentIndex } from "./ring_labels.js";
 import { entryAt } from "./state.js";
+import { storyOf } from "./story.js";
 
 const FLASH = 700; // milliseconds that a newly committed entry is bright
 const RECENT = 30; // seconds for which discarded entries stay when their indexes are no longer among the newest
 const HEADER = 18; // pixels above the first row
 const READABLE = 13; // pixels: a lower row has no text
+const ASIDE = 105; // pixels at the end of the rows, for discarded entries in slow motion
+const LARGE_ROW = 30; // pixels, for up to five peers in slow motion
 const PALE = 0.35;
 const UNKNOWN_FILL = "#c9cdd3"; // light in every theme, as the colours of terms are
 
@@ -55,7 +59,7 @@ export class LogsPanel extends CanvasPanel {
       for (const [, text] of entries.slice(-20)) this.cell = clamp(widthOf(textOf(text), 12) + 12, this.cell, 92);
     }
     const digits = String(this.last).replace(/./g, "0");
-    const cell = Math.max(hasCommands ? this.cell : 27, widthOf(digits, 10) + 6);
+    const cell = Math.max(Math.round((hasCommands ? this.cell : 27) * (row === LARGE_ROW ? 1.3 : 1)), widthOf(digits, 10) + 6);
     return { room, cell, folded: Math.max(widthOf(`ends at ${digits}`, 11), widthOf(`${digits}–${digits}`, 10)) + 8 };
   }
 
@@ -73,23 +77,29 @@ export class LogsPanel extends CanvasPanel {
     const all = [...cluster.peers.values()].filter((peer) => peer.entries);
     const difference = firstDifference(all);
     const peers = rowsOf(all, difference, this.store.rate < SLOW_MOTION ? Infinity : recentIndex(this.store));
-    const fullRow = peers.length <= MOST_SINGLE_ROWS ? 24 : peers.length <= 26 ? READABLE : peers.length <= 50 ? 7 : 4;
+    const isSlowMotion = Boolean(this.store.story);
+    const usualRow = peers.length <= MOST_SINGLE_ROWS ? 24 : peers.length <= 26 ? READABLE : peers.length <= 50 ? 7 : 4;
+    const fullRow = isSlowMotion && all.length <= 5 ? LARGE_ROW : usualRow;
     const width = this.box.clientWidth;
     const left = Math.min(24 + Math.max(...peers.map((peer) => peer.name.length)) * 8, Math.max(60, width * 0.3));
     const last = (this.last = Math.max(0, ...peers.map((peer) => peer.last)));
-    const widths = this.widthsOf(theme, peers, fullRow, width - left - 4);
+    const widths = this.widthsOf(theme, peers, fullRow, width - left - 4 - (isSlowMotion ? ASIDE : 0));
     const discards = peers.filter((peer) => this.showsDiscard(peer, Math.floor(widths.room / widths.cell)));
-    const columns = columnsOf(peers, difference, discards.map(struckRange), widths, this.focus).map((column) => ({ ...column, left: left + column.left }));
-    const rows = peers.flatMap((peer) => (discards.includes(peer) ? [{ peer }, { peer, struck: true }] : [{ peer }]));
+    const below = isSlowMotion ? [] : discards;
+    const columns = columnsOf(peers, difference, below.map(struckRange), widths, this.focus).map((column) => ({ ...column, left: left + column.left }));
+    const rows = peers.flatMap((peer) => (below.includes(peer) ? [{ peer }, { peer, struck: true }] : [{ peer }]));
     const row = this.rowHeight(fullRow, peers.length, rows.length);
     const grid = { left, row, tall: row - (row >= 20 ? 5 : 1), columns };
     setAttribute(this.box, "style", `min-height:${rows.length * row + HEADER + 2}px`);
     const context = this.begin();
     for (const column of columns) {
+      if (isSlowMotion && column.first > last) break; // discarded entries stand there
       const differs = column.first === difference;
       label(context, rangeText(column), column.left + column.width / 2, 8, `10px ${theme.font}`, differs ? theme.ink : theme.faint);
       if (differs) strokeLines(context, theme.ink, 1, [[column.left, 2], [column.left, this.height - 2]]);
     }
+    if (isSlowMotion) drawTermKey(context, theme, peers, discards, columns.filter(({ first }) => first <= last), this.width);
+    const snapshots = storyOf(this.store)?.snapshots ?? {};
     const progress = cluster.leader()?.progress;
     rows.forEach(({ peer, struck }, place) => {
       const y = HEADER + place * row;
@@ -97,14 +107,18 @@ export class LogsPanel extends CanvasPanel {
       this.noteCommitted(peer);
       drawName(context, theme, peer, cluster.health.leaders.includes(peer.name), y, grid);
       for (const column of columns) if (column.first <= last) this.drawCell(context, theme, peer, column, y, grid);
-      if (progress?.[peer.name]?.[1] < last && row >= 20) drawProgress(context, theme, progress[peer.name], y, grid);
+      drawSnapshot(context, theme, Math.min(...peer.names.map((name) => snapshots[name] ?? 0)), y, grid);
+      if (isSlowMotion && discards.includes(peer)) this.drawDiscardedAside(context, theme, peer, y, grid);
+      if (!isSlowMotion && progress?.[peer.name]?.[1] < last && row >= 20) drawProgress(context, theme, progress[peer.name], y, grid);
     });
     if (!last) label(context, "all logs are empty", left + 14, HEADER + (peers.length * row) / 2, `12px ${theme.font}`, theme.faint, "left");
     this.showTip(rows, grid);
     setText(this.difference, difference === null ? "" : `The logs differ at index ${difference}`);
     const hasDash = !this.showTerms && columns.some((column) => countOf(column) === 1 && peers.some((peer) => entryAt(peer, column.first)?.[1] === "no-op"));
     const hasUnknown = columns.some((column) => peers.some((peer) => piecesOf(peer, column).some(({ look }) => look === "unknown")));
-    setText(this.dash, hasUnknown ? "grey: in a snapshot, or too old" : hasDash && difference === null ? "“–”: a new leader's empty entry" : "");
+    const hasDashed = isSlowMotion && difference === null && peers.some((peer) => peer.role !== "down" && peer.committed < peer.last) && this.store.rate < 1;
+    const ofDashed = hasDashed ? "dashed: not known to be committed" : "";
+    setText(this.dash, hasUnknown ? "grey: in a snapshot, or too old" : hasDash && difference === null ? "“–”: a new leader's empty entry" : ofDashed);
     const texts = [...peers.slice(0, 12).map(logText), ...discards.slice(0, 12).map(discardText)];
     if (peers.length > 12) texts.push(`${peers.length - 12} more`);
     if (difference !== null) texts.unshift(this.difference.textContent);
@@ -147,6 +161,22 @@ export class LogsPanel extends CanvasPanel {
       if (fits(text, this.width - after)) return label(context, text, after, y + tall / 2, context.font, theme.faint, "left");
       if (fits(text, before)) return label(context, text, before, y + tall / 2, context.font, theme.faint, "right");
     }
+  }
+
+  drawDiscardedAside(context, theme, peer, y, { left, row, tall, columns }) {
+    if (row < READABLE) return;
+    const end = columns.findLast(({ first }) => first <= this.last);
+    const range = struckRange(peer);
+    const [, term, command, wasCommitted] = struckEntry(peer, range);
+    const x = (end ? end.left + end.width : left) + 10;
+    const isSingle = countOf(range) === 1;
+    label(context, isSingle ? "discarded" : `discarded ${rangeText(range)}`, x, y + tall / 2, `11px ${theme.font}`, wasCommitted ? theme.red : theme.faint, "left");
+    if (!isSingle) return;
+    const cell = { ...range, left: x + 56, width: Math.min(this.cell * 1.3, this.width - x - 56) };
+    const box = [cell.left + 1.5, y + 1.5, cell.width - 3, tall - 3];
+    drawEntries(context, theme, "down", term, box);
+    writeInto(context, theme, this.cellText(cell, [term], command), cell, y, tall, theme.ink);
+    drawStrike(context, wasCommitted ? theme.red : theme.faint, box);
   }
 
   // Each piece of a cell is as wide as its share of the indexes.
@@ -228,8 +258,33 @@ export const drawStrike = (context, colour, [x, y, width, height]) => strokeLine
 
 function writeInto(context, theme, text, { first, last, left, width }, y, tall, colour, paper = null) {
   if (tall < READABLE - 1) return;
-  context.font = `${Math.min(first === last ? 12 : 11, tall - 3)}px ${theme.font}`;
+  context.font = `${Math.min(first === last ? (tall > 19 ? 15 : 12) : 11, tall - 3)}px ${theme.font}`;
   label(context, shorten(context, text, width - 6), left + width / 2, y + tall / 2 + 0.5, context.font, colour, "center", paper);
+}
+
+// The recording still has the entries up to the index `base`, but the peer has only a snapshot. Slow motion speaks of that.
+function drawSnapshot(context, theme, base, y, { tall, columns }) {
+  const end = columns.findLast(({ last }) => last <= base);
+  if (!end) return;
+  const cell = { first: 0, last: base, left: columns[0].left, width: end.left + end.width - columns[0].left };
+  context.clearRect(cell.left + 1, y, cell.width - 2, tall);
+  drawEntries(context, theme, "unknown", null, [cell.left + 1.5, y + 1, cell.width - 3, tall - 2]);
+  writeInto(context, theme, "snapshot", cell, y, tall, theme.onTerm);
+}
+
+// The sentences of slow motion name terms, which the cells show only as colours. The newest terms that fit get a key.
+function drawTermKey(context, theme, peers, discards, columns, width) {
+  if (!columns.length) return;
+  const pieces = columns.flatMap((column) => peers.flatMap((peer) => piecesOf(peer, column)));
+  const struck = discards.map((peer) => struckEntry(peer, struckRange(peer))[1]);
+  const terms = [...new Set([...pieces.map(({ term }) => term), ...struck].filter(Boolean))].sort((one, other) => one - other);
+  const each = 46 + 6 * String(terms.at(-1)).length;
+  const count = clamp(Math.floor((width - columns.at(-1).left - columns.at(-1).width) / each), 1, 3);
+  terms.slice(-count).forEach((term, place, shown) => {
+    const x = width - (shown.length - place) * each;
+    drawEntries(context, theme, "committed", term, [x, 4, 9, 9]);
+    label(context, `term ${term}`, x + 12, 9, `11px ${theme.font}`, theme.faint, "left");
+  });
 }
 
 // With the signs of the ring: a crown, a hollow one for a former leader, a cross for a peer that is down.

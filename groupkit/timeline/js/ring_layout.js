@@ -21,7 +21,7 @@ export function layoutRing({ width, height, names, groups, widest, widestName, h
   const big = count <= 12;
   const size = Math.min(width * 0.66, height);
   const seat = (Math.PI * Math.hypot(width - (big ? 150 : 50), Math.min(width, height) - 50)) / Math.SQRT2 / count; // about its length
-  const radius = count <= 5 && height >= 140 ? clamp(size * 0.11, LEAST_RADIUS, 30) : clamp(Math.min(seat * (big ? 0.31 : count > 20 ? 0.39 : 0.36), size * (big ? 0.115 : 0.1)), 3, 24);
+  const radius = count <= 5 && height >= 130 ? clamp(size * 0.11, LEAST_RADIUS, 30) : clamp(Math.min(seat * (big ? 0.31 : count > 20 ? 0.39 : 0.36), size * (big ? 0.115 : 0.1)), 3, 24);
   const nameSize = Math.min(clamp(radius * 0.95, 9, 21), (1.7 * radius) / widestName);
   const namesInside = radius >= 5.5 && nameSize >= (big ? 10 : 8);
   const above = radius + (!big && !namesInside ? 36 : height < 200 || !big ? 18 : 25); // for a crown or words

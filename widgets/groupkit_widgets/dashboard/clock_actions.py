@@ -9,7 +9,7 @@ from typing import NamedTuple
 from groupkit import Network
 from groupkit.runtime.futures import Wait
 from groupkit.timeline.schema import KIND
-from groupkit_widgets.dashboard import next_change, phases
+from groupkit_widgets.dashboard import next_change
 from groupkit_widgets.dashboard.pages import Request
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 
@@ -94,9 +94,11 @@ def _slow_motion_caption(network: Network) -> str:
         return ""
     if slow_motion.would_disturb_apps:
         return 'Slow motion needs Cluster(app_time="virtual") for apps'
-    if slow_motion.phase is None:
-        return ""
-    return phases.sentence(slow_motion.phase, network)
+    if slow_motion.scene is None and next_change.watching(network):
+        return ""  # The viewer has moved on from the last scene.
+
+    sentence = slow_motion.sentence()
+    return "" if sentence is None else sentence.text
 
 
 def _next_change_caption(network: Network) -> str:

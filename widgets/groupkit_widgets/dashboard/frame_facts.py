@@ -19,6 +19,7 @@ from groupkit_widgets.dashboard.frames import (
     JsonList,
     JsonObject,
     Status,
+    Story,
 )
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 
@@ -34,6 +35,7 @@ def status(network: Network, view: JsonObject, *, broken: bool, caption: str) ->
         pace=_pace_as_json(view["pace"]),
         speed=_pace_as_json(run_of(network).pump.pace.rate),
         slow=_slow_motion_as_json(network),
+        story=_story(network, view, caption),
         paused=view["paused"],
         ended=view["ended"],
         faults=view["random_faults"],
@@ -53,9 +55,30 @@ def _slow_motion_as_json(network: Network) -> str | None:
     slow_motion = slow_motion_of(network)
     if slow_motion is None:
         return None
-    if slow_motion.phase is None:
+    if slow_motion.scene is None:
         return ""
-    return slow_motion.phase.kind
+    return slow_motion.scene.kind
+
+
+def _story(network: Network, view: JsonObject, caption: str) -> Story | None:
+    slow_motion = slow_motion_of(network)
+    if slow_motion is None:
+        return None
+
+    snapshots = {name: peer["base"] for name, peer in view["peers"].items() if peer.get("base")}
+    story = Story(parts=[caption], labels={}, words=None, snapshots=snapshots, reading=False)
+    sentence = slow_motion.sentence()
+    if sentence is not None and sentence.text == caption:  # Otherwise the caption explains a pause.
+        story["parts"] = sentence.parts
+        story["labels"] = dict(sentence.labels)
+
+    scene = slow_motion.scene
+    if scene is not None:
+        story["reading"] = scene.is_being_read()
+        words = scene.message_words()
+        if words is not None:
+            story["words"] = {str(number): word for number, word in words.items() if word}
+    return story
 
 
 def is_broken(network: Network) -> bool:

@@ -13,12 +13,23 @@ JsonObject = dict[str, Any]
 TIME_DIGITS = 6  # All times in a frame are rounded alike, since a page compares them with each other.
 
 
+class Story(TypedDict):
+    """What slow motion adds to the picture."""
+
+    parts: list[str]  # The caption in pieces. The second one, the fourth one and so on are names of peers.
+    labels: dict[str, str]  # A few words to stand beside a peer, by its name.
+    words: dict[str, str] | None  # The words of the scene's messages, by their numbers. With None, the page chooses.
+    snapshots: dict[str, int]  # For each peer that has a snapshot, the last index that it stands for.
+    reading: bool  # The clock nearly stands, so that the viewer can read the caption.
+
+
 class Status(TypedDict):
     """The keys that describe the present. Each frame has them all, and a change of any of them is news."""
 
     pace: float  # The pace that the user has set. JSON has no infinity, so -1 stands for it.
     speed: float  # The real pace, which slow motion and *Next change* may have changed.
-    slow: str | None  # The phase of slow motion. It is "" between two phases, and None while slow motion is off.
+    slow: str | None  # The kind of scene in slow motion. It is "" between two scenes, and None while it is off.
+    story: Story | None  # It is None while slow motion is off.
     paused: bool
     ended: str  # Why the simulation has ended, or "".
     faults: int | None  # The seed of the random faults, while they are on.

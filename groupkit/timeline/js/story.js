@@ -1,0 +1,25 @@
+// What slow motion adds to the ring. `Story` in widgets/groupkit_widgets/dashboard/frames.py explains the keys.
+
+/** @typedef {{parts: string[], labels: Record<string, string>, words: Record<string, string> | null, snapshots: Record<string, number>, reading: boolean}} Story */
+
+/**
+ * The story of the time that is shown. There is none while the switch is off, in the past, and after the end.
+ * @type {(store: any) => Story | null}
+ */
+export const storyOf = (store) => (store.viewTime === null && !store.ended ? (store.story ?? null) : null);
+
+/**
+ * The peers that the sentence of a scene names. If these are all of them, none would stand out.
+ * @type {(store: any) => Set<string>}
+ */
+export function namedPeers(store) {
+  const names = new Set(storyOf(store)?.parts.filter((_, place) => place % 2));
+  return names.size < store.latest.peers.size ? names : new Set();
+}
+
+/**
+ * Whether the ring leaves out timers, votes and routine messages, since the scene is about something else.
+ * A pause brings them back.
+ * @type {(store: any) => boolean}
+ */
+export const isFocused = (store) => storyOf(store) !== null && store.running && ["write", "repair", "notice"].includes(store.slowPhase);

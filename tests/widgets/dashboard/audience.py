@@ -1,0 +1,60 @@
+"""Watches slow motion on a simulated wall clock."""
+
+import asyncio
+from itertools import groupby
+
+from groupkit import Cluster, Counter, textbook
+from groupkit.cluster.network import run_of
+from groupkit_widgets import Dashboard
+from groupkit_widgets.dashboard import slow_motion
+from tests.widgets.dashboard.claims import false_claims
+
+LOOK = 0.25  # wall seconds between two looks
+RAFT = {"machine": Counter}
+NODE = {"node": textbook.Raft}
+
+
+class Audience:
+    """Looks at the dashboard of a cluster that has a leader. Each sentence is compared with the live cluster."""
+
+    def __init__(self, size=5, seed=1, pace=1.0, **options):
+        self.cluster = Cluster(size, seed=seed, pace=pace, **(options or RAFT))
+        self.checked = ""
+
+    async def begin(self, slow=True):
+        await self.cluster.clock.advance(6)
+        self.widget, self.sent = Dashboard(self.cluster, slow_motion=slow), []
+        self.widget.send = self.sent.append
+        return self.cluster
+
+    def click(self, name, **request):
+        self.widget._receive({"do": name, "page": "p", **request})
+
+    @property
+    def speed(self):
+        return run_of(self.widget._selection.network).pump.pace.rate
+
+    def check(self, sentence):
+        """What a scene says is true at each look. Words that stay after it are checked when they appear."""
+        running = slow_motion.slow_motion_of(self.cluster)
+        if sentence != self.checked or (running and running.scene):
+            assert not false_claims(sentence, self.cluster), (sentence, self.cluster.view()["peers"])
+        self.checked = sentence
+
+    async def watch(self, seconds):
+        """Returns the sentences in their order, and the wall seconds for which the clock was slowed."""
+        cluster, sentences, slow = self.cluster, [], 0.0
+        pace = cluster.clock.pace
+        for _ in range(round(seconds / LOOK)):
+            await asyncio.sleep(LOOK)
+            sentence = self.widget._selection.actions.caption(cluster)
+            assert cluster.clock.pace == cluster.view()["pace"] == pace and not cluster.clock.paused
+            self.check(sentence)
+            assert sentence or self.speed == pace
+            sentences.append(sentence)
+            slow += LOOK * (self.speed < pace)
+        return [sentence for sentence, _ in groupby(sentences) if sentence], slow
+
+
+def followers(cluster):
+    return [peer.id for peer in cluster if peer.id != cluster.leader()]

@@ -1,0 +1,341 @@
+"""Compares the sentences of slow motion with a cluster. It uses the live peers and the raw rows, and no scene.
+
+Each sentence of a caption must match a pattern, so one that nobody checks counts as false.
+"""
+
+import re
+from itertools import pairwise
+
+from groupkit.plain import BLANK
+
+PEERS = r"((?:\w, )*\w and \w|\d+ peers|\w)"
+GENERAL_TRUTHS = {
+    "The first one to end starts an election",
+    "A pre-vote is no promise, so a peer can give it to several others",
+    "A leader must have all committed entries",
+    "A follower drops an entry only for another one",
+}
+
+
+def false_claims(caption, cluster):
+    """Returns the sentences of ``caption`` that do not hold now."""
+    if not caption:
+        return []
+
+    truth = Truth(cluster, caption)
+    claims = {**truth.of_faults(), **truth.of_elections(), **truth.of_writes(), **truth.of_repairs()}
+
+    def holds(sentence):
+        matches = ((re.fullmatch(text.replace("@", PEERS), sentence), check) for text, check in claims.items())
+        return sentence in GENERAL_TRUTHS or any(found and check(*found.groups()) for found, check in matches)
+
+    return [sentence for sentence in caption.removesuffix(".").split(". ") if not holds(sentence)]
+
+
+def text_of(command):
+    if command is BLANK:
+        return "an empty entry"
+    return f"+{command.n}" if hasattr(command, "n") else repr(command)
+
+
+def describes(text, entries):
+    """Whether a text such as "+1 of term 2" or "3 entries" stands for exactly these (term, command) pairs."""
+    if not entries:
+        return text == "nothing"
+    commands, _, terms = text.partition(" of term")
+    if terms and {*map(int, re.findall(r"\d+", terms))} != {entries[0][0], entries[-1][0]}:
+        return False
+    listed = " and ".join(command for _, command in entries)
+    return commands in (listed, f"{len(entries)} entries", f"{len(entries)} entry")
+
+
+def common(one, other):
+    return next((at for at, (a, b) in enumerate(zip(one, other)) if a != b), min(len(one), len(other)))
+
+
+class Truth:
+    """The facts. In the patterns, @ is a list of peers. The runs have one write at a time."""
+
+    def __init__(self, cluster, caption):
+        view = cluster.view()
+        self.cluster, self.peers, self.cut = cluster, view["peers"], view["wires"]
+        self.role = {name: peer["role"] for name, peer in self.peers.items()}
+        self.up = {name for name, peer in self.peers.items() if peer["role"] != "down" and not peer["frozen"]}
+        self.leaders = {name for name in self.up if self.role[name] == "leader"}
+        self.leader = max(self.leaders, key=lambda name: self.peers[name]["term"], default=None)
+        self.majority = len(self.peers) // 2 + 1
+        first = re.search(rf"\b{PEERS}\b", caption)
+        self.subject = first and first[1]  # what "it" means
+
+        self.logs = {name: [] for name in self.peers}
+        self.old_logs, self.since = dict(self.logs), 0  # at the last fault or victory
+        for row in cluster.recorder.rows:
+            match row:
+                case (time, "fault", *_) | (time, "state", _, "leader", _, _):
+                    self.old_logs, self.since = dict(self.logs), time
+                    if row[1] == "state":
+                        winner = row[2]
+                case (_, "applied", peer, index):
+                    self.logs[peer] = self.logs[winner][:index]
+                case (_, "log", peer, first_index, entries, _, _):
+                    new = [(term, text_of(command)) for term, command, _ in entries]
+                    self.logs[peer] = self.logs[peer][: first_index - 1] + new
+
+    def rows(self, kind, since=0):
+        return [row[2:] for row in self.cluster.recorder.rows if row[1] == kind and row[0] >= since]
+
+    def sent(self, src, dst, kind=""):
+        messages = self.cluster.recorder.messages[-500:]
+        between = [one for _, time, _, *ends, one in messages if time >= self.since and ends == [src, dst]]
+        return [one for one in between if kind in ("", one.kind)]
+
+    def each(self, who, holds):
+        if who.endswith(" peers"):
+            return sum(bool(holds(name)) for name in self.peers) >= int(who.split()[0])
+        return all(holds(name) for name in re.split(", | and ", who))
+
+    def exactly(self, who, names):
+        return who == f"{len(names)} peers" or set(re.split(", | and ", who)) == set(names)
+
+    def reach(self, name):
+        return {other for other in self.up if (name, other) not in self.cut and (other, name) not in self.cut}
+
+    def hears(self, name):
+        return any((leader, name) not in self.cut for leader in self.leaders - {name})
+
+    def is_majority(self, needed, of):
+        return (int(needed), int(of)) == (self.majority, len(self.peers))
+
+    def went(self, name, led, term):
+        states = [(role, str(its_term)) for peer, role, its_term, _ in self.rows("state") if peer == name]
+        return (("leader", led), ("follower", term)) in pairwise(states) and int(term) > int(led)
+
+    def of_faults(self):
+        peers, role, each, it = self.peers, self.role, self.each, self.subject
+        faults = [row[:2] for row in self.rows("fault", self.since - 0.01)]
+        deaf = {name for name in self.up - self.leaders if not self.hears(name)}
+        return {
+            "The leader @ is down": lambda one: role[one] == "down",
+            "The leader @ is frozen": lambda one: peers[one]["frozen"] and role[one] == "leader",
+            r"(\d+) peers are down, among them the leader @": (
+                lambda count, one: role[one] == "down" and [*role.values()].count("down") == int(count)
+            ),
+            "The leader @ is cut off from @": lambda one, who: one in self.leaders and self.exactly(who, deaf),
+            "(?:No heartbeats come|Nobody leads), so the election timers run down": lambda: not self.leaders,
+            "(?:No heartbeats get through, so|Where no heartbeats arrive,) .* runs? down": lambda: deaf,
+            "The network has healed": lambda: not self.cut and any(verb == "heal" for _, verb in faults),
+            "@ restarted": lambda who: each(who, lambda one: (one, "restart") in faults),
+            "@ (?:is|are) no longer frozen": lambda who: each(who, lambda one: (one, "thaw") in faults),
+            "The counter was only in memory, so it began at 0": (
+                lambda: each(it, lambda one: peers[one]["machine"] == (("", "0"),))
+            ),
+            "The counter was only .* last snapshot on disk": lambda: each(it, lambda one: peers[one]["base"]),
+            "The log was kept on disk": lambda: each(it, lambda one: self.logs[one] == self.old_logs[one] != []),
+            "The old leader @ heard from no majority .* so it stepped down": (
+                lambda one: self.rows("unseated")[-1][0] == one and role[one] != "leader"
+            ),
+            r"The old leader @ saw term (\d+) in a message": lambda one, term: peers[one]["term"] == int(term),
+            r"That is newer than its term (\d+), so it stepped down": (
+                lambda led: any(self.went(one, led, str(peers[one]["term"])) for one in peers)
+            ),
+            r"The old leader @ went from term (\d+) to term (\d+), and stepped down": self.went,
+            r"Two leaders: @ leads term (\d+)": lambda one, term: (one, int(term)) == (self.leader, peers[one]["term"]),
+            r"@ (?:has not heard of that, and )?still acts as the leader of term (\d+)": (
+                lambda one, term: role[one] == "leader" and peers[one]["term"] == int(term)
+            ),
+        }
+
+    def of_elections(self):
+        peers, each, it = self.peers, self.each, self.subject
+        recently = self.cluster.clock.now - 0.3
+        rounds = {peer: (term, is_pre, why[0]) for peer, term, is_pre, why in self.rows("election", recently)}
+        stood = {(peer, term) for peer, role, term, _ in self.rows("state", recently) if role == "candidate"}
+        votes = [row for row in self.rows("vote", recently) if row[2:4] == rounds.get(row[1], ())[:2]]
+        refusals = {(voter, candidate, why[0]) for voter, candidate, _, _, granted, why in votes if not granted}
+        reasons = {"behind its own": "log_behind", "no candidate": "leader_alive", "used it": "voted"}
+        reasons |= {"is over": "old_term", "out of date": "log_behind"}
+        rule = f"(?:[:,] .*({'|'.join(reasons)}))?"
+        committed = max((index for _, index in self.rows("committed")), default=0)
+
+        def count(candidate):
+            return 1 + sum(granted for _, to, _, _, granted, _ in votes if to == candidate)
+
+        def refusers(candidate, text):
+            return {voter for voter, to, why in refusals if to == candidate and why == reasons.get(text, why)}
+
+        def has_stood(name):
+            return name in rounds or name in dict(stood)
+
+        return {
+            "The timer of @ ran out": lambda one: rounds[one][2] in ("leader_silent", "no_leader", "no_winner"),
+            "@ won the pre-vote": lambda one: rounds[one][2] == "pre_vote_won",
+            "@ was told not to wait for its timer": lambda one: (one, "timeout_now", ()) in self.rows("fault"),
+            "It first asks who would vote for it: a pre-vote": lambda: rounds[it][1],
+            "Several timers ran out almost together": lambda: len(rounds) > 1,
+            "Each of these peers asks .* a pre-vote": lambda: sum(is_pre for _, is_pre, _ in rounds.values()) > 1,
+            r"It stands for election in term (\d+), and asks for votes": lambda term: (it, int(term)) in stood,
+            r"It stands for election in term (\d+), although it has missed committed entries": (
+                lambda term: (it, int(term)) in stood and peers[it]["log"][1] < committed
+            ),
+            r"@ stands? for election in term (\d+)": lambda who, term: each(who, lambda one: (one, int(term)) in stood),
+            r"The election in term (\d+) begins": lambda term: any(int(term) == its for _, its in stood),
+            "Each candidate votes for itself, and asks the others": lambda: stood,
+            "The answers travel to @": (
+                lambda who: each(who, has_stood) and any(has_stood(one.dst) for one in self.cluster.in_flight())
+            ),
+            "Other peers answer @": lambda who: any(self.sent(src, dst) for src in peers for dst, _ in stood),
+            "The answers travel back": lambda: votes,
+            "With a majority, it (wins|may stand for election)": lambda aim: rounds[it][1] == (aim != "wins"),
+            "Whoever gets a majority (wins|may stand for election)": (
+                lambda aim: any(is_pre == (aim != "wins") for _, is_pre, _ in rounds.values())
+            ),
+            "The answers are yes": lambda: any(count(one) > 1 and not refusers(one, None) for one in rounds),
+            f"The answers are no{rule}": lambda why: any(count(one) == 1 and refusers(one, why) for one in rounds),
+            "The others are out of its reach": lambda: self.reach(it) < set(peers),
+            "Too few peers can answer @": lambda one: len(self.reach(one)) < self.majority,
+            "@ cannot win": lambda one: len(self.reach(one)) < self.majority,
+            r"It needs a majority, (\d+) of (\d+), and can get only (\d+) votes?, including its own": (
+                lambda needed, of, has: self.is_majority(needed, of) and len(self.reach(it)) == int(has)
+            ),
+            r"Split vote: @ each voted for themselves, and nobody got a majority, (\d+) of (\d+)": (
+                lambda who, *numbers: (
+                    self.is_majority(*numbers) and each(who, lambda one: one in rounds and count(one) < self.majority)
+                )
+            ),
+            "@ was not elected": lambda one: count(one) < self.majority,
+            f"@ said no{rule}": lambda who, why: self.exactly(who, refusers(it, why)),
+            "@ tried to get elected, but nobody has won so far": (
+                lambda who: each(who, lambda one: has_stood(one) and one not in self.leaders)
+            ),
+            "@ has won the election(?:, and sends its first (?:heartbeats|messages))?": self.leaders.__contains__,
+            "The election is over": lambda: self.leader,
+        }
+
+    def of_writes(self):
+        peers, it = self.peers, self.subject
+        calls = self.rows("command") + self.rows("call")
+        submitted = [(peer, number, info[1][-1]) for peer, number, event, info in calls if event == "submitted"]
+        if not submitted:
+            return {}
+
+        at, number, command = submitted[-1]
+        writer = at if self.role[at] == "leader" else (peers[at]["leader"] or at)
+        log, write = self.logs[writer], re.escape(text_of(command))
+        holders = {name for name in peers if self.logs[name][: len(log)] == log}
+        is_committed = peers[writer]["committed"] == len(log)
+        return {
+            f"@ has received {write}, but is not the leader": lambda one: one == at and at not in self.leaders,
+            f"@ received {write}, but is in touch with no leader .*": lambda one: one == at and not self.hears(at),
+            "The leader @ can reach no majority": lambda one: len(self.reach(one)) < self.majority,
+            f"A client asks it to write {write}": lambda: it == at,
+            f"The leader @ has added ({write}) to its log.*": lambda one, text: (one, text) == (writer, log[-1][1]),
+            f"Only @ (?:has|have) {write}": lambda who: self.exactly(who, holders),
+            "The other (?:peer is|peers are) out of reach": lambda: self.reach(writer) <= holders,
+            f"A majority of the logs has {write}.*": lambda: len(holders) >= self.majority and not is_committed,
+            "@ (?:waits for the answers|tells its followers)": lambda one: one == writer,
+            f"{write} is committed(?:, since a majority has answered| at {writer})": lambda: is_committed,
+            f"@ cannot commit {write}": lambda one: one == writer and len(self.reach(one)) < self.majority,
+            r"That needs a majority, (\d+) of (\d+), and only (\d+) (has|have|can confirm) it": (
+                lambda needed, of, has, verb: (
+                    self.is_majority(needed, of) and int(has) == len(self.reach(it) if "can" in verb else holders)
+                )
+            ),
+            "So the client gets no result": lambda: (at, number, "committed") not in [call[:3] for call in calls],
+            rf"{write} got into (\d+) of {len(peers)} logs, and {writer} did not commit it": (
+                lambda count: int(count) == len(holders) and not is_committed
+            ),
+        }
+
+    def of_repairs(self):
+        peers, each, leader, logs, old, it = self.peers, self.each, self.leader, self.logs, self.old_logs, self.subject
+        if leader is None:
+            return {}
+
+        model = logs[leader]
+        agreed = {name: common(old[name], model) for name in peers}
+        surplus = {name: old[name][agreed[name] :] for name in peers}
+        missing = {name: model[agreed[name] :] for name in peers}
+        lost = [call for call in self.rows("command", self.since) if call[2] == "lost"]
+        failed = {0: None, 1: "the client's"}.get(len(lost), str(len(lost)))
+
+        def of_each(holds):
+            return lambda who, *rest: each(who, lambda one: holds(one, *rest))
+
+        def answered(one, ok):
+            return any(reply.ok == ok for reply in self.sent(one, leader, "append_reply"))
+
+        def is_sent(one, text):
+            return describes(text, missing[one]) and any(sent.entries for sent in self.sent(leader, one, "append"))
+
+        def is_level(one):
+            return peers[one]["log"] == peers[leader]["log"] and self.role[one] == "follower"
+
+        def was_never_committed(one):
+            return all(index <= agreed[one] for peer, index in before if peer == one)
+
+        commits = self.rows("committed")
+        before = commits[: len(commits) - len(self.rows("committed", self.since))]
+        asked = {(sent.prev_index, sent.prev_term) for one in peers for sent in self.sent(leader, one, "append")}
+        return {
+            f"The logs differ: @ (?:has|have) (.+) where the leader {leader} has (.+)": of_each(
+                lambda one, own, other: describes(own, logs[one][agreed[one] :]) and describes(other, missing[one])
+            ),
+            f"@ lacks? (.+), which the leader {leader} has": of_each(
+                lambda one, text: describes(text, model[len(logs[one]) :])
+            ),
+            f"The leader {leader} can reach @ again": of_each(self.reach(leader).__contains__),
+            f"Messages of the leader {leader} travel to @ again": of_each(lambda one: self.sent(leader, one)),
+            f"The leader {leader} sends @ its term, and how much .*": of_each(self.reach(leader).__contains__),
+            rf"The leader {leader} checks the logs? of @: “Do you have my entry (\d+), of term (\d+)\?”": (
+                lambda _, index, term: (int(index), int(term)) in asked
+            ),
+            rf"The leader {leader} checks the logs? of @: “Does your log match mine\?”": lambda _: (0, 0) in asked,
+            r"@ answers? no: \w+ entry (\d+) is from another term": of_each(
+                lambda one, at: answered(one, False) and old[one][int(at) - 1][0] != model[int(at) - 1][0]
+            ),
+            r"@ answers? no: \w+ log (?:ends at entry (\d+)|is empty)": of_each(
+                lambda one, at: answered(one, False) and len(old[one]) == int(at or 0)
+            ),
+            r"@ answers? yes, but \w+ log is longer: it goes on with (.+)": of_each(
+                lambda one, text: answered(one, True) and describes(text, surplus[one])
+            ),
+            rf"The logs agree up to entry (\d+), so {leader} sends @ what follows: (.+)": (
+                lambda at, who, text: each(who, lambda one: agreed[one] == int(at) and is_sent(one, text))
+            ),
+            f"The logs had no entry in common, so {leader} sends @ its log from the start: (.+)": of_each(
+                lambda one, text: agreed[one] == 0 and is_sent(one, text)
+            ),
+            f"So {leader} adds (an empty entry), to replace (.+)": (
+                lambda new, text: model[-1][1] == new and any(describes(text, own) for own in surplus.values())
+            ),
+            "The logs agree again": lambda: each(it, is_level),
+            f"Next, @ must learn from {leader} what is committed": (
+                lambda who: any(is_level(one) and peers[one]["committed"] < len(model) for one in peers)
+            ),
+            "The repair is done at @": of_each(is_level),
+            "At @ it began later, and takes the same steps": of_each(lambda one: missing[one]),
+            f"{leader} has replaced its old entries with a snapshot of its state": lambda: peers[leader]["base"],
+            "So it sends that to @": of_each(lambda one: self.sent(leader, one, "snapshot")),
+            "@ took the state from the snapshot": of_each(dict(self.rows("applied", self.since)).__contains__),
+            "The entries after it come next": lambda: any(not is_level(one) for one in peers),
+            "@ replaced (.+) with (.+)": of_each(
+                lambda one, own, new: is_level(one) and describes(own, surplus[one]) and describes(new, missing[one])
+            ),
+            r"The old entr\w+ \w+ never committed(?:, and (the client's|\d+) calls? failed)?": (
+                lambda calls: each(it, was_never_committed) and calls == failed
+            ),
+            f"@ got (.+), and (?:applied the committed entries|caught up with the leader {leader})": of_each(
+                lambda one, text: is_level(one) and describes(text, missing[one])
+            ),
+            "@ learned what is committed, and applied the committed entries": of_each(
+                lambda one: peers[one]["committed"] == len(old[one])
+            ),
+            f"@ caught up with the leader {leader}(, with the help of a snapshot)?": of_each(
+                lambda one, how: is_level(one) and bool(how) == bool(self.sent(leader, one, "snapshot"))
+            ),
+            "No entry was missing": lambda: each(it, lambda one: not missing[one]),
+            r"The counter reached (\d+)": (lambda value: each(it, lambda one: peers[one]["machine"] == (("", value),))),
+            rf"After [\d.]+ s, the logs? of @ still differed from that of {leader}": of_each(
+                lambda one: logs[one] != model
+            ),
+        }

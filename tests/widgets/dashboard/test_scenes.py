@@ -1,0 +1,264 @@
+"""The scenes of a partition, a restart and a lost election. ``Audience`` compares each sentence with the cluster."""
+
+import asyncio
+import math
+import random
+import re
+
+import pytest
+
+from groupkit import ConsensusConfig, Counter, Rules
+from groupkit_widgets import Topology
+from groupkit_widgets.dashboard.slow_motion import slow_motion_of
+from tests.fake_time import in_wall_time
+from tests.page import Page
+from tests.widgets.dashboard.audience import NODE, RAFT, Audience, followers
+
+TWO_LEADERS = {**RAFT, "rules": Rules().without("check_quorum")}
+PLAIN = {**RAFT, "rules": Rules().without("check_quorum", "pre_vote")}
+SNAPSHOTS = {**RAFT, "config": ConsensusConfig(snapshot_every=2)}
+
+
+def add(cluster, number, at=None):
+    peer = cluster[at or cluster.leader()]
+    is_raft = cluster.recorder.meta.get("quorum")
+    call = peer.group.execute(Counter.Increment(number)) if is_raft else peer.request(number)
+    call.add_done_callback(lambda done: done.cancelled() or done.exception())
+
+
+async def write_all(cluster, *numbers):
+    for number in numbers:
+        add(cluster, number)
+        await cluster.clock.advance(0.5)
+
+
+# Each of these ends with the act that is watched. At first d leads, and has committed +1.
+
+
+async def stuck_write(cluster, number=3):
+    cluster.partition({"d", "e"})
+    add(cluster, number, "d")
+
+
+async def heal(cluster, old=3, new=(8,)):
+    await stuck_write(cluster, old)
+    await cluster.clock.advance(4)
+    await write_all(cluster, *new)
+    await cluster.clock.advance(2)
+    cluster.heal()
+
+
+async def restart(cluster, missed=(2, 5)):
+    cluster.kill("a")
+    await write_all(cluster, *missed)
+    cluster.restart("a")
+
+
+async def stale_candidate(cluster):
+    await restart(cluster)
+    cluster.kill("d")
+    await cluster.clock.advance(0.3)
+    cluster.timeout_now("a")
+
+
+async def unheard_candidate(cluster):
+    await restart(cluster)
+    cluster.kill("d")
+    cluster.timeout_now("a")  # It has no bonds yet, so it stays a candidate.
+    await cluster.clock.advance(0.3)
+
+
+async def split_vote(cluster):
+    cluster.kill("d")
+    await cluster.clock.advance(0.1)
+    cluster.align_timers()
+
+
+async def no_majority(cluster):
+    cluster.kill("d", "a", "b")
+
+
+STORIES = {  # the options, the act, and a part of each sentence from the first one on
+    "heal": (RAFT, heal, "healed. The logs differ|entry 2, of term 2|d and e answer no|follows: +8|call failed"),
+    "stuck write": (RAFT, stuck_write, "no majority|added +3|Only d and e|only 2 have it|cut off from a, b and c"),
+    "restart": (RAFT, restart, "began at 0|entry 3|ends at entry 1|follows: +2 and +5|reached 8"),
+    "nothing missed": (RAFT, lambda cluster: restart(cluster, ()), "began at 0|is committed|reached 1"),
+    "snapshot": (SNAPSHOTS, lambda cluster: restart(cluster, (2, 3, 4, 5)), "at 0|checks|no:|sends that|took|15"),
+    "nothing written": (RAFT, lambda cluster: heal(cluster, new=()), "nothing|checks|longer|empty|agree|call failed"),
+    "two leaders": (
+        TWO_LEADERS,
+        lambda cluster: heal(cluster, 1, [1]),
+        "+1 of term 1 where|checks|d saw term 2|no:|+1 of term 2|replaced +1 of term 1 with +1 of term 2",
+    ),
+    "nodes": (NODE, heal, "have 3 where|travel|d went from term 1 to term 2|d and e replaced 3 with 8"),
+    "stale candidate": (RAFT, stale_candidate, "missed committed|behind its own|b, c and e said no|timers"),
+    "unheard candidate": (RAFT, unheard_candidate, "timers run down|pre-vote"),
+    "split vote": (RAFT, split_vote, "d is down|Several|are yes|begins|are no|Split vote: a, b, c and e|timers"),
+    "no majority": (RAFT, no_majority, "3 peers are down|pre-vote|can answer|only 2 votes"),
+}
+
+
+async def audience_of(act, options=RAFT):
+    audience = Audience(seed=7, **options)
+    cluster = await audience.begin()
+    await write_all(cluster, 1)
+    slow_motion_of(cluster).end_series_of_writes()
+    await act(cluster)
+    return audience
+
+
+@pytest.mark.sampled(3)
+@pytest.mark.parametrize("name", STORIES)
+def test_a_scene_has_its_cause_its_steps_and_its_ending(name):
+    options, act, story = STORIES[name]
+
+    async def main(_):
+        audience = await audience_of(act, options)
+        sentences, slow = await audience.watch(24 if name == "split vote" else 17)
+        parts = story.split("|")
+        assert [part for part, sentence in zip(parts, sentences) if part in sentence] == parts, sentences
+        if name in ("heal", "restart"):
+            assert 10 < slow < 14 and len(sentences) == len(parts)
+
+    in_wall_time(main)
+
+
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize("seed", range(8))
+def test_a_leader_that_steps_down_is_named_at_once(seed):
+    async def main(_):
+        audience = Audience(3, seed)
+        cluster = await audience.begin()
+        old = cluster.leader()
+        cluster.isolate(old)
+        while cluster[old].group.role() == "leader":
+            await asyncio.sleep(0.25)
+        (sentence,), _ = await audience.watch(2)
+        assert sentence.startswith(f"The old leader {old} heard from no majority")
+
+    in_wall_time(main)
+
+
+async def to_the_end(audience):
+    sentences, slow = await audience.watch(3)
+    while slow:
+        more, slow = await audience.watch(3)
+        sentences += more
+    return sentences
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(30))
+def test_generated_faults_are_told_truly_to_their_end(seed):
+    luck = random.Random(seed)
+    size, options = luck.choice([3, 5, 5, 7]), [RAFT, TWO_LEADERS, SNAPSHOTS, NODE, PLAIN][seed % 5]
+
+    async def main(_):
+        audience = Audience(size, seed, latency=luck.choice([(0.01, 0.015), 0.005, (0.002, 0.02)]), **options)
+        cluster = await audience.begin()
+        await write_all(cluster, *range(luck.randrange(3)))
+        old = cluster.leader()
+        minority = [old, *luck.sample(followers(cluster), size // 2)][luck.random() < 0.25 :][: size // 2]
+
+        fault = luck.choice(["partition", "partition", "kill", "freeze"])
+        if fault == "partition":
+            cluster.partition(set(minority))
+            slow_motion_of(cluster).end_series_of_writes()
+            add(cluster, 1, old)
+        else:
+            for name in minority:
+                getattr(cluster, fault)(name)
+        await to_the_end(audience)
+        await cluster.clock.advance(3)
+        await write_all(cluster, *range(1, luck.randrange(6)))
+
+        leader, differed = cluster.leader(), len({peer["log"] for peer in cluster.view()["peers"].values()}) > 1
+        term = cluster.view()["peers"][leader]["term"]
+        cluster.recover()
+        sentences = await to_the_end(audience)
+        assert re.search("healed|restarted|no longer frozen", sentences[0])
+        if differed and cluster.view()["peers"][leader]["term"] == term:
+            assert re.search("replaced|caught up|applied the|still differed", sentences[-1]), sentences
+        await cluster.close()
+
+    in_wall_time(main)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(14))
+def test_any_clicks_at_any_moment_leave_the_run_as_it_is(seed):
+    unsafe = {**RAFT, "rules": Rules().without("log_matching")}
+    options = [RAFT, TWO_LEADERS, SNAPSHOTS, NODE, PLAIN, {**RAFT, "quorum": "bonded"}, unsafe][seed % 7]
+
+    async def digest(is_slow):
+        luck, audience = random.Random(seed), Audience(5, seed, pace=math.inf, **options)
+        cluster = await audience.begin(is_slow)
+        for _ in range(60):
+            name, other = luck.sample("abcde", 2)
+            verb = luck.choice(["kill", "freeze", "partition", "cut", *["recover", "write", "wait"] * 3])
+            if verb == "recover":
+                cluster.recover()
+            elif verb == "write":
+                add(cluster, 1, cluster.leader() or name)
+            elif verb != "wait" and cluster[name].alive:
+                getattr(cluster, verb)(*{"partition": [{name, other}], "cut": [name, other]}.get(verb, [name]))
+            for seconds in [0.008] * luck.randrange(12) + luck.choice([[], [3]]):
+                await cluster.clock.advance(seconds)
+                scene = is_slow and slow_motion_of(cluster).scene
+                if scene:
+                    assert scene.sentence().text and cluster.clock.now <= scene.deadline + 1
+                    assert all(len(word) <= 16 for word in (scene.message_words() or {}).values())
+        found = cluster.timeline.digest()
+        await cluster.close()
+        return found
+
+    async def main(_):
+        assert await digest(True) == await digest(False)
+
+    in_wall_time(main)
+
+
+@pytest.mark.slow
+def test_random_faults_get_no_repairs_and_no_notices():
+    async def main(_):
+        cluster, kinds = await Audience(seed=0).begin(), set()
+        cluster.client(every=0.2)
+        cluster.random_faults(seed=0)
+        while cluster.clock.now < 30:
+            await asyncio.sleep(0.5)
+            kinds.add(getattr(slow_motion_of(cluster).scene, "kind", None))
+        assert kinds == {None, "timers", "votes", "won"}
+
+    in_wall_time(main)
+
+
+@pytest.mark.slow
+def test_a_repair_ends_beside_a_busy_client():
+    async def main(_):
+        audience = Audience(seed=7)
+        cluster = await audience.begin()
+        cluster.client(every=0.02, peer="d")
+        await restart(cluster)
+        await asyncio.sleep(16)
+        assert audience.speed == 1 and "applied the committed" in slow_motion_of(cluster).sentence().text
+
+    in_wall_time(main)
+
+
+def test_the_page_gets_the_names_the_command_of_an_entry_and_the_failed_call():
+    async def main(_):
+        audience = await audience_of(heal)
+        cluster = audience.cluster
+        await asyncio.sleep(10)
+        frame = Topology(cluster)._writer.full(cluster)
+        page = Page(frame)
+        assert frame["story"]["parts"][1::2] == [cluster.leader(), "d", "e"]
+        assert [word for word in page.said if word] == ["+8", "+8"]
+        assert page.words["e"][-1]["text"] == "log differs"
+
+        await asyncio.sleep(60)
+        assert Page(Topology(cluster)._writer.full(cluster)).words["d"] == [{"text": "call failed", "look": "bold"}]
+        cluster.kill("e")
+        assert slow_motion_of(cluster).sentence() is None
+
+    in_wall_time(main)

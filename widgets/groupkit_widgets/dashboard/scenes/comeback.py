@@ -1,0 +1,60 @@
+"""``Comeback``: a heal, a restart or a thaw in words. It is the cause of a repair."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from groupkit_widgets.dashboard.scenes.facts import Facts
+from groupkit_widgets.dashboard.scenes.words import by_number, named
+
+COMEBACK_VERBS = frozenset({"heal", "restart", "thaw"})
+
+
+class Comeback(NamedTuple):
+    """What has brought peers back, as the beginning of a ``Sentence``, and which of them have restarted."""
+
+    text: str
+    restarted: frozenset[str] = frozenset()
+
+
+def comeback_since(facts: Facts, time: float) -> Comeback | None:
+    """Returns the comeback in the rows from ``time`` on. One click on *Recover* can record several such rows."""
+    running = facts.running()
+    restarted: set[str] = set()
+    thawed: set[str] = set()
+    has_healed = False
+    for row in facts.rows_since(time):
+        match row:
+            case (_, "fault", peer, "restart", _) if peer in running:
+                restarted.add(peer)
+            case (_, "fault", peer, "thaw", _) if peer in running:
+                thawed.add(peer)
+            case (_, "fault", _, "heal", _):
+                has_healed = True
+
+    if restarted:
+        return Comeback(f"{named(*restarted)} restarted.{_what_is_lost(facts, restarted)}", frozenset(restarted))
+    if thawed:
+        return Comeback(f"{named(*thawed)} {by_number(thawed, 'is', 'are')} no longer frozen.")
+    if not has_healed:
+        return None
+    return Comeback("A part of the network has healed." if facts.state.links.cut else "The network has healed.")
+
+
+def _what_is_lost(facts: Facts, restarted: set[str]) -> str:
+    """Returns why the restarted peers show an old value, or "" if they have no reason in common."""
+    if not facts.is_raft or not facts.state.group.index:
+        return ""
+
+    peers = [facts.peers[name] for name in restarted]
+    view = facts.network.view(wires=False)["peers"]
+    is_counter = facts.meta.get("machine") == "Counter"
+    lost = f"The {'counter' if is_counter else 'state machine'} was only in memory"
+    if all(view[name]["base"] for name in restarted):
+        return f" {lost}, so it began at the last snapshot on disk."
+    if any(peer.committed for peer in peers):
+        return ""
+
+    is_zero = facts.counter_of(restarted) == "0"
+    kept = " The log was kept on disk." if all(peer.log.last for peer in peers) else ""
+    return f" {lost}, so it began {'at 0' if is_zero else 'anew'}.{kept}"

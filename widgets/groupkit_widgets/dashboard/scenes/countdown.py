@@ -1,0 +1,87 @@
+"""The scene ``Countdown``. It begins when a group lacks a leader, and lasts until a peer stands for election."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from groupkit_widgets.dashboard.scenes.budget import ElectionBudget
+from groupkit_widgets.dashboard.scenes.facts import Facts
+from groupkit_widgets.dashboard.scenes.scene import Scene
+from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, named
+
+COUNTDOWN_WALL_SECONDS = 5.0  # The viewer waits so long for the first election timer to run out.
+LAST_HEARTBEAT_FLIGHTS = 2  # For so long, a heartbeat of a lost leader may still reset an election timer.
+
+
+class _Timer(NamedTuple):
+    """The election timer of a peer, in virtual seconds. Timers are ordered by when they are due."""
+
+    due: float
+    longest_timeout: float
+
+
+class Countdown(Scene):
+    """The election timers run down."""
+
+    kind = "timers"
+
+    @classmethod
+    def begin(cls, facts: Facts, budget: ElectionBudget) -> Countdown | None:
+        """Returns a countdown if the group lacks a leader, and its next election will be shown."""
+        if budget.is_exhausted or not facts.lacks_leader():
+            return None
+
+        first = min(_timers_worth_watching(facts, budget), default=None)
+        if first is None:
+            return None
+        return cls(facts, first)
+
+    def __init__(self, facts: Facts, first: _Timer) -> None:
+        super().__init__(facts, facts.now, LAST_HEARTBEAT_FLIGHTS)
+        self.deadline += first.longest_timeout
+        # A timer that has nearly run out is not stretched over the whole countdown: it would seem to stand still.
+        self._virtual_seconds = max(first.due - facts.now, first.longest_timeout / 2)
+
+    def pace(self) -> float:
+        return self._virtual_seconds / COUNTDOWN_WALL_SECONDS
+
+    def sentence(self) -> Sentence:
+        facts = self.facts
+        running, leaders = facts.running(), facts.leaders()
+        if leaders:
+            return self._beside_leaders(leaders)
+
+        followed = {facts.peers[name].leader for name in running}
+        for name, peer in facts.peers.items():
+            if name in followed and name not in running and peer.role:
+                return Sentence(f"{self._fate_of_leader(name)}. No heartbeats come, so the election timers run down.")
+        return Sentence("Nobody leads, so the election timers run down. The first one to end starts an election.")
+
+    def _fate_of_leader(self, leader: str) -> str:
+        down = [name for name, peer in self.facts.peers.items() if peer.role == "down"]
+        if leader not in down:
+            return f"The leader {named(leader)} is frozen"
+        if len(down) == 1:
+            return f"The leader {named(leader)} is down"
+        return f"{len(down)} peers are down, among them the leader {named(leader)}"
+
+    def _beside_leaders(self, leaders: list[str]) -> Sentence:
+        facts = self.facts
+        cut_off = [name for name in facts.running() if name not in leaders and not facts.hears_leader(name)]
+        if len(leaders) > 1 or not cut_off:
+            return Sentence("Where no heartbeats arrive, the election timers run down.")
+
+        cause = f"The leader {named(*leaders)} is cut off from {named(*cut_off)}"
+        timers = by_number(cut_off, "its election timer runs", "their election timers run")
+        return Sentence(f"{cause}. No heartbeats get through, so {timers} down.")
+
+
+def _timers_worth_watching(facts: Facts, budget: ElectionBudget) -> Iterator[_Timer]:
+    """Yields the election timers that will run out, and whose election the budget allows."""
+    for name, peer in facts.network.view(wires=False)["peers"].items():
+        if not peer["timer"] or peer["frozen"] or facts.hears_leader(name):
+            continue
+        if budget.allows(can_win=facts.reach(name).is_majority):
+            _, due, longest_timeout = peer["timer"]
+            yield _Timer(due, longest_timeout)

@@ -1,0 +1,237 @@
+"""The scene ``Election``. It begins when a peer stands, and is over when no message of a candidate is on its way.
+
+If a peer wins, the scene ``Victory`` replaces it. So its own ending is always that of an election without a winner.
+
+An election has *rounds*: usually a pre-vote, and then the vote. The sentences are about the furthest round. A peer that
+is still a candidate from an earlier election takes no part, since it asks for nothing now.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from groupkit.raft.messages import Vote
+from groupkit.sim.recorder import Row
+from groupkit.timeline.analysis.timers import TIMED_OUT
+from groupkit.timeline.sentences import counted
+from groupkit_widgets.dashboard.scenes.facts import Facts, is_candidate
+from groupkit_widgets.dashboard.scenes.scene import STEP_WALL_SECONDS, Ending, Scene
+from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majority_of, named
+
+VOTE_FLIGHTS = 6  # An election is shown for at most so long.
+
+REFUSALS = {  # The recorded reason for a refused vote, and the rule behind it.
+    "log_behind": "a peer does not vote for a log that is behind its own",
+    "leader_alive": "a peer that has just heard from a leader supports no candidate",
+    "voted": "a peer has one vote in a term, and these have used it",
+    "old_term": "a peer does not vote in a term that is over",
+}
+
+
+class Round(NamedTuple):
+    """A vote or a pre-vote. A vote is further than any pre-vote, and then the higher term counts."""
+
+    is_vote: bool
+    term: int
+
+
+class Candidacy(NamedTuple):
+    """A peer begins a round. The ``reason`` is the recorded one, and "" for a user's node."""
+
+    time: float
+    peer: str
+    round: Round
+    reason: str
+
+
+class _Answer(NamedTuple):
+    voter: str
+    candidate: str
+    is_granted: bool
+    reason: str
+
+
+def candidacy_in(row: Row, facts: Facts) -> Candidacy | None:
+    """Returns the candidacy that a row records, if any. A user's node shows it only by its role."""
+    match row:
+        case (time, "election", peer, term, is_pre_vote, (reason, *_)):
+            return Candidacy(time, peer, Round(not is_pre_vote, term), reason)
+        case (time, "state", peer, role, term, _) if is_candidate(role) and not facts.is_raft:
+            return Candidacy(time, peer, Round(True, term or 0), reason="")
+    return None
+
+
+class Election(Scene):
+    """Candidates ask for votes, and get their answers."""
+
+    kind = "votes"
+
+    def __init__(self, facts: Facts, first: Candidacy) -> None:
+        super().__init__(facts, first.time, VOTE_FLIGHTS)
+        self.can_be_won = facts.reach(first.peer).is_majority
+        self._in_any_round = {first.peer}
+        self._begin_round(first)
+
+    def _begin_round(self, first: Candidacy) -> None:
+        self._first = first
+        self._candidates = {first.peer}
+        self._is_stale = self.facts.peers[first.peer].log.last < self.facts.state.group.index
+        self._answers: set[_Answer] = set()  # Only groupkit's Raft records them.
+        self._is_answered = False  # It is set once most requests have arrived.
+
+    def add(self, candidacy: Candidacy) -> None:
+        """Follows a rival, or the next round of a candidate."""
+        if self.can_be_won and not self.facts.reach(candidacy.peer).is_majority:
+            return  # A peer on the small side of a partition is no rival.
+
+        self._in_any_round.add(candidacy.peer)
+        if candidacy.round > self._first.round:
+            self._begin_round(candidacy)
+        elif candidacy.round == self._first.round:
+            self._candidates.add(candidacy.peer)
+
+    def take(self, row: Row) -> None:
+        match row:
+            case (_, "vote", voter, candidate, term, is_pre_vote, is_granted, (reason, *_)):
+                if candidate in self._candidates and Round(not is_pre_vote, term) == self._first.round:
+                    self._answers.add(_Answer(voter, candidate, is_granted, reason))
+
+    def update(self) -> None:
+        if self._is_answered:
+            return
+
+        flying = self.facts.on_the_way(self._first.time)
+        requests = [mail for mail in flying if mail.src in self._candidates]
+        if self.facts.is_raft:
+            self._is_answered = len(self._answers) > sum(isinstance(mail.content, Vote) for mail in requests)
+        else:
+            self._is_answered = sum(mail.dst in self._candidates for mail in flying) > len(requests)
+
+    def pace(self) -> float:
+        is_usual = len(self._in_any_round) == 1 and not self._is_stale
+        if is_usual or not self.facts.knows_reasons or self.facts.has_random_faults:
+            return super().pace()
+        return self.facts.flight / STEP_WALL_SECONDS  # There is more to read.
+
+    def is_over(self) -> bool:
+        return super().is_over() or self._has_voting_stopped()
+
+    def _has_voting_stopped(self) -> bool:
+        facts = self.facts
+        if facts.now <= self.start + facts.flight:
+            return False  # Even a candidate that reaches nobody is shown for one flight.
+        if facts.world.writing:
+            return False  # A peer waits for its disk, and may send its vote after that.
+
+        standing = {name for name in self._in_any_round if is_candidate(facts.peers[name].role)}
+        return not any(mail.src in standing or mail.dst in standing for mail in facts.on_the_way(self.start))
+
+    # -- the steps
+
+    def sentence(self) -> Sentence:
+        if self._is_answered:
+            return Sentence(self._about_answers())
+        return Sentence(self._about_requests())
+
+    def _about_requests(self) -> str:
+        who = named(*self._candidates)
+        has_rivals = len(self._in_any_round) > 1
+        if not self._first.round.is_vote:
+            if has_rivals:
+                return "Several timers ran out almost together. Each of these peers asks who would vote for it: a pre-vote."
+            return f"The timer of {who} ran out. It first asks who would vote for it: a pre-vote."
+
+        if not self.facts.is_raft:
+            return f"{who} {by_number(self._candidates, 'stands', 'stand')} for election{self._in_term}."
+        if has_rivals:  # They join one after the other, so a list of them would flicker.
+            return f"The election{self._in_term} begins. Each candidate votes for itself, and asks the others."
+
+        rest = "although it has missed committed entries" if self._is_stale else "and asks for votes"
+        return f"{self._why_it_stands()}. It stands for election{self._in_term}, {rest}."
+
+    def _why_it_stands(self) -> str:
+        who, reason = named(self._first.peer), self._first.reason
+        if reason in TIMED_OUT:
+            return f"The timer of {who} ran out"
+        if reason == "pre_vote_won":
+            return f"{who} won the pre-vote"
+        return f"{who} was told not to wait for its timer"  # by ``timeout_now``, or by a leader that hands over
+
+    def _about_answers(self) -> str:
+        if not self.facts.is_raft:
+            return f"Other peers answer {named(*self._candidates)}."
+
+        if not any(answer.is_granted for answer in self._answers):
+            return f"The answers are no{self._rule_of_refusals()}."
+
+        if not self.facts.reach(self._first.peer).is_majority:
+            return f"Too few peers can answer {named(self._first.peer)}. The others are out of its reach."
+
+        answered = {answer.candidate for answer in self._answers}  # A rival may only just have asked.
+        is_unanimous = all(answer.is_granted for answer in self._answers)
+        if is_unanimous and len(answered) > 1 and not self._first.round.is_vote:
+            return "The answers are yes. A pre-vote is no promise, so a peer can give it to several others."
+
+        aim = "wins" if self._first.round.is_vote else "may stand for election"
+        if len(answered) > 1:
+            return f"The answers travel back. Whoever gets a majority {aim}."
+        return f"The answers travel to {named(*answered)}. With a majority, it {aim}."
+
+    def _rule_of_refusals(self) -> str:
+        """Returns a colon and the rule if all refusals have the same reason, or else ""."""
+        match list({answer.reason for answer in self._answers if not answer.is_granted}):
+            case [reason] if reason in REFUSALS:
+                return f": {REFUSALS[reason]}"
+        return ""
+
+    @property
+    def _in_term(self) -> str:
+        term = self._first.round.term
+        return f" in term {term}" if term else ""
+
+    # -- the ending
+
+    def ending(self) -> Ending | None:
+        if not self._has_voting_stopped():
+            return None  # The time is up, but a candidate may still win.
+
+        without_reason = Sentence(f"{named(*self._candidates)} tried to get elected, but nobody has won so far.")
+        return Ending(self._why_nobody_won() or without_reason, holds_clock=True)
+
+    def _why_nobody_won(self) -> Sentence | None:
+        facts = self.facts
+        if not facts.knows_reasons or not self._candidates.issubset(facts.running()):
+            return None
+
+        reach = facts.reach(self._first.peer)
+        if not reach.is_majority:
+            can_get = f"only {counted(reach.connected, 'vote')}, including its own"
+            return Sentence(
+                f"{named(self._first.peer)} cannot win. It needs {majority_of(reach)}, and can get {can_get}."
+            )
+
+        needed = reach.voters // 2 + 1
+        votes = {name: self._votes_for(name) for name in self._candidates}
+        if max(votes.values()) >= needed:
+            return None  # Enough votes were granted, but some were lost on their way.
+
+        who = named(*self._candidates)
+        if len(votes) > 1 and self._first.round.is_vote:
+            labels = {name: f"got {counted(count, 'vote')}" for name, count in votes.items()}
+            return Sentence(
+                f"Split vote: {who} each voted for themselves, and nobody got {majority_of(reach)}.", labels
+            )
+
+        refusals = [answer for answer in self._answers if not answer.is_granted]
+        if len(votes) > 1 or not refusals:
+            return None
+
+        voters = {answer.voter for answer in refusals}
+        why = self._rule_of_refusals()
+        if all(answer.reason == "log_behind" for answer in refusals):
+            why = f", since the log of {who} was out of date. A leader must have all committed entries"
+        return Sentence(f"{who} was not elected. {named(*voters)} said no{why}.")
+
+    def _votes_for(self, candidate: str) -> int:
+        others = {answer.voter for answer in self._answers if answer.candidate == candidate and answer.is_granted}
+        return len(others | {candidate})

@@ -1,0 +1,150 @@
+"""``Facts``: the questions that scenes ask about a group as it is now. None of them changes anything."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from itertools import takewhile
+from typing import NamedTuple
+
+from groupkit import Network
+from groupkit.cluster.network import run_of
+from groupkit.sim.recorder import Recorder, Row, Sent
+from groupkit.timeline.analysis.majority import Quorum, quorum, serves
+from groupkit.timeline.analysis.present import present_of
+from groupkit.timeline.analysis.state import PeerState, RunState, shown_role
+from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.recording import rules_off
+from groupkit.timeline.schema import SENT_AT, TIME, is_builtin_raft
+
+SHORTEST_FLIGHT = 1e-6  # Links without latency would otherwise give a pace of 0.
+LIVENESS_RULES = frozenset({"pre_vote", "check_quorum", "timers_randomised"})  # Raft is safe without these.
+
+
+class Mail(NamedTuple):
+    """A recorded message. Its ``arrival`` is None if it was lost at once."""
+
+    number: int
+    sent: float
+    arrival: float | None
+    src: str
+    dst: str
+    content: object
+
+
+def sent_since(recorder: Recorder, time: float) -> Iterator[Sent]:
+    """Yields the messages that were sent from ``time`` on, the newest first."""
+    return takewhile(lambda message: message[SENT_AT] >= time, reversed(recorder.sent))
+
+
+def is_candidate(role: str) -> bool:
+    """Whether this is the role of a candidate. A user's protocol may write its roles in capitals."""
+    return role.lower() == "candidate"
+
+
+class Facts:
+    """The present of one network, read from its recording. Times are virtual seconds."""
+
+    def __init__(self, network: Network) -> None:
+        self.network = network
+        self.recorder = network.recorder
+        self.meta = self.recorder.meta
+        self.world = run_of(network).world
+
+        self.is_raft = is_builtin_raft(self.meta)
+        # Sentences give the reasons of the Raft paper only where these hold. For a user's nodes, under bonded quorum,
+        # and without a safety rule, they say only what the peers show.
+        self.knows_reasons = self.meta.get("quorum") == "members" and LIVENESS_RULES.issuperset(rules_off(self.meta))
+
+    @property
+    def now(self) -> float:
+        """The time of the cluster."""
+        return self.world.now
+
+    @property
+    def flight(self) -> float:
+        """The time that the slowest message takes."""
+        return max(*self.world.latency.extremes(), SHORTEST_FLIGHT)
+
+    @property
+    def election_timeout(self) -> float:
+        """The shortest election timeout. Of a user's protocol it is a guess."""
+        return election_time(self.meta)
+
+    @property
+    def state(self) -> RunState:
+        """The peers and the links."""
+        return present_of(self.recorder).state
+
+    @property
+    def peers(self) -> dict[str, PeerState]:
+        """All peers, by name."""
+        return self.state.peers
+
+    @property
+    def has_random_faults(self) -> bool:
+        """Whether random faults are on. They come so often that their scenes have to be short."""
+        return self.world.random_faults is not None
+
+    def counter_of(self, names: Collection[str]) -> str | None:
+        """Returns the value that all these peers show, or None if they differ or their machine is no ``Counter``."""
+        if self.meta.get("machine") != "Counter":
+            return None
+
+        peers = self.network.view(wires=False)["peers"]
+        match list({peers[name].get("machine") for name in names}):
+            case [[("", str(value))]]:
+                return value
+        return None
+
+    def running(self) -> list[str]:
+        """Returns the members that are neither down nor frozen."""
+        up = {name: peer for name, peer in self.peers.items() if peer.role not in ("", "down")}
+        return [name for name, peer in up.items() if "freeze" not in peer.faults]
+
+    def claims_to_lead(self, name: str) -> bool:
+        """Whether this peer believes that it leads, even if it is frozen or has no majority."""
+        peer = self.peers[name]
+        return shown_role(name, peer.role, peer.leader) == "leader"
+
+    def leaders(self) -> list[str]:
+        """Returns the running peers that believe that they lead."""
+        return [name for name in self.running() if self.claims_to_lead(name)]
+
+    def serving_leader(self) -> str | None:
+        """Returns the leader that has a majority. Of several, it is the one with the highest term."""
+        serving = [name for name in self.leaders() if serves(self.state, name, self.meta)]
+        return max(serving, key=self.term_of, default=None)
+
+    def lacks_leader(self) -> bool:
+        """Whether no peer leads with a majority. A protocol without terms needs no leader, so it lacks none."""
+        has_terms = any(peer.term is not None for peer in self.peers.values())
+        return has_terms and self.serving_leader() is None
+
+    def term_of(self, name: str) -> int:
+        """Returns the term of a peer, or 0 if its protocol has none."""
+        return self.peers[name].term or 0
+
+    def hears_leader(self, name: str) -> bool:
+        """Whether the heartbeats of a leader reach this peer."""
+        return any(leader != name and self.state.links.carries((leader, name)) for leader in self.leaders())
+
+    def are_linked(self, one: str, other: str) -> bool:
+        """Whether messages get through between two peers, in both directions."""
+        links = self.state.links
+        return links.carries((one, other)) and links.carries((other, one))
+
+    def reach(self, name: str) -> Quorum:
+        """Returns how many voters this peer can exchange messages with. It counts itself."""
+        return quorum(self.state, name, self.meta, as_leader=False)
+
+    def rows_since(self, time: float) -> Iterator[Row]:
+        """Yields the rows from ``time`` on, the newest first."""
+        return takewhile(lambda row: row[TIME] >= time, reversed(self.recorder.rows))
+
+    def mail(self, since: float) -> list[Mail]:
+        """Returns the messages that were sent from the time ``since`` on, the newest first."""
+        return [Mail(*sent) for sent in self.recorder.opened(sent_since(self.recorder, since))]
+
+    def on_the_way(self, since: float) -> list[Mail]:
+        """Returns those of ``mail(since)`` that have not arrived before now."""
+        return [mail for mail in self.mail(since) if mail.arrival is not None and mail.arrival >= self.now]

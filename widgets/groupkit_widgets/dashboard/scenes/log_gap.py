@@ -1,0 +1,89 @@
+"""``LogGap``: how the logs of some peers differ from that of their leader, at the beginning of a repair."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass
+
+from groupkit.timeline.analysis.state import PeerLog
+from groupkit.timeline.short_texts import command_text
+from groupkit_widgets.dashboard.scenes.facts import Facts
+from groupkit_widgets.dashboard.scenes.words import entries_text
+
+
+@dataclass(frozen=True)
+class LogGap:
+    """The ``peers`` have equal logs, which agree with that of the ``leader`` up to the index ``agreed``."""
+
+    leader: str
+    peers: tuple[str, ...]
+    agreed: int
+    surplus: range  # The indexes of their entries after that, which the leader lacks.
+    missing: range  # The indexes of the leader's entries after that.
+    surplus_text: str  # It is worded now, since these entries will be gone.
+    missing_text: str
+    looks_alike: bool  # The commands look the same on both sides, so the texts name their terms.
+    was_committed: bool  # One of the peers has committed a surplus entry, which safe Raft never does.
+
+
+def widest_gap(facts: Facts, leader: str, *, up_to: int, restarted: Collection[str] = ()) -> LogGap | None:
+    """Returns the gap that is most worth showing, or None if no peer within the leader's reach needs a repair.
+
+    A peer needs one if it has surplus entries, lacks one ``up_to`` that index, still leads, or has restarted.
+    """
+    peers = facts.peers
+    agreed: dict[str, int] = {}
+    for name in facts.running():
+        if name == leader or not facts.are_linked(leader, name) or facts.term_of(name) > facts.term_of(leader):
+            continue
+        index = agreed_index(peers[name].log, peers[leader].log)
+        has_forgotten = name in restarted and peers[name].committed < peers[leader].committed
+        if index < max(up_to, peers[name].log.last) or has_forgotten or facts.claims_to_lead(name):
+            agreed[name] = index
+    if not agreed:
+        return None
+
+    # A conflict comes first, and then the shortest log. One sentence can speak only of peers whose logs are equal.
+    worst = max(agreed, key=lambda name: (peers[name].log.last - agreed[name], -agreed[name]))
+    alike = tuple(name for name in agreed if _are_equal(peers[name].log, peers[worst].log))
+    return _gap(facts, leader, alike, agreed[worst])
+
+
+def _gap(facts: Facts, leader: str, peers: tuple[str, ...], agreed: int) -> LogGap:
+    own, model = facts.peers[peers[0]].log, facts.peers[leader].log
+    surplus, missing = range(agreed + 1, own.last + 1), range(agreed + 1, model.last + 1)
+    looks_alike = entries_text(own, surplus[:1]) == entries_text(model, missing[:1])
+    return LogGap(
+        leader=leader,
+        peers=peers,
+        agreed=agreed,
+        surplus=surplus,
+        missing=missing,
+        surplus_text=entries_text(own, surplus, with_terms=looks_alike),
+        missing_text=entries_text(model, missing, with_terms=looks_alike),
+        looks_alike=looks_alike,
+        was_committed=any(facts.peers[name].reached > agreed for name in peers),
+    )
+
+
+def agreed_index(one: PeerLog, other: PeerLog) -> int:
+    """Returns the last index at which two logs have the same entry."""
+    index = min(one.last, other.last)
+    while not agree_at(one, other, index):
+        index -= 1
+    return index
+
+
+def agree_at(one: PeerLog, other: PeerLog, index: int) -> bool:
+    """Whether two logs have the same entry at ``index``. One that is in a snapshot counts as the same."""
+    if index > min(one.last, other.last):
+        return False
+
+    match one.entry(index), other.entry(index):
+        case (term, command, _), (other_term, other_command, _):
+            return bool(term == other_term) and command_text(command) == command_text(other_command)
+    return True
+
+
+def _are_equal(one: PeerLog, other: PeerLog) -> bool:
+    return one.last == other.last and agree_at(one, other, one.last)

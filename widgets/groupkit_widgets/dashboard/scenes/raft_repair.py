@@ -1,0 +1,217 @@
+"""``RaftRepair``: the steps of a repair in groupkit's Raft, message by message (section 5.3 of the Raft paper).
+
+The leader checks whether a follower has a certain entry. The follower refuses, the leader goes back to where the logs
+agree, and sends the rest or a snapshot. A follower whose log is only longer accepts the check. Then the leader appends
+an empty entry, which conflicts with the surplus ones.
+
+Several peers are repaired side by side, but the leader may reach one of them a whole message later. So the steps name
+only the *early* peers, and follow the slowest of these. The others get one sentence at the end.
+"""
+
+from __future__ import annotations
+
+from enum import IntEnum
+
+from groupkit.plain import BLANK
+from groupkit.raft.messages import Append, AppendReply, Commit, Snapshot
+from groupkit.sim.recorder import Row
+from groupkit_widgets.dashboard.scenes.comeback import Comeback
+from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
+from groupkit_widgets.dashboard.scenes.log_gap import LogGap
+from groupkit_widgets.dashboard.scenes.repair import Repair
+from groupkit_widgets.dashboard.scenes.scene import STEP_WALL_SECONDS
+from groupkit_widgets.dashboard.scenes.words import EMPTY_ENTRY, Sentence, by_number, entries_text, named
+
+EARLY_FLIGHTS = 0.5  # An early peer is sent its first message at most so long after the very first one.
+
+
+class _Step(IntEnum):
+    """How far the repair of one peer is. It can skip steps, but never goes back."""
+
+    CHECK = 0
+    REFUSAL = 1
+    LONGER_LOG = 2
+    ENTRIES = 3
+    SNAPSHOT = 4
+    INSTALLED = 5
+
+
+class RaftRepair(Repair):
+    """A repair whose messages are known."""
+
+    slow_flights = 7
+
+    def __init__(self, facts: Facts, gap: LogGap, cause: Comeback, *, since: float) -> None:
+        super().__init__(facts, gap, cause, since=since)
+        self._steps = dict.fromkeys(gap.peers, _Step.CHECK)
+        self._early: set[str] = set()
+        self._failed_calls: list[str] = []  # The peer of each call whose entry was replaced.
+
+    def take(self, row: Row) -> None:
+        match row:
+            case (_, "command", peer, _, "lost", _) if peer in self.gap.peers:
+                self._failed_calls.append(peer)
+            case (_, "applied", peer, _) if self._steps.get(peer) == _Step.SNAPSHOT:
+                self._steps[peer] = _Step.INSTALLED
+
+    def belongs(self, mail: Mail) -> bool:
+        match mail.content:
+            case Append() | Snapshot() | Commit():
+                return super().belongs(mail)
+            case AppendReply(term=term) if self.exchange:
+                return term == self.term and mail.src in self.gap.peers and mail.dst == self.gap.leader
+        return False
+
+    def take_mail(self, mail: Mail) -> None:
+        super().take_mail(mail)
+        peer = mail.dst if mail.src == self.gap.leader else mail.src
+        self._steps[peer] = max(self._steps[peer], self._step_of(mail))
+
+        first = next(iter(self.exchange.values()))
+        if mail.sent <= first.sent + EARLY_FLIGHTS * self.facts.flight:
+            self._early.add(peer)
+
+    def _step_of(self, mail: Mail) -> _Step:
+        gap = self.gap
+        match mail.content:
+            case Snapshot():
+                return _Step.SNAPSHOT
+            case Append(prev_index=before, entries=entries) if before <= gap.agreed < before + len(entries):
+                return _Step.ENTRIES
+            case AppendReply(ok=False):
+                return _Step.REFUSAL
+            case AppendReply(index=matched) if gap.surplus and not gap.missing and matched == gap.agreed:
+                return _Step.LONGER_LOG
+        return _Step.CHECK
+
+    @property
+    def _step(self) -> _Step:
+        return min(self._steps[name] for name in self._early)
+
+    def pace_of_step(self) -> float:
+        is_round_trip = self._waits_for_commit() or self._step == _Step.INSTALLED
+        flights = 2 if is_round_trip else 1
+        return flights * self.facts.flight / STEP_WALL_SECONDS
+
+    def _waits_for_commit(self) -> bool:
+        return self.goal > self.gap.agreed and all(self.agrees_at(name, self.goal) for name in self.gap.peers)
+
+    def step(self) -> Sentence:
+        return Sentence(self._step_text(), self._labels())
+
+    def _labels(self) -> dict[str, str]:
+        return dict.fromkeys(self._failed_calls, "call failed")
+
+    def _step_text(self) -> str:
+        gap, leader = self.gap, self.leader
+        if self.goal == gap.agreed:
+            return f"The leader {leader} sends {self.who} its term, and how much of the log is committed."
+        if self._waits_for_commit():
+            return f"The logs agree again. Next, {self.who} must learn from {leader} what is committed."
+        if all(self.is_repaired(name) for name in self._early):
+            late = named(*set(gap.peers) - self._early)
+            return f"The repair is done at {named(*self._early)}. At {late} it began later, and takes the same steps."
+        return self._step_of_early_peers()
+
+    def _step_of_early_peers(self) -> str:
+        gap, leader, who = self.gap, self.leader, named(*self._early)
+        answer = f"{who} {by_number(self._early, 'answers', 'answer')}"
+        their = by_number(self._early, "its", "their")
+        match self._step:
+            case _Step.CHECK:
+                logs = by_number(gap.peers, "log", "logs")
+                return f"The leader {leader} checks the {logs} of {self.who}: {self._question()}"
+            case _Step.REFUSAL if gap.surplus:
+                return f"{answer} no: {their} entry {gap.agreed + 1} is from another term."
+            case _Step.REFUSAL:
+                end = f"ends at entry {gap.agreed}" if gap.agreed else "is empty"
+                return f"{answer} no: {their} log {end}."
+            case _Step.LONGER_LOG:
+                return f"{answer} yes, but {their} log is longer: it goes on with {gap.surplus_text}."
+            case _Step.ENTRIES:
+                return self._about_entries(who)
+            case _Step.SNAPSHOT:
+                return f"{leader} has replaced its old entries with a snapshot of its state. So it sends that to {who}."
+            case _Step.INSTALLED:
+                return f"{who} took the state from the snapshot. The entries after it come next."
+
+    def _question(self) -> str:
+        for mail in self.exchange.values():
+            if isinstance(mail.content, Append) and mail.content.prev_index:
+                return f"“Do you have my entry {mail.content.prev_index}, of term {mail.content.prev_term}?”"
+        return "“Does your log match mine?”"
+
+    def _about_entries(self, who: str) -> str:
+        gap, leader, entries = self.gap, self.leader, self.new_entries()
+        if not gap.missing and self._has_added_empty_entry():
+            rule = "A follower drops an entry only for another one"
+            return f"{rule}. So {leader} adds {entries}, to replace {gap.surplus_text}."
+        if not gap.agreed:
+            return f"The logs had no entry in common, so {leader} sends {who} its log from the start: {entries}."
+        return f"The logs agree up to entry {gap.agreed}, so {leader} sends {who} what follows: {entries}."
+
+    def _has_added_empty_entry(self) -> bool:
+        """Whether the leader's next entry is one of its own. A client's write may have come first."""
+        match self.facts.peers[self.gap.leader].log.entry(self.goal):
+            case (_, command, _):
+                return command is BLANK
+        return False
+
+    def message_words(self) -> dict[int, str]:
+        if self.is_being_read():
+            return {}
+        return {number: self._word_of(mail) for number, mail in self.exchange.items()}
+
+    def _word_of(self, mail: Mail) -> str:
+        match mail.content:
+            case Append(prev_index=before) if before and self._is_check(mail):
+                return f"entry {before}?"
+            case Append(prev_index=before, entries=entries) if entries:
+                indexes = range(before + 1, before + 1 + len(entries))
+                return entries_text(self.facts.peers[mail.src].log, indexes).replace(EMPTY_ENTRY, "empty")
+            case Append():
+                return "heartbeat"
+            case AppendReply(ok=False):
+                return "no"
+            case AppendReply():
+                return "yes" if self._step_of(mail) == _Step.LONGER_LOG else "ok"
+            case Snapshot():
+                return "snapshot"
+        return "commit"
+
+    def _is_check(self, mail: Mail) -> bool:
+        """Whether an append only looks for the place where the logs agree. Entries after a snapshot do not."""
+        is_open = self.goal > self.gap.agreed and self._steps[mail.dst] < _Step.ENTRIES
+        return is_open and self._step_of(mail) == _Step.CHECK
+
+    def is_repaired(self, name: str) -> bool:
+        # A call fails only when its peer learns that another entry is committed in its place.
+        return super().is_repaired(name) and self.facts.peers[name].committed >= self.goal
+
+    def outcome(self) -> Sentence:
+        gap, who = self.gap, self.who
+        if gap.surplus:
+            return Sentence(super().outcome().marked + self._fate_of_surplus(), self._labels())
+        if min(self._steps.values()) == _Step.INSTALLED:
+            return Sentence(
+                f"{who} caught up with the leader {self.leader}, with the help of a snapshot.{self._about_counter()}"
+            )
+        if self.cause.restarted.issuperset(gap.peers):
+            got = f"got {gap.missing_text}" if gap.missing else "learned what is committed"
+            return Sentence(f"{who} {got}, and applied the committed entries.{self._about_counter()}")
+        return super().outcome()
+
+    def _about_counter(self) -> str:
+        counter = self.facts.counter_of(self.gap.peers)
+        return "" if counter is None else f" The counter reached {counter}."
+
+    def _fate_of_surplus(self) -> str:
+        gap = self.gap
+        if gap.was_committed or self.facts.network.violations:
+            return ""  # Disks that lose data can cost committed entries.
+
+        never = f" The old {by_number(gap.surplus, 'entry was', 'entries were')} never committed"
+        if not self._failed_calls:
+            return f"{never}."
+        calls = by_number(self._failed_calls, "the client's call", f"{len(self._failed_calls)} calls")
+        return f"{never}, and {calls} failed."

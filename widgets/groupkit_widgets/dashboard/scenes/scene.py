@@ -1,0 +1,98 @@
+"""``Scene``: a part of a run that slow motion shows, such as an election. Each kind of scene is a subclass.
+
+A scene follows the *rows* of the recording: tuples ``(time, kind, peer, ...)``, whose fields
+``groupkit/timeline/schema.py`` lists. Its length is measured in *flights*. A flight is the virtual time that the
+slowest message takes, so a scene looks the same at any latency.
+
+What always holds:
+
+- Only ``take`` and ``update`` change a scene. No scene changes the run or the clock.
+- Each scene has a ``deadline``, so the clock never stays slow for an event that does not come.
+- ``sentence`` is true at the moment of the call. It has no count that changes with each message: that would flicker.
+- An ``Ending`` stays in view, so it must stay true until the next fault, single write or change of the leader.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from typing import ClassVar, Literal, NamedTuple
+
+from groupkit.sim.recorder import Row
+from groupkit_widgets.dashboard.scenes.facts import Facts
+from groupkit_widgets.dashboard.scenes.words import Sentence
+
+FLIGHT_WALL_SECONDS = 2.4  # The viewer watches one flight for so long.
+STEP_WALL_SECONDS = 3.2  # A flight takes so long if it has a long sentence of its own.
+READING_WALL_SECONDS = 3.5  # The picture stands nearly still for so long while the viewer reads a sentence.
+READING_FLIGHTS = 0.02  # So much virtual time passes meanwhile.
+
+Kind = Literal["timers", "votes", "won", "write", "repair", "notice"]  # Pages choose their signs by it.
+
+
+class Ending(NamedTuple):
+    """How a scene has ended. With ``holds_clock``, the run waits until the viewer has read it."""
+
+    sentence: Sentence
+    holds_clock: bool
+
+
+class Scene(ABC):
+    """Says how slowly a part of a run is shown, what happens in it, and when it is over."""
+
+    kind: ClassVar[Kind]
+
+    def __init__(self, facts: Facts, start: float, flights: float) -> None:
+        self.facts = facts
+        self.start = start
+        self.deadline = start + flights * facts.flight
+
+    def take(self, row: Row) -> None:  # noqa: B027
+        """Follows a row that was recorded during the scene."""
+
+    def update(self) -> None:  # noqa: B027
+        """Follows what has no row, such as messages. It is called after the rows of each event."""
+
+    def pace(self) -> float:
+        """Returns the highest speed of the clock, in virtual seconds per wall second."""
+        if self.is_being_read():
+            return READING_FLIGHTS * self.facts.flight / READING_WALL_SECONDS
+        return self.facts.flight / FLIGHT_WALL_SECONDS
+
+    def is_being_read(self) -> bool:
+        """Whether the clock nearly stands, so that the viewer can read the sentence."""
+        return False
+
+    @abstractmethod
+    def sentence(self) -> Sentence:
+        """Returns what is going on now."""
+
+    def message_words(self) -> dict[int, str] | None:
+        """Returns a word for each message that belongs to the scene, by its number. With None, the page chooses."""
+        return None
+
+    def is_over(self) -> bool:
+        """Whether the scene has nothing more to show."""
+        return self.facts.now >= self.deadline
+
+    def ending(self) -> Ending | None:
+        """Returns the outcome of a scene that is over, if it has one."""
+        return None
+
+
+class Notice(Scene):
+    """One sentence about what has just happened. The clock nearly stops, so the picture fits it while it is read."""
+
+    kind = "notice"
+
+    def __init__(self, facts: Facts, start: float, sentence: Sentence) -> None:
+        super().__init__(facts, start, READING_FLIGHTS)
+        self._sentence = sentence
+
+    def is_being_read(self) -> bool:
+        return True
+
+    def sentence(self) -> Sentence:
+        return self._sentence
+
+    def message_words(self) -> dict[int, str]:
+        return {}

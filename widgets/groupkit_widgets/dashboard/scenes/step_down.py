@@ -1,0 +1,44 @@
+"""``StepDowns``: finds the moment at which a leader steps down, and says why.
+
+To step down takes no time, so it is a ``Notice`` within another scene: the countdown after a partition, or the repair
+after a heal. That scene has told the cause.
+"""
+
+from __future__ import annotations
+
+from groupkit.sim.recorder import Row
+from groupkit.timeline.analysis.state import shown_role
+from groupkit_widgets.dashboard.scenes.facts import Facts
+from groupkit_widgets.dashboard.scenes.words import Sentence, named
+
+
+class StepDowns:
+    """Follows who leads, since a row has only the new role of a peer."""
+
+    def __init__(self, facts: Facts) -> None:
+        self._facts = facts
+        self._terms = {name: facts.term_of(name) for name in facts.peers if facts.claims_to_lead(name)}
+
+    def take(self, row: Row) -> Sentence | None:
+        """Follows the next row. Returns a sentence if a leader steps down in it."""
+        match row:
+            case (_, "state", peer, role, term, leader) if shown_role(peer, role, leader) == "leader":
+                self._terms[peer] = term or 0
+            case (time, "state", peer, role, term, _) if peer in self._terms:
+                led_term = self._terms.pop(peer)
+                if role != "down":
+                    how = self._how(peer, time, led_term, term or 0)
+                    return Sentence(f"The old leader {named(peer)} {how}.", labels={peer: "stepped down"})
+        return None
+
+    def _how(self, peer: str, time: float, led_term: int, term: int) -> str:
+        for row in self._facts.rows_since(time):
+            match row:
+                case (_, "unseated", who, _, ("no_quorum", *_)) if who == peer:
+                    return "heard from no majority for a whole election timeout, so it stepped down"
+
+        if term <= led_term:
+            return "stepped down"
+        if self._facts.knows_reasons:
+            return f"saw term {term} in a message. That is newer than its term {led_term}, so it stepped down"
+        return f"went from term {led_term} to term {term}, and stepped down"

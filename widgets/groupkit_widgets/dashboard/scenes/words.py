@@ -1,0 +1,107 @@
+"""``Sentence``, and the phrases that several scenes use.
+
+A page sets the names of peers apart, or the peer "a" would read as an article. So each name gets into a sentence by
+``named``, which puts an invisible mark on both sides of it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+
+from groupkit.plain import BLANK
+from groupkit.timeline.analysis.majority import Quorum
+from groupkit.timeline.analysis.state import PeerLog
+from groupkit.timeline.sentences import counted
+from groupkit.timeline.short_texts import command_text
+
+MOST_NAMES = 4  # More peers than this are counted.
+MOST_COMMANDS = 2  # More entries than this are counted.
+LONGEST_COMMAND = 16  # letters
+EMPTY_ENTRY = "an empty entry"
+
+_MARK = "\0"
+
+
+@dataclass(frozen=True)
+class Sentence:
+    """What slow motion says. ``labels`` has a few words to stand beside some peers, such as "call failed"."""
+
+    marked: str
+    labels: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def parts(self) -> list[str]:
+        """The text in pieces. The second one, the fourth one and so on are names of peers."""
+        return self.marked.split(_MARK)
+
+    @property
+    def text(self) -> str:
+        """The plain text."""
+        return "".join(self.parts)
+
+
+def named(*peers: str) -> str:
+    """Returns "a", "a, b and c" or "7 peers", for use in a ``Sentence``."""
+    if len(peers) > MOST_NAMES:
+        return f"{len(peers)} peers"
+
+    *others, last = [f"{_MARK}{peer}{_MARK}" for peer in sorted(peers)]
+    if not others:
+        return last
+    return f"{', '.join(others)} and {last}"
+
+
+def by_number(things: Collection[object], singular: str, plural: str) -> str:
+    """Returns the form of a word that suits the number of ``things``, such as "has" or "have"."""
+    return singular if len(things) == 1 else plural
+
+
+def majority_of(reach: Quorum) -> str:
+    """Returns "a majority, 3 of 5"."""
+    return f"a majority, {reach.voters // 2 + 1} of {reach.voters}"
+
+
+def short_command(command: object) -> str:
+    """Returns a command as the logs show it, such as "+3", but no longer than a sentence has room for."""
+    text = command_text(command).replace(_MARK, "")
+    if len(text) > LONGEST_COMMAND:
+        return f"{text[: LONGEST_COMMAND - 1]}…"
+    return text
+
+
+def entries_text(log: PeerLog, indexes: range, *, with_terms: bool = False) -> str:
+    """Returns "+2 and +5" or "7 entries". ``with_terms`` adds "of term 2", or "of terms 2 to 4"."""
+    text = _commands_text(log, indexes)
+    if not with_terms or not indexes:
+        return text
+
+    first, last = term_at(log, indexes[0]), term_at(log, indexes[-1])
+    if not first or not last:
+        return text
+    if first == last:
+        return f"{text} of term {int(first)}"
+    return f"{text} of terms {int(first)} to {int(last)}"
+
+
+def term_at(log: PeerLog, index: int) -> int | None:
+    """Returns the term of an entry, or None if the log lacks it or has it only in a snapshot."""
+    entry: tuple[int, object, object] | None = log.entry(index)
+    if entry is None:
+        return None
+    term, _, _ = entry
+    return term
+
+
+def _commands_text(log: PeerLog, indexes: range) -> str:
+    count = counted(len(indexes), "entry")
+    if len(indexes) > MOST_COMMANDS:
+        return count
+
+    entries = [log.entry(index) for index in indexes]
+    if not all(entries):
+        return count
+
+    texts = [EMPTY_ENTRY if command is BLANK else short_command(command) for _, command, _ in entries]
+    text = " and ".join(texts)
+    return text if len(text) <= LONGEST_COMMAND else count
