@@ -25,9 +25,14 @@ CELLS = [
 ]
 
 
+def cells_of(page: str) -> list[str]:
+    """Returns the Python examples of a page."""
+    return re.findall(r"```python\n(.*?)```", (DOCS / page).read_text(encoding="utf-8"), re.DOTALL)
+
+
 def first_cell(page: str) -> str:
     """Returns the first Python example of a page."""
-    return re.findall(r"```python\n(.*?)```", (DOCS / page).read_text(encoding="utf-8"), re.DOTALL)[0]
+    return cells_of(page)[0]
 
 
 def click(notebook: Notebook, button: str, times: int) -> None:
@@ -71,6 +76,17 @@ def own_widgets(lab: Lab, path: Path) -> None:
     lab.page.screenshot(path=path, clip={**box, "width": 600})
 
 
+def live_plots(lab: Lab, path: Path) -> None:
+    """The cell of widgets.md with ``Leadership`` and ``CommitPlot``, after the network has healed."""
+    imports = "from ipywidgets import VBox\nfrom groupkit import Cluster, Counter"
+    later = "watched.clock.pause()\nawait watched.clock.advance(20 - watched.clock.now)"
+    lab.page.set_viewport_size({"width": 1280, "height": 1500})
+    notebook = lab.open(lab.write("plots.ipynb", [imports, cells_of("widgets.md")[1], later]))
+    notebook.run_all()
+    notebook.locator(".gk-chart[data-window='0.000 20.000']").nth(1).wait_for()
+    notebook.locator(".widget-vbox").screenshot(path=path)
+
+
 def dashboard(lab: Lab, path: Path) -> None:
     """The first cell of dashboard.md, after a failover."""
     failover = (
@@ -103,6 +119,8 @@ def main(folder: Path) -> None:
         beside_the_cells(lab, folder / "notebook.png")
         lab.shut()
         own_widgets(lab, folder / "widgets.png")
+        lab.shut()
+        live_plots(lab, folder / "live-plots.png")
         lab.shut()
         dashboard(lab, folder / "dashboard.png")
         lab.shut()

@@ -13,7 +13,7 @@ JS = Path(html_page.__file__).parents[1] / "js"
 READ = """
 import { createInterface } from "node:readline";
 import { bandUntil, contentOf } from "$JS/chart.js";
-import { Chart, indexAt } from "$JS/chart_layout.js";
+import { CompactChart, indexAt } from "$JS/chart_layout.js";
 import { Plot } from "$JS/chart_plot.js";
 import { signsOf } from "$JS/clients.js";
 import { pairsOf } from "$JS/drawing.js";
@@ -25,6 +25,7 @@ import { columnsOf, firstDifference, piecesOf } from "$JS/log_columns.js";
 import { rowsOf } from "$JS/log_rows.js";
 import { linkItems } from "$JS/menu.js";
 import { wordOf } from "$JS/message_words.js";
+import { roleTexts } from "$JS/peer_roles.js";
 import { timerLook } from "$JS/ring.js";
 import { votersAreChanging, wordsOf } from "$JS/ring_labels.js";
 import { layoutRing } from "$JS/ring_layout.js";
@@ -32,6 +33,7 @@ import { valuesOf } from "$JS/ring_values.js";
 import { Scale } from "$JS/shapes.js";
 import { isOdd, sidesOf } from "$JS/state.js";
 import { Store } from "$JS/store.js";
+import { CommitChart, LeadershipChart, nothingSeen } from "$JS/tall_chart.js";
 const at = (store, time, read) => {
   store.viewTime = time;
   const found = read(store);
@@ -47,10 +49,22 @@ const chartOf = (store, [start, end, width, height, detailed, shownTime]) => {
   const content = contentOf(store, store.time);
   const bands = store.history.bands.map((band) => bandUntil(band, store.time));
   const time = new Scale(start, end, 0, width);
-  const chart = new Chart(content, bands, time, height, measure, Boolean(detailed), (store.seenLanes[0] ??= []));
+  const seen = (store.seenLanes[0] ??= []);
+  const chart = new CompactChart(content, bands, time, height, measure, Boolean(detailed), seen);
   const { rates } = store.history.headline;
   const plot = content.commits ? new Plot(chart, content.commits).shapes(rates, true, shownTime) : [];
   return { shapes: [...chart.shapes(), ...plot], plot, lanes: chart.lanes };
+};
+const tallOf = (store, [low, high, width, overviewFrom = null]) => {
+  const bands = store.history.bands.map((band) => bandUntil(band, store.time));
+  const { election } = store.meta;
+  const setting = { content: contentOf(store, store.time), bands, low, high, election, width, measure, overviewFrom };
+  const rows = store.history.roles.rows(low, high, election);
+  for (const spell of rows.flatMap(({ spells }) => spells)) spell.texts = roleTexts(spell.role);
+  return {
+    rows, commit_plot: [...new CommitChart({ ...setting, seen: nothingSeen() }, Infinity).shapes()],
+    leadership: [...new LeadershipChart({ ...setting, seen: nothingSeen() }, rows).shapes()],
+  };
 };
 const logsOf = ({ peers }, [struck, widths, focus]) => {
   const logs = [...peers.values()];
@@ -106,6 +120,8 @@ createInterface({ input: process.stdin }).on("line", (line) => {
     indexes: frame?.indexes?.map((moment) => indexAt(history.group, moment)),
     original: frame?.original?.map((moment) => indexAt(contentOf(store, time).commits.original, moment)),
     logs: frame?.logs?.map((question) => logsOf(latest, question)),
+    roles: Object.fromEntries([...history.roles.changes.keys()].map((name) => [name, history.roles.at(name, time)])),
+    ...(frame?.tall && tallOf(store, frame.tall)),
     ...(frame?.chart && chartOf(store, frame.chart)),
   }));
 });
@@ -151,6 +167,8 @@ class Page:
     ``feed``: its lines, with the writes merged; ``health``; ``words``: beside each peer, and ``shared``; ``bands``
     and ``sentence``; ``first``: where its chart begins. Keys of a frame ask for more: ``chart``, (start, end, width,
     height, with details), for ``shapes``, those of its ``plot``, and ``lanes``;
+    ``tall``, (start, end, width, start of an overview), for the shapes of ``commit_plot`` and ``leadership``, and the
+    ``rows`` of the latter, whose present ``roles`` are always there;
     ``logs``, a list of (struck ranges, widths, focus), for their columns;
     ``changing``, for the words while the voters change; ``pasts``, a list of (time, *answers of the kernel), for what
     the ring has then. ``counted`` is the feed with its repetitions merged. ``odd`` has the dashed links.

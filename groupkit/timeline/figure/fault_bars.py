@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple
 from groupkit.sim.verbs import Pair
 from groupkit.timeline.analysis.faults import Fault
 from groupkit.timeline.analysis.links import link_names
+from groupkit.timeline.analysis.outage_causes import MAX_NAMES_IN_SPLIT
 from groupkit.timeline.analysis.state import RunState
 from groupkit.timeline.figure.bars import (
     DOWN,
@@ -42,6 +43,7 @@ class Trouble(NamedTuple):
     text: str  # Its words, such as "20 % packet loss" or "partly isolated".
     value: str = ""  # The amount of a setting of links, such as "20 %", or the sides of a split.
     is_partly_healed: bool = False
+    sides: tuple[tuple[str, ...], ...] = ()  # The peers on each side of a split.
 
 
 class Member(NamedTuple):
@@ -154,6 +156,7 @@ class FaultBars:
             began_earlier=began_earlier,
             is_partly_healed=trouble.is_partly_healed,
             setting=setting,
+            sides=trouble.sides,
         )
         shared.number = self._board.put(shared.number, bar)
 
@@ -175,7 +178,8 @@ def _of_network(state: RunState, removed: Sequence[str]) -> Iterator[tuple[Troub
             continue
         partly = Trouble(word, f"partly {word}", is_partly_healed=True)
         if fault.verb == "partition":
-            whole = Trouble(word, split_text(fault.args), value=_sides_text(fault.args))
+            sides = tuple(tuple(sorted(side)) for side in fault.args)
+            whole = Trouble(word, split_text(sides), value=_sides_text(sides), sides=sides)
             yield whole if _is_whole(fault, state) else partly, NETWORK
         elif fault.verb in CUTTING & DISABLING:  # it cuts the links of one peer, as "isolate" does
             yield Trouble(word, word) if _is_whole(fault, state) else partly, Member(str(fault.peer))
@@ -194,7 +198,11 @@ def split_text(sides: Sequence[Sequence[str]]) -> str:
 
 
 def _sides_text(sides: Sequence[Sequence[str]]) -> str:
-    return " | ".join(short_names([short_name(name) for name in sorted(side)]) for side in sides)
+    texts = [short_names([short_name(name) for name in sorted(side)]) for side in sides]
+    is_large = sum(map(len, sides)) > MAX_NAMES_IN_SPLIT
+    if is_large and sum(len(text.split()) for text in texts) > MAX_NAMES_IN_SPLIT:  # A range such as "a–m" is one word.
+        texts = [counted(len(side), "peer") for side in sides]
+    return " | ".join(texts)
 
 
 def _links(directions: Collection[Pair]) -> set[Member]:

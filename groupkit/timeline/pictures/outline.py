@@ -18,13 +18,14 @@ from groupkit.timeline.pictures.bands import bands_of, sentence_of
 from groupkit.timeline.recording import Recording
 
 MAX_CHANGES: Final = 300  # with more, a chart is a blur, and a page needs too long to draw it
+MAX_OVERVIEW_CHANGES: Final = 800  # for a chart that draws only a window of them, below an overview
 MAX_OUTAGES: Final = 100  # of the group, and of clients
 SAMPLES: Final = 400  # in the chart, and in a close-up: about one for each pixel
 
 
-def outline(run: Recording) -> dict[str, Any]:
+def outline(run: Recording, most_changes: int = MAX_CHANGES) -> dict[str, Any]:
     """Returns the periods as ``found``, and the committed index of ``group`` and ``peers`` at each of ``times``."""
-    start, end = start_of_newest(run), run.end
+    start, end = start_of_newest(run, most_changes), run.end
     periods = {n: period for n, period in periods_with_bars(run.recorder).since(start).items() if period.kind != FAILED}
     bands, moments = bands_of(run, MAX_OUTAGES), set(_spread(start, end))
     for band in bands:  # or the line would rise during an outage
@@ -47,12 +48,12 @@ def _spread(start: float, end: float) -> list[float]:
     return [round(start + (end - start) * number / SAMPLES, 6) for number in range(SAMPLES + 1)]
 
 
-def start_of_newest(run: Recording) -> float:
-    """Returns where the chart of a live widget begins: at the run's start, or before the newest ``MAX_CHANGES``."""
+def start_of_newest(run: Recording, most_changes: int = MAX_CHANGES) -> float:
+    """Returns where the chart of a live widget begins: at the run's start, or before the newest ``most_changes``."""
     starts: set[float] = set()
     for period in reversed(periods_with_bars(run.recorder).by_number):
         if period.kind == BAR:
             starts.add(period.start)
-            if len(starts) > MAX_CHANGES:
+            if len(starts) > most_changes:
                 return max(run.start, min(starts) - election_time(run.meta) / 2)
     return run.start

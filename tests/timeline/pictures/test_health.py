@@ -13,7 +13,7 @@ from groupkit_widgets.dashboard import updates
 from tests.page import Page
 from tests.timeline.conftest import Story
 
-LIMIT = "one more failure stops it"
+LIMIT = "one more failure stops the group"
 
 
 def line(cluster):

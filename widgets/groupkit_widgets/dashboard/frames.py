@@ -51,6 +51,7 @@ class Content(Status):
     msgs: JsonList  # The messages between peers.
     late: JsonList  # The messages that were delayed on their way.
     fates: JsonList  # What became of the messages that were not delivered as planned, such as lost ones.
+    roles: JsonObject  # For ``Leadership``: the new changes of each peer's role.
 
 
 class Replacements(TypedDict, total=False):

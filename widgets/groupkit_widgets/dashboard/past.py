@@ -22,6 +22,7 @@ from groupkit.timeline.pictures.json_data import (
     beginning,
     messages_as_json,
 )
+from groupkit.timeline.pictures.roles import roles_as_json, roles_of
 
 if TYPE_CHECKING:
     from groupkit import Network
@@ -40,10 +41,11 @@ _sent_time = itemgetter(1)  # of (number, sent, arrival, source, destination, me
 _arrival = itemgetter(2)  # None for a message that was lost at once
 
 
-def past_rows(network: Network, time: float, until: float) -> Iterator[Frame]:
+def past_rows(network: Network, time: float, until: float, *, with_roles: bool = False) -> Iterator[Frame]:
     """Yields all rows from a little before ``time`` up to and at ``until`` (virtual seconds), in pieces.
 
-    The first piece also has the state before these rows. In the last piece, ``last`` is true.
+    The first piece also has the state before these rows, and ``with_roles`` the roles of the peers since then.
+    In the last piece, ``last`` is true.
     """
     recorder = network.recorder
     kept = recorder.rows
@@ -55,6 +57,8 @@ def past_rows(network: Network, time: float, until: float) -> Iterator[Frame]:
     start = _row_time(kept[first]) if first < len(kept) else 0.0
     shown_since = round(start, 6) if first else network.timeline.start  # rounded as the time of the first rows
     header = {**beginning(state, recorder, start), "since": shown_since, "until": until}
+    if with_roles:
+        header["roles"] = roles_as_json(roles_of(recorder).since(shown_since, most=None))
     chosen = kept[first:end]  # a copy: the recorder may drop some meanwhile
     since = _row_time(chosen[0]) if chosen else until
     remaining = with_timers(with_derived(chosen, recorder), recorder, since, until + ROUNDING, state)

@@ -50,7 +50,8 @@ def _earlier_machines(query: Query) -> Answer:
 
 
 def _earlier_rows(query: Query) -> Iterator[Answer]:
-    return past.past_rows(query.network, query.time, float(query.request["until"]))
+    until, with_roles = float(query.request["until"]), bool(query.request.get("roles"))
+    return past.past_rows(query.network, query.time, until, with_roles=with_roles)
 
 
 def _cluster_as_cell(query: Query) -> Answer:

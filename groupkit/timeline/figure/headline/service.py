@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from groupkit.timeline.analysis.outage_causes import named_peers
+from groupkit.timeline.analysis.outage_causes import named_peers, with_large_sides_counted
 from groupkit.timeline.analysis.outages import Outage, Totals
 from groupkit.timeline.figure.findings.service import (
     Calm,
@@ -133,8 +133,8 @@ def _beginning(subject: str, outage: Outage) -> str:
     if outage.reason == "earlier":
         return f"{subject} began before this recording."
     if outage.reason == "start":
-        return f"{subject} began at the start: {outage.why}."
-    return f"{subject} began when {outage.why}."
+        return f"{subject} began at the start: {with_large_sides_counted(outage.why, outage.splits)}."
+    return f"{subject} began when {with_large_sides_counted(outage.why, outage.splits)}."
 
 
 # -- stuck clients
@@ -154,7 +154,7 @@ def stuck(found: Stuck, is_live: bool) -> Headline:
         cause = both.cause
     elif _is_due_to_own_peer(wait):
         whose = PEER_OF_LONGEST if found.held_up.are_several else "Its peer"
-        cause = f"{whose} {wait.why}"
+        cause = f"{whose} {with_large_sides_counted(wait.why, wait.splits)}"
     else:
         cause = coincidence_text(found.faults)
 

@@ -1,0 +1,153 @@
+// The overview above a tall chart. Hundreds of faults in one chart are a blur. So the chart of such a *crowded* run shows
+// only a window of time, and the overview shows the run in small, with a frame around that window. Lengths are pixels.
+
+import { ownIndexes } from "./chart_plot.js";
+import { clamp, formatTime } from "./drawing.js";
+import { rowName } from "./peer_rows.js";
+import { SIZE, Scale, area, colourOfTerm, label, line, pill, range, rectangle, timeText, timeTicks } from "./shapes.js";
+
+/** @import {Band} from "./chart_layout.js" */
+/** @import {Point, Shape} from "./shapes.js" */
+/** @import {TallChart} from "./tall_chart.js" */
+
+const CROWDED_BARS = 60; // A run with more leaderships and faults is crowded.
+const BARS_IN_WINDOW = 18; // A window has at least so many on average.
+const WINDOW_SECONDS = [5, 10, 30, 60, 120, 300, 600, 1800, 3600];
+const MAX_OUTAGES = 100; // A page gets only the newest ones (outline.py). The time before them would look healthy.
+const MAX_LEADER_ROWS = 9; // More leaders share one row.
+const [TITLE, ROW, CURVE, AXIS, WINDOW_TITLE] = [36, 15, 60, 20, 28];
+
+/**
+ * The seconds that the chart shows of a run with so many bars, or null if it can show all.
+ * @type {(bars: number, seconds: number) => number | null}
+ */
+export function windowSpan(bars, seconds) {
+  if (bars <= CROWDED_BARS) return null;
+  return WINDOW_SECONDS.find((span) => span >= (seconds * BARS_IN_WINDOW) / bars && span < seconds) ?? null;
+}
+
+export class Overview {
+  subject = "";
+  bodyHeight = 0; // A subclass draws the body, between the title and the row of the outages.
+
+  /**
+   * @param {TallChart} chart
+   * @param {Band[]} bands of the whole run
+   * @param {number} first the earliest time that the page has
+   */
+  constructor(chart, bands, first) {
+    this.chart = chart;
+    const outages = bands.filter(({ look }) => look === "outage");
+    const start = outages.length < MAX_OUTAGES ? first : Math.max(first, outages[0].start);
+    this.time = new Scale(start, chart.content.now, chart.time.first, chart.time.last);
+    this.outages = outages.filter(({ end }) => end >= start);
+  }
+
+  get axis() {
+    return TITLE + this.bodyHeight + ROW + 4;
+  }
+
+  get height() {
+    return this.axis + AXIS + WINDOW_TITLE;
+  }
+
+  /** @returns {Iterable<Shape>} */
+  *shapes() {
+    const { time, axis, chart } = this;
+    const title = time.low > 0 ? `${this.subject} since ${timeText(Math.round(time.low))} (the start is left out)` : `${this.subject} in the whole run`;
+    yield label(title, 0, TITLE - 15, "ink", "left", SIZE, true);
+    yield* this.window();
+
+    const y = axis - ROW / 2 - 1;
+    yield label("Outages", time.first - 10, y, "quiet", "right");
+    for (const outage of this.outages) yield this.bar(outage, y, outage.open ? "red" : "band");
+    yield* this.share(this.outages, y, "");
+    if (chart.isWide) yield label("of the time", time.last + 9, y + 13, "quiet", "left");
+
+    const violations = chart.content.marks.filter(({ look }) => look === "violation").map(({ start }) => start);
+    const losses = (chart.content.commits?.falls ?? []).map(([moment]) => moment);
+    for (const moment of [...violations, ...losses].filter((one) => one >= time.low)) {
+      yield line([[time.pixel(moment), TITLE], [time.pixel(moment), axis]], "red", 1.5);
+    }
+
+    for (const tick of timeTicks(time, chart.measure)) {
+      const half = chart.measure(timeText(tick), SIZE - 1) / 2;
+      yield label(timeText(tick), clamp(time.pixel(tick), time.first + half, time.last - half), axis + 10, "quiet", "center", SIZE - 1);
+    }
+  }
+
+  // The frame around the window, and a funnel from there to the chart.
+  *window() {
+    const { time, axis, height, chart } = this;
+    const { low, high } = chart.time;
+    const [left, right] = [time.clipped(low), time.clipped(high)];
+    const frame = rectangle(left, TITLE - 3, right, axis);
+    yield area([[left, axis + AXIS - 2], frame[0], frame[1], [right, axis + AXIS - 2], [time.last, height - 2], [time.first, height - 2]], "accent", 0.14);
+    yield line([...frame, frame[0]], "accent", 1.5);
+
+    const title = high >= time.high ? `The last ${Number((high - low).toPrecision(3))} s` : `${formatTime(low)} to ${formatTime(high)}`;
+    yield label(`${title}, enlarged`, 0, height - 13, "ink", "left", SIZE, true);
+  }
+
+  /** @type {(period: {start: number, end: number}, y: number, colour: string) => Shape} */
+  bar({ start, end }, y, colour) {
+    const left = this.time.clipped(start);
+    return pill(left, y - 4.5, Math.max(left + 1, this.time.clipped(end)), y + 4.5, colour, 1, 0);
+  }
+
+  /**
+   * Says in the margin which part of the time these periods take.
+   * @type {(periods: {start: number, end: number}[], y: number, prefix: string) => Shape[]}
+   */
+  share(periods, y, prefix) {
+    const { low, high, last } = this.time;
+    if (!this.chart.isWide) return [];
+    const seconds = periods.reduce((sum, { start, end }) => sum + end - Math.max(start, low), 0);
+    return [label(`${prefix}${Math.round((100 * seconds) / (high - low))} %`, last + 9, y, "soft", "left")];
+  }
+}
+
+// Its body is the committed index.
+export class CommitOverview extends Overview {
+  subject = this.chart.content.commits ? "Commits" : "Outages";
+  bodyHeight = this.chart.content.commits ? CURVE : 0;
+
+  *shapes() {
+    yield* super.shapes();
+    const { time } = this;
+    const { commits } = this.chart.content;
+    if (!commits) return;
+
+    const times = range(0, time.last - time.first + 1).map((column) => time.low + column * time.unit);
+    const indexes = ownIndexes(commits, times);
+    const [least, most] = [Math.min(...indexes), Math.max(...indexes)];
+    const index = new Scale(least, Math.max(most, least + 1), TITLE + CURVE - 3, TITLE + 2);
+    /** @type {Point[]} */
+    const points = indexes.map((value, column) => [time.first + column, index.pixel(value)]);
+    yield area([[time.first, index.first], ...points, [time.last, index.first]], "slate", 0.08);
+    yield line(points, "soft", 1.5);
+    for (const value of new Set([least, most])) yield label(value.toLocaleString("en"), time.first - 10, index.pixel(value) - 1, "quiet", "right");
+  }
+}
+
+// Its body has a thin row for each peer that has led.
+export class LeaderOverview extends Overview {
+  subject = "Leaders";
+  leaderships = (this.chart.content.leaders ?? []).filter(({ look, end }) => look === "leads" && end >= this.time.low);
+  leaders = [...new Set(this.leaderships.map(({ leader }) => leader))].sort();
+  rows = this.leaders.length > MAX_LEADER_ROWS ? [this.leaders] : this.leaders.map((name) => [name]);
+  bodyHeight = ROW * this.rows.length;
+
+  *shapes() {
+    yield* super.shapes();
+    const { time, chart } = this;
+    for (const [place, names] of this.rows.entries()) {
+      const y = TITLE + ROW * (place + 0.5);
+      const bars = this.leaderships.filter(({ leader }) => names.includes(leader));
+      yield label(rowName(names, time.first - 12, chart.measure), time.first - 10, y, "soft", "right");
+      yield line([[time.first, y], [time.last, y]], "grid", 1);
+      for (const bar of bars) yield this.bar(bar, y, colourOfTerm(bar.colour ?? bar.term));
+      if (names.length === 1) yield* this.share(bars, y, "led ");
+    }
+  }
+}

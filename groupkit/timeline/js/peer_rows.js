@@ -1,0 +1,201 @@
+// Draws the rows of the widget Leadership; peer_roles.js says what is in them. Lengths are pixels.
+//
+// Each spell is a bar with its role in words. Only a leader has the full colour of its term, and its followers have a
+// tint of it. An amber fill is a fault, and an outline is a claim to lead, so one bar can show both. All bars are
+// opaque, or the grey of an outage would mix with their colours.
+
+import { clamp } from "./drawing.js";
+import { isSameRole, roleTexts } from "./peer_roles.js";
+import { BOLD, SIZE, area, colourOfTerm, fitting, label, line, pill, rectangle } from "./shapes.js";
+
+/** @import {Chart} from "./chart_layout.js" */
+/** @import {Sign} from "./chart_key.js" */
+/** @import {PeerRow, Role, Spell} from "./peer_roles.js" */
+/** @import {Measure, Point, Shape} from "./shapes.js" */
+/** @typedef {{left: number, right: number, y: number, half: number}} Box `y` is its middle, and `half` half its height */
+
+const [LEAST_ROW, FULL_ROW] = [18, 32];
+const ALL_ROWS = 320; // Rows get thinner when together they would be higher than this.
+const THINNEST = 2; // A leader or a fault has at least this width, however short it was.
+const LEAST_OUTLINED = 6; // A narrower bar has no room for an outline.
+const DIAMOND = 14; // The words of a leader leave room for it.
+const LEAST_LINE = 30; // On each side of the words of a peer that waits.
+const ALWAYS_SEEN = new Set(["leads", "down", "frozen"]);
+
+/** @param {number} count of the rows */
+export const rowHeight = (count) => clamp(Math.floor(ALL_ROWS / count), LEAST_ROW, FULL_ROW);
+
+/** @type {(chart: Chart, rows: PeerRow[]) => Iterable<Shape>} */
+export function* rowShapes(chart, rows) {
+  const height = rowHeight(rows.length);
+  const half = Math.min(10, Math.floor(height / 2) - 2);
+  for (const [place, row] of rows.entries()) {
+    const y = Math.round(chart.top + height * (place + 0.5));
+    yield label(rowName(row.names, chart.time.first - 12, chart.measure), chart.time.first - 10, y, "ink", "right", SIZE + 1, true);
+    for (const spell of visibleSpells(chart, row)) yield* spellShapes(chart, spell, y, half);
+    for (const { start, role } of victoriesIn(row)) yield* diamond(chart.time.pixel(start), y, 0.7 * half, colourOf(chart, role));
+  }
+}
+
+/**
+ * Names the peers of each row that only counts them, in two lines in the margin. The tooltip has those that do not fit.
+ * @type {(chart: Chart, rows: PeerRow[], margin: number) => Iterable<Shape>}
+ */
+export function* memberLabels({ time, top, measure }, rows, margin) {
+  const height = rowHeight(rows.length);
+  if (height < 2 * SIZE) return;
+  for (const [place, { names }] of rows.entries()) {
+    if (names.length < 2 || rowName(names, time.first - 12, measure) === names.join(", ")) continue;
+    const [x, y] = [time.last + 6, top + height * (place + 0.5)];
+    const half = Math.ceil(names.length / 2);
+    const lines = [`${names.slice(0, half).join(", ")},`, names.slice(half).join(", ")];
+    if (lines.every((text) => measure(text, SIZE) <= margin - 6)) yield* [label(lines[0], x, y - 6, "quiet", "left"), label(lines[1], x, y + 6, "quiet", "left")];
+    else if (place === rows.length - 1 && place > 0) yield label("all others", x, y, "quiet", "left");
+  }
+}
+
+/** @type {(names: string[], room: number, measure: Measure) => string} */
+export function rowName(names, room, measure) {
+  const firstThatFits = (/** @type {string[]} */ texts) => fitting(texts, room / BOLD, measure, SIZE + 1) || texts[texts.length - 1];
+  if (names.length > 1) return firstThatFits([names.join(", "), `${names.length} peers`]);
+
+  const [name] = names; // Names that begin alike often differ at the end.
+  return firstThatFits([name, ...[4, 3, 2].map((kept) => `${name.slice(0, kept)}…${name.slice(-kept)}`)]);
+}
+
+/**
+ * The spells to draw, the shortest last so that nothing covers them. A break too short to see does not part a bar.
+ * @type {(chart: Chart, row: PeerRow) => Spell[]}
+ */
+function visibleSpells({ time }, { spells }) {
+  /** @type {Spell[]} */
+  const visible = [];
+  for (const spell of spells) {
+    const isPresent = spell === spells.at(-1);
+    if (time.apart(spell.start, spell.end) < 1 && !ALWAYS_SEEN.has(spell.role.kind) && !isPresent) continue;
+
+    const last = visible.at(-1);
+    const resumes = last && time.apart(last.end, spell.start) < THINNEST && isSameRole(last.role, spell.role);
+    if (resumes) last.end = spell.end;
+    else visible.push({ ...spell });
+  }
+  return visible.sort((one, other) => other.end - other.start - (one.end - one.start));
+}
+
+/**
+ * The spells that begin with a won election. The election itself takes milliseconds, so it gets a sign in place of a bar.
+ * @param {PeerRow} row
+ */
+function victoriesIn({ spells }) {
+  return spells.filter(({ role }, place) => ["leads", "believes"].includes(role.kind) && spells[place - 1]?.role.kind === "candidate");
+}
+
+/** @type {(chart: Chart, role: Role) => string} Rival leaders of one term differ in colour. */
+function colourOf({ content }, { leader, term }) {
+  const bar = content.leaders?.findLast((one) => one.leader === leader && one.term === term);
+  return colourOfTerm(bar?.colour ?? term);
+}
+
+/** @type {(chart: Chart, spell: Spell, y: number, half: number) => Iterable<Shape>} */
+function* spellShapes(chart, { start, end, role }, y, half) {
+  const [left, right] = chart.ends(start, end).map(Math.round);
+  const colour = colourOf(chart, role);
+  const leads = role.kind === "leads";
+  const isOnlyALine = role.kind === "waits" && !role.isCutOff;
+  const padding = isOnlyALine ? 2 * LEAST_LINE : 6;
+  const text = fitting(roleTexts(role), leads ? (right - left - DIAMOND) / BOLD : right - left - padding, chart.measure);
+  if (isOnlyALine && right - left < LEAST_OUTLINED) return; // It would look like dirt.
+
+  const gap = right - left > LEAST_OUTLINED && !isOnlyALine ? 1 : 0;
+  if (isOnlyALine && text) yield* lineAround({ left, right, y, half }, chart.measure(text, SIZE));
+  else yield* barShapes(role, colour, { left, right: right - gap, y, half });
+  if (text) yield label(text, (left + right) / 2, y, inkOf(role, colour), "center", SIZE, leads);
+}
+
+/** @type {(box: Box) => Shape} */
+const thinLine = ({ left, right, y }) => pill(left, y, right, y + 1, "idle", 1, 0);
+
+/** @type {(box: Box, textWidth: number) => Shape[]} */
+function lineAround(box, textWidth) {
+  const length = (box.right - box.left - textWidth) / 2 - 4;
+  return [thinLine({ ...box, right: box.left + length }), thinLine({ ...box, left: box.right - length })];
+}
+
+/** @type {(role: Role, colour: string) => string} */
+function inkOf({ kind, isCutOff }, colour) {
+  if (kind === "leads") return "paper";
+  if (kind === "down") return "on_term";
+  if (kind === "frozen") return "ink";
+  if (kind === "believes") return colour;
+  if (isCutOff) return "amber_text";
+  return kind === "follows" ? colour : "quiet";
+}
+
+/** @type {(role: {kind: string, isCutOff?: boolean}, colour: string, box: Box) => Shape[]} */
+function barShapes({ kind, isCutOff }, colour, box) {
+  const { left, right, y, half } = box;
+  const radius = Math.min(3, (right - left) / 3);
+  /** @type {(fill: string, opacity: number, inset?: number) => Shape[]} */
+  const filled = (fill, opacity, inset = 0) => {
+    const bar = pill(left + inset, y - half + inset, right - inset, y + half - inset, fill, opacity, radius - inset);
+    return [{ ...bar, colour: "paper", opacity: 1 }, bar];
+  };
+  const inside = (inset = 0) => (isCutOff ? filled("amber", 0.22, inset) : filled("paper", 1, inset));
+  const isNarrow = right - left < LEAST_OUTLINED;
+
+  switch (kind) {
+    case "leads":
+      return filled(colour, 1);
+    case "down":
+      return filled("amber", 0.8);
+    case "frozen":
+      return [...filled("amber", 0.3), ...stripes(box)];
+    case "believes":
+      return isNarrow ? filled(colour, 0.4) : [...filled(colour, 1), ...inside(1.5)];
+    case "candidate": {
+      const corners = rectangle(left + 0.5, y - half + 0.5, right - 0.5, y + half - 0.5);
+      return right - left < LEAST_OUTLINED - 2 ? [] : [...inside(), line([...corners, corners[0]], "quiet", 1, true)];
+    }
+    case "follows":
+      return isCutOff ? inside() : filled(colour, 0.11);
+    case "up":
+      return isCutOff ? inside() : filled("slate", 0.11);
+    case "waits":
+      return isCutOff ? inside() : [thinLine(box)];
+    default:
+      return [];
+  }
+}
+
+/** @type {(box: Box) => Iterable<Shape>} */
+function* stripes({ left, right, y, half }) {
+  for (let x = left + 1; x + 2 < right; x += 4) yield area(rectangle(x, y - half, x + 2, y + half), "amber", 0.3);
+}
+
+/** @type {(x: number, y: number, radius: number, colour: string) => Shape[]} */
+function diamond(x, y, radius, colour) {
+  /** @type {(r: number) => Point[]} */
+  const corners = (r) => [[x - r, y], [x, y - r], [x + r, y], [x, y + r]];
+  return [area(corners(radius + 1), colour), area(corners(radius - 1.5), "paper")];
+}
+
+/**
+ * The signs of the key below the rows, for bars that are too narrow for their words.
+ * @type {(chart: Chart, rows: PeerRow[]) => Sign[]}
+ */
+export function rowSigns({ time }, rows) {
+  const isSeen = (/** @type {Spell} */ { start, end, role }) => ALWAYS_SEEN.has(role.kind) || time.apart(start, end) >= LEAST_OUTLINED;
+  const roles = rows.flatMap(({ spells }) => spells.filter(isSeen)).map(({ role }) => role);
+  const colour = colourOfTerm(null);
+  /** @type {(kind: string, text: string) => Sign} */
+  const signOf = (kind, text) => ({ text, isUsed: roles.some((role) => role.kind === kind), draw: (box) => barShapes({ kind }, colour, box) });
+  return [
+    { text: "wins an election", isUsed: rows.some((row) => victoriesIn(row).length), draw: ({ right, y }) => diamond(right - 6, y, 5, colour) },
+    signOf("believes", "believes it leads"),
+    signOf("candidate", "candidate"),
+    signOf("waits", "waits for a leader"),
+    signOf("down", "down"),
+    signOf("frozen", "frozen"),
+    { text: "cut off from the majority", isUsed: roles.some((role) => role.isCutOff), draw: (box) => barShapes({ kind: "waits", isCutOff: true }, colour, box) },
+  ];
+}

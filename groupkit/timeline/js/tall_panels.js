@@ -1,0 +1,140 @@
+// The panels of the widgets CommitPlot and Leadership. They take the headline, zooming and rewinding from chart.js,
+// and their shapes from tall_chart.js. Of a crowded run they show a window of time, below an overview (chart_overview.js).
+
+import { ChartPanel, timeAt } from "./chart.js";
+import { windowSpan } from "./chart_overview.js";
+import { formatTime, listNames, pointIn, setAttribute } from "./drawing.js";
+import { roleTexts } from "./peer_roles.js";
+import { CommitChart, LeadershipChart, TallChart, nothingSeen } from "./tall_chart.js";
+
+/** @import {Chart, Content} from "./chart_layout.js" */
+/** @import {Measure} from "./shapes.js" */
+/** @import {Setting} from "./tall_chart.js" */
+
+const MAX_TOLD_SPELLS = 6; // For each row, in the text alternative.
+const MAX_TOLD_NAMES = 30;
+
+class TallPanel extends ChartPanel {
+  seen = nothingSeen();
+
+  /**
+   * @param {any} store
+   * @param {() => void} requestDraw
+   */
+  constructor(store, requestDraw) {
+    super(store, requestDraw);
+    this.element.classList.add("gk-tall");
+  }
+
+  // The seconds in the window of a crowded run, or null.
+  get span() {
+    const { history, time } = this.store;
+    return windowSpan(history.bars.length, time - history.first);
+  }
+
+  get zoomOutText() {
+    return this.span === null ? super.zoomOutText : "End zoom";
+  }
+
+  stretch(present = this.now) {
+    const { store, span, shownTime } = this;
+    if (store.closeUp || span === null) return super.stretch(present);
+    if (shownTime >= present - span) return [present - span, present];
+
+    // Earlier windows begin at round times, so they stand still while the handle moves within them.
+    const low = Math.max(store.history.first, Math.floor(shownTime / span) * span);
+    return [low, low + span];
+  }
+
+  showAll() {
+    if (this.span === null) super.showAll();
+    else this.show({ span: this.now - this.store.history.first, end: null });
+  }
+
+  /** @type {(content: Content, low: number, high: number, measure: Measure) => Setting} */
+  setting(content, low, high, measure) {
+    const { closeUp, history, meta } = this.store;
+    const overviewFrom = this.span === null ? null : history.first;
+    const seen = closeUp ? nothingSeen() : this.seen;
+    return { content, bands: this.bandsUntil(content.now), low, high, election: meta.election, width: this.box.clientWidth, measure, overviewFrom, seen };
+  }
+
+  // The box takes the height of the chart, before the canvas takes that of the box.
+  begin() {
+    if (this.chart instanceof TallChart) setAttribute(this.box, "style", `height:${this.chart.height}px`);
+    return super.begin();
+  }
+
+  /** @param {Chart} chart */
+  shapesOf(chart) {
+    return [...chart.shapes()];
+  }
+
+  /** @type {(x: number, y: number) => number | null} the time at this point of the overview, or null outside it */
+  overviewTime(x, y) {
+    const overview = this.chart instanceof TallChart && this.chart.overview;
+    return overview && y < overview.height ? timeAt(overview.time, x) : null;
+  }
+
+  /** @param {PointerEvent} event */
+  press(event) {
+    const [x, y] = pointIn(this.canvas, event);
+    const time = this.overviewTime(x, y);
+    if (time === null) super.press(event);
+    else if (event.button === 0) this.store.lookAt(time < this.store.time ? time : null);
+  }
+
+  /** @type {(chart: Chart, x: number, y: number) => string[]} */
+  factsAt(chart, x, y) {
+    const time = this.overviewTime(x, y);
+    return time === null ? super.factsAt(chart, x, y) : [`Click to look at ${formatTime(time)}`];
+  }
+}
+
+export class CommitPanel extends TallPanel {
+  /** @type {(content: Content, low: number, high: number, measure: Measure) => Chart} */
+  layOut(content, low, high, measure) {
+    return new CommitChart(this.setting(content, low, high, measure), this.store.viewTime ?? Infinity);
+  }
+}
+
+export class LeadershipPanel extends TallPanel {
+  static kind = "leadership";
+  static subject = "The role of each peer";
+
+  /** @type {(content: Content, low: number, high: number, measure: Measure) => Chart} */
+  layOut(content, low, high, measure) {
+    const { history, meta } = this.store;
+    return new LeadershipChart(this.setting(content, low, high, measure), history.roles.rows(low, high, meta.election));
+  }
+
+  /**
+   * On a row, the tooltip has the exact role of each of its peers.
+   * @type {(chart: Chart, x: number, y: number) => string[]}
+   */
+  factsAt(chart, x, y) {
+    const row = chart instanceof LeadershipChart && chart.rowAt(y);
+    if (!row) return super.factsAt(chart, x, y);
+
+    const time = timeAt(chart.time, x);
+    /** @type {Map<string, string[]>} */
+    const namesByText = new Map();
+    for (const name of row.names) {
+      const [text] = roleTexts(this.store.history.roles.at(name, time));
+      namesByText.set(text, [...(namesByText.get(text) ?? []), name]);
+    }
+    const roles = [...namesByText].map(([text, names]) => `${listNames(names, MAX_TOLD_NAMES)}: ${text}`);
+    const outage = this.bandAt(x, y) ? super.factsAt(chart, x, y) : [];
+    return [`At ${formatTime(time)}, ${roles.join("; ")}`, ...outage];
+  }
+
+  /** @param {Chart} chart */
+  description(chart) {
+    const sentences = [super.description(chart)];
+    for (const { names, spells } of chart instanceof LeadershipChart ? chart.rows : []) {
+      const told = spells.slice(-MAX_TOLD_SPELLS).map(({ start, role }) => `${roleTexts(role)[0]} from ${formatTime(start)}`);
+      sentences.push(`${listNames(names, MAX_TOLD_NAMES)}: ${told.join("; ")}`);
+    }
+    return sentences.join(". ");
+  }
+}

@@ -1,0 +1,55 @@
+"""``Leadership`` and ``CommitPlot`` in JupyterLab."""
+
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.browser.dashboards import value, wait_attribute
+
+pytestmark = pytest.mark.browser
+
+BUILD = """
+from groupkit import Cluster, Counter
+from groupkit_widgets import CommitPlot, Leadership
+cluster = Cluster(3, machine=Counter, seed=7)
+cluster.clock.pause()
+cluster.client(every=0.25)
+await cluster.clock.advance(5)
+"""
+CHART = ".gk-tall > .gk-chart"
+
+
+def test_the_rows_follow_the_cluster_and_have_a_tooltip_and_a_text(notebook):
+    nb = notebook([BUILD + "Leadership(cluster)", "cluster.kill('a')\nawait cluster.clock.advance(5)"], shared=True)
+    nb.run_cell(0)
+    wait_attribute(nb, CHART, "data-window", "0.000 5.000")
+    nb.run_cell(1)
+    wait_attribute(nb, CHART, "data-window", "0.000 10.000")
+    assert re.search(r"\. a: no leader from .*; down from 5.00 s\. b: ", value(nb, CHART, "aria-description"))
+
+    top = int(value(nb, CHART, "data-lane").split()[0])
+    nb.locator(CHART).hover(position={"x": nb.locator(CHART).bounding_box()["width"] - 90, "y": top + 15})
+    nb.wait_text(".gk-tip", r"^At 9\.\d+ s, a: down")
+
+
+@pytest.mark.parametrize("widget", ["Leadership", "CommitPlot"])
+def test_all_of_a_crowded_run_can_be_reached(notebook, widget):
+    nb = notebook(
+        [f"{BUILD}cluster.random_faults(1)\nawait cluster.clock.advance(295)\n{widget}(cluster)"], shared=True
+    )
+    nb.run_all()
+    chart = nb.locator(CHART)
+    wait_attribute(nb, CHART, "data-window", "270.000 300.000")
+
+    chart.click(position={"x": 90, "y": 50})  # in the overview
+    wait_attribute(nb, CHART, "data-window", "0.000 30.000")
+    expect(chart).to_have_attribute("aria-valuenow", re.compile(r"^\d\.\d$"), timeout=30_000)
+    chart.press("End")
+    wait_attribute(nb, CHART, "data-window", "270.000 300.000")
+
+    for _ in range(4):
+        chart.press("-")
+    wait_attribute(nb, CHART, "data-window", "0.000 300.000")
+    nb.click("End zoom")
+    wait_attribute(nb, CHART, "data-window", "270.000 300.000")

@@ -1,0 +1,259 @@
+"""``Leadership`` and ``CommitPlot``: what a page draws, compared with the live cluster."""
+
+import json
+import random
+import re
+from itertools import combinations
+from xml.etree import ElementTree
+
+import pytest
+
+from groupkit import Cluster, ConsensusConfig, Counter, Node, Rules, run
+from groupkit.textbook import Raft
+from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.pictures.role_rows import role_texts, rows_of
+from groupkit.timeline.pictures.roles import MAX_ROLE_CHANGES, roles_of
+from groupkit_widgets.dashboard import past, still
+from groupkit_widgets.dashboard.updates import FrameWriter
+from tests.page import Page
+
+
+def new_writer(cluster):
+    return FrameWriter(cluster, says=False, messages=False, roles=True, overview=True)
+
+
+def page_of(cluster, start=0, width=800, overview=None, **more):
+    return Page({**new_writer(cluster).full(cluster), "tall": [start, cluster.clock.now, width, overview], **more})
+
+
+def texts_of(shapes):
+    return [shape["text"] for shape in shapes if "text" in shape]
+
+
+def still_texts(cluster, part):
+    return list(ElementTree.fromstring(still.picture(cluster, (part,))).itertext())
+
+
+def committed(cluster, name):
+    return cluster.view()["peers"][name]["committed"]
+
+
+def cut_off(cluster, names):
+    cluster.partition(names, [peer.id for peer in cluster if peer.id not in names])
+
+
+def cause_something(cluster, draw, frozen):
+    names = [peer.id for peer in cluster]
+    one, other = draw.sample(names, 2)
+    match draw.choice(["kill", "freeze", "isolate", "cut", "split", "recover", "recover", "nothing"]):
+        case "kill" if cluster[one].alive:
+            cluster.kill(one)
+        case "freeze" if cluster[one].alive and one not in frozen:
+            cluster.freeze(one)
+            frozen.add(one)
+        case "isolate":
+            cluster.isolate(cluster.leader() or one)
+        case "cut":
+            cluster.cut(one, other)
+        case "split":
+            cut_off(cluster, draw.sample(names, len(names) // 2))
+        case "recover":
+            cluster.recover()
+            frozen.clear()
+
+
+def check_roles(roles, view, voters, frozen):
+    """Compares the roles in a page with the peers and links themselves, without the recording."""
+    peers = view["peers"]
+    cut = {ends for ends, wire in view["wires"].items() if wire["cut"]}
+    awake = {name for name in peers if peers[name]["role"] != "down"} - frozen
+    for name, peer in peers.items():
+        role = roles[name]
+        if name not in awake:
+            assert role["kind"] == ("down" if peer["role"] == "down" else "frozen")
+            continue
+
+        side = {name}
+        for _ in peers:
+            side |= {b for a in side for b in peers if (a, b) not in cut}
+        assert role["isCutOff"] == (len(side & voters) <= len(voters) / 2)
+
+        near = {other for other in awake if (name, other) not in cut}
+        if peer["role"] == "leader":
+            assert role["kind"] in ("leads", "believes") and role["term"] == peer["term"]
+            if len(near & voters) <= len(voters) / 2:
+                assert role["kind"] == "believes"
+            if sum(peers[other]["leader"] == name for other in near & voters) > len(voters) / 2:
+                assert role["kind"] == "leads"
+        elif peer["role"] == "candidate":
+            assert role["kind"] == "candidate"
+        elif peer["leader"] in (None, name):
+            assert role["kind"] in ("waits", "candidate") and role["leader"] is None
+        else:
+            assert (role["kind"], role["leader"]) == ("follows" if peer["leader"] in near else "waits", peer["leader"])
+
+
+def check_labels(shapes):
+    boxes = []
+    for shape in (shape for shape in shapes if "text" in shape):
+        width = 0.6 * shape["size"] * len(shape["text"])
+        left = shape["x"] - width * {"left": 0, "center": 0.5, "right": 1}[shape["align"]]
+        boxes.append((left, left + width, shape["y"], shape["text"]))
+    for a, b in combinations(boxes, 2):
+        assert abs(a[2] - b[2]) >= 11 or a[1] <= b[0] or b[1] <= a[0], (a, b)
+
+
+@pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 24))])
+def test_the_rows_agree_with_the_live_cluster_and_with_the_still_picture(seed):
+    draw = random.Random(seed)
+    size, options = [
+        (3, {"rules": Rules(check_quorum=False)}),
+        (6, {"config": ConsensusConfig(voters=["a", "b", "c"])}),
+        (5, {"node": Raft}),
+        (12, {}),
+    ][seed % 4]
+
+    async def main():
+        async with Cluster(size, **options) as cluster:
+            voters = set(options["config"].voters if "config" in options else [peer.id for peer in cluster])
+            writer, frozen = new_writer(cluster), set()
+            page = Page(writer.full(cluster))
+            for _ in range(8 if size > 9 else 30):
+                await cluster.clock.advance(draw.choice([0, 0.01, 1, 3, 5]))
+                cause_something(cluster, draw, frozen)
+                page.take(writer.delta(cluster))
+                check_roles(page.roles, cluster.view(), voters, frozen)
+
+            await cluster.clock.advance(1)
+            now = cluster.clock.now
+            page.take({**writer.delta(cluster), "tall": [0, now, draw.choice([400, 800])]})
+            assert page.rows == page_of(cluster).rows, "a page that opens later has the same"
+            check_labels(page.leadership)
+            check_labels(page.commit_plot)
+
+            rows = rows_of(roles_of(cluster.recorder).since(0), 0, now, election_time(cluster.recorder.meta))
+            for live, saved in zip(page.rows, rows, strict=True):
+                assert live["names"] == saved.names
+                spells = [(spell["start"], spell["texts"]) for spell in live["spells"]]
+                assert spells == [(spell.start, role_texts(spell.role)) for spell in saved.spells]
+
+    run(main, seed=seed)
+
+
+def test_peers_with_the_same_story_share_a_row():
+    async def main():
+        async with Cluster(14) as cluster:
+            await cluster.clock.advance(5)
+            leader = cluster.leader()
+            dead, deaf, *others = (peer.id for peer in cluster if peer.id != leader)
+            cut_off(cluster, others[:4])
+            cluster.kill(dead)
+            cluster.cut(leader, deaf)
+            await cluster.clock.advance(10)
+
+            page = page_of(cluster)
+            assert [row["names"] for row in page.rows] == [[leader], [dead], [deaf], others[:4], others[4:]]
+            assert "4 peers" in still_texts(cluster, "leadership")
+            assert f"{', '.join(others[:4])} cut off from 10 peers" in texts_of(page.leadership)
+
+    run(main, seed=1)
+
+
+@pytest.mark.parametrize("width", [400, 800])
+def test_a_lag_has_its_name_and_its_size_until_it_ends(width):
+    async def main():
+        async with Cluster(3, machine=Counter) as cluster:
+            await cluster.clock.advance(5)
+            leader = cluster.leader()
+            slow = next(peer.id for peer in cluster if peer.id != leader)
+            cluster.client(every=0.25, peer=leader)
+            await cluster.clock.advance(5)
+            cluster.isolate(slow)
+            cluster.kill(slow)
+            gone_at = committed(cluster, leader)
+            cluster.restart(slow)  # It forgets its index, but keeps its entries.
+            await cluster.clock.advance(10)
+            size = committed(cluster, leader) - gone_at
+
+            def lag(verb, start=0):
+                text = "\n".join(texts_of(page_of(cluster, start, width).commit_plot))
+                return int(re.search(rf"{slow} {verb} (\d+) (entries )?behind", text)[1])
+
+            assert size <= lag("is") == lag("is", start=11) <= size + 1
+            cluster.heal()
+            await cluster.clock.advance(10)
+            assert size <= lag("fell") <= size + 5
+            assert len({lag("fell", start) for start in range(6)}) == 1, "the scale does not change it"
+            assert "it catches up" in texts_of(page_of(cluster).commit_plot)
+
+    run(main, seed=2)
+
+
+def test_in_a_split_brain_the_curve_has_the_colour_of_the_leader_that_commits():
+    async def main():
+        async with Cluster(5, machine=Counter, quorum="bonded") as cluster:
+            await cluster.clock.advance(8)
+            old = cluster.leader()
+            cluster.client(every=0.5, peer=old)
+            cut_off(cluster, [peer.id for peer in cluster if peer.id != old][:2])
+            await cluster.clock.advance(40)
+
+            page = page_of(cluster, chart=[0, 48, 600, 300])
+            assert [role["kind"] for role in page.roles.values()].count("leads") == 2
+            (first,) = (lane["pieces"][0] for lane in page.lanes if lane["name"] == "Leader")
+            curve = [shape for shape in page.commit_plot if shape.get("width") == 2.5]
+            highest = min(curve, key=lambda shape: shape["points"][-1][1])
+            assert first["texts"][-1] == old and highest["colour"] == first["tone"][0]
+
+    run(main, seed=3)
+
+
+class Restless(Node):
+    """Changes its role ten times a second."""
+
+    role = "<idle>"
+
+    def on_start(self):
+        self.after(0.1, self.change)
+
+    def change(self):
+        self.role = "busy" if self.role == "<idle>" else "<idle>"
+        self.after(0.1, self.change)
+
+
+@pytest.mark.slow
+def test_a_node_has_its_own_roles_and_its_frames_do_not_grow():
+    async def main():
+        async with Cluster(1, node=Restless) as cluster:
+            await cluster.clock.advance(0.35)
+            assert {"<idle>", "busy"} <= {*texts_of(page_of(cluster).leadership)} & {
+                *still_texts(cluster, "leadership")
+            }
+
+            await cluster.clock.advance(200)
+            writer = new_writer(cluster)
+            assert len(writer.full(cluster)["roles"]["a"]) == MAX_ROLE_CHANGES
+            assert "earlier roles are not shown" in texts_of(page_of(cluster).leadership)
+            assert writer.delta(cluster)["roles"] == {}
+            await cluster.clock.advance(0.1)
+            assert len(json.dumps(writer.delta(cluster)["roles"])) < 150
+            assert len(next(past.past_rows(cluster, 0, 1, with_roles=True))["roles"]["a"]) > 2000
+
+    run(main, seed=1)
+
+
+@pytest.mark.slow
+def test_each_chart_that_leaves_out_the_start_says_so():
+    async def main():
+        async with Cluster(3, machine=Counter) as cluster:
+            cluster.random_faults(1)
+            for seconds, is_cut in (55, False), (1900, True):
+                await cluster.clock.advance(seconds)
+                now, first = cluster.clock.now, page_of(cluster).first
+                page = page_of(cluster, now - 30, overview=first, chart=[first, now, 600, 200])
+                for shapes in page.shapes, page.commit_plot, page.leadership:
+                    assert any("left out" in text for text in texts_of(shapes)) == is_cut
+                for part in "timeline", "leadership":
+                    assert any("leaves out" in text for text in still_texts(cluster, part)) == is_cut
+
+    run(main, seed=1)
