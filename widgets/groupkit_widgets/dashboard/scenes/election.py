@@ -138,7 +138,8 @@ class Election(Scene):
         has_rivals = len(self._in_any_round) > 1
         if not self._first.round.is_vote:
             if has_rivals:
-                return "Several timers ran out almost together. Each of these peers asks who would vote for it: a pre-vote."
+                cause = "Several timers ran out almost together"
+                return f"{cause}. Each of these peers asks who would vote for it: a pre-vote."
             return f"The timer of {who} ran out. It first asks who would vote for it: a pre-vote."
 
         if not self.facts.is_raft:
