@@ -22,7 +22,7 @@ class UnclearLayout(ValueError, GroupkitError):
     """It is not clear which files belong to which student. The text names the option that states it."""
 
 
-class Doubt(Exception):
+class Doubt(GroupkitError):
     """Why a layout may not fit. The package's ``owners`` turns it into an ``UnclearLayout`` that lists all layouts."""
 
 
