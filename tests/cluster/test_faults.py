@@ -182,7 +182,7 @@ async def test_mistakes_in_a_function_of_at() -> None:
     ):
         cluster.at(1, later)
     with pytest.raises(TypeError, match=r"^at\(seconds, <lambda>\) calls <lambda>\(cluster, \.\.\.\); .* too many"):
-        cluster.at(1, lambda: None)
+        cluster.at(1, lambda: None, "an argument")
     cluster.at(1, lambda cluster: cluster.kill("z"))
     with pytest.raises(UnknownPeer, match="there is no peer 'z'"):
         await cluster.clock.advance(2)

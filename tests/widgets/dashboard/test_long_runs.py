@@ -15,6 +15,8 @@ from groupkit_widgets.dashboard import live_widget
 
 
 class CountedRows(list):
+    """Counts the rows that are read. The first row only gives the start of the run, and does not count."""
+
     read = 0
 
     def __iter__(self):
@@ -23,7 +25,10 @@ class CountedRows(list):
 
     def __getitem__(self, key):
         found = super().__getitem__(key)
-        self.read += len(found) if isinstance(key, slice) else 1
+        if isinstance(key, slice):
+            self.read += len(found)
+        elif key != 0:
+            self.read += 1
         return found
 
 
@@ -50,7 +55,7 @@ def test_a_picture_reads_only_new_rows_and_equals_one_that_reads_all():
             assert cluster.recorder.dropped_rows
             rows = cluster.recorder.rows = CountedRows(cluster.recorder.rows)
             Dashboard(cluster)._still()
-            assert rows.read < 20 < len(rows)
+            assert rows.read == 0 < len(rows)
 
     groupkit.run(main, seed=1)
 
