@@ -71,8 +71,32 @@ def test_a_mistake_is_named_and_has_a_short_cell(machine, most_steps, words):
     assert result.replay_line.endswith("deep=True)")
 
 
-def test_without_queries_the_snapshot_shows_a_restore_that_merges():
-    assert "Merging.snapshot() returns" in deep(machines.Merging, queries=None).harm
+@pytest.mark.parametrize("queries", [None, names])
+def test_the_snapshot_shows_a_restore_that_merges_if_no_answer_does(queries):
+    class Mute(machines.Merging):
+        def query(self, name):
+            return "ok"
+
+    assert "Mute.snapshot() returns" in deep(Mute, queries=queries).harm
+
+
+def test_a_pass_says_if_the_order_of_answers_has_differed():
+    class Listing(Present):
+        def query(self, name):
+            return sorted(self.names)
+
+    class Reversing(Listing):
+        step = 1
+
+        def restore(self, data):
+            super().restore(data)
+            self.step = -1
+
+        def query(self, name):
+            return super().query(name)[:: self.step]
+
+    assert "the order" not in str(deep(Listing))
+    assert "Not compared: the order within answers" in str(deep(Reversing))
 
 
 def test_a_deep_storm_is_the_ordinary_one_and_200_more_commands():
@@ -157,6 +181,21 @@ def test_hash_is_found_and_its_script_repeats_it(tmp_path):
     assert "hash()" in result.harm and len(result.twin_trial.steps) == 1
     done = subprocess.run([sys.executable, "-c", result.script], capture_output=True, encoding="utf-8", check=True)
     assert done.stdout.strip() == result.harm
+
+
+@pytest.mark.slow
+def test_hash_is_found_if_only_an_answer_shows_it():
+    result = deep(machines.SilentSharding, seed=0)
+    assert "SilentSharding.query(" in result.harm and "hash()" in result.harm
+    assert [step.verb for step in result.twin_trial.steps] == ["apply", "query"]
+    assert value_of(result.cell) == result.harm
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("machine", [machines.Buckets, machines.AnyName])
+def test_only_the_state_or_only_an_answer_may_depend_on_the_hash_seed(machine):
+    result = deep(machine, seed=0)
+    assert result and "hash seeds: the results, and the answers" in str(result)
 
 
 @pytest.mark.slow

@@ -212,6 +212,31 @@ class Sharding(Present):
         return hash(str(name)) % 16
 
 
+class SilentSharding(StateMachine):
+    def __init__(self):
+        self.shards = {}
+
+    def apply(self, name, ctx):
+        self.shards[name] = hash(str(name)) % 16
+
+    def query(self, name):
+        return self.shards.get(name)
+
+
+class Buckets(SilentSharding):
+    """It is right: no answer shows a shard."""
+
+    def query(self, name):
+        return name in self.shards
+
+
+class AnyName(Present):
+    """It is right: the answer depends on the hash seed, but the state does not."""
+
+    def query(self, name):
+        return min(map(str, self.names), key=hash, default=None)
+
+
 class Lucky(StateMachine):
     def apply(self, name, ctx):
         self.luck = random.random()

@@ -26,7 +26,7 @@ def compare_twins(
     The twin's clock is ``clock_skew`` seconds ahead. With two ``hash_seeds``, the machines run in new processes.
     """
     trial = Trial(tuple(Step(*step) for step in steps), clock_skew, hash_seeds)
-    verbs = ["apply"] if hash_seeds else list(MEANINGS)
+    verbs = ["apply", "query"] if hash_seeds else list(MEANINGS)
     for step in trial.steps:
         if step.verb not in verbs:
             raise ValueError(f"there is no step {step.verb!r} here; use {', '.join(map(repr, verbs))}")

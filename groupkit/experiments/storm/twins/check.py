@@ -14,7 +14,7 @@ from groupkit.experiments.storm.trace import Trace, trace_of_error
 from groupkit.experiments.storm.twins.other_processes import NotCompared, two_processes
 from groupkit.experiments.storm.twins.pair import Difference, Kind, MakeMachine, Pair
 from groupkit.experiments.storm.twins.texts import Coverage, failure_text
-from groupkit.experiments.storm.twins.trials import Step, Trial, draw_trials
+from groupkit.experiments.storm.twins.trials import Step, Trial, draw_trials, hash_seed_trial
 from groupkit.experiments.storm.twins.verdict import Finding, certain_difference, find_failure, with_cause
 from groupkit.experiments.storm.twins.workload import Workload
 from groupkit.internal.signal_errors import check_signals
@@ -45,23 +45,26 @@ def check_twins(storm: Storm, make: MakeMachine, workload: Workload, *, shrink: 
             gaps.add("answers that differ even between undisturbed twins")
         if played.failed_queries:
             gaps.add("queries that raise an error on both twins")
+        if played.reordered_answers:
+            gaps.add("the order within answers, which has differed")
 
     coverage = Coverage(commands=len(workload.turns), answers=answers, gaps=frozenset(gaps))
     if storm.plan.seed % SEEDS_PER_HASH_TRIAL == 0:
         try:
-            storm = _check_hash_seeds(storm, make, workload, shrink=shrink)
+            storm = _check_hash_seeds(storm, make, workload, random_queries, shrink=shrink)
             coverage = replace(coverage, hash_seeds=True)
         except NotCompared as reason:
             coverage = replace(coverage, hash_obstacle=str(reason))
     return replace(storm, twin_coverage=coverage)
 
 
-def _check_hash_seeds(storm: Storm, make: MakeMachine, workload: Workload, *, shrink: bool) -> Storm:
-    """Returns ``storm``, with a failure if results differ between two processes. Raises ``NotCompared``."""
+def _check_hash_seeds(
+    storm: Storm, make: MakeMachine, workload: Workload, random_queries: set[str], *, shrink: bool
+) -> Storm:
+    """Returns ``storm``, with a failure if machines differ between two processes. Raises ``NotCompared``."""
     # A small set often has the same order under two hash seeds, so each storm takes other ones.
     first_seed = (storm.plan.seed + 1) % MAX_HASH_SEED
-    steps = tuple(Step("apply", turn.command) for turn in workload.turns)
-    trial = Trial(steps, hash_seeds=(first_seed, first_seed + 1))
+    trial = hash_seed_trial(workload.turns, (first_seed, first_seed + 1)).without_queries(random_queries)
 
     with two_processes(make, trial.hash_seeds) as first_difference:
         difference = first_difference(trial)

@@ -1,6 +1,9 @@
-"""Compares the results of a state machine in two new processes with different hash seeds.
+"""Compares the results and answers of a state machine in two new processes with different hash seeds.
 
 Real servers are different processes, so ``hash("a")`` and the order of a set of texts differ between them.
+
+A query may return any member of a set, or read the real clock. So different answers count only if the snapshots differ,
+too, and in more than their order. Different snapshots alone do not count: a client cannot see the layout of a table.
 
 A new process lacks the user's patches, so its results are compared only with those of the other new process. The second
 one compares them, and sends back only words. To unpickle a result here would overwrite the methods of its class, if a
@@ -21,8 +24,9 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.experiments.processes import own_processes
 from groupkit.experiments.storm.hash_seeds import PROCESS_TIMEOUT
-from groupkit.experiments.storm.twins.pair import Difference, Kind, MakeMachine, apply_command
-from groupkit.experiments.storm.twins.trials import Trial
+from groupkit.experiments.storm.twins.answers import equal_answers
+from groupkit.experiments.storm.twins.pair import Difference, Kind, MakeMachine, answer_query, apply_command
+from groupkit.experiments.storm.twins.trials import Step, Trial
 from groupkit.internal.bases import GroupkitError
 from groupkit.internal.printing import silence
 from groupkit.plain import short_repr
@@ -40,12 +44,19 @@ class NotCompared(GroupkitError):
 
 class _Result(NamedTuple):
     text: str
-    pickled: bytes | None  # None if ``apply`` has raised an error.
+    pickled: bytes | None  # None if the call has raised an error.
+
+
+class _Report(NamedTuple):
+    """What one process has found."""
+
+    results: list[_Result]  # One for each step, up to the first error of ``apply``.
+    snapshot: bytes | None  # The pickled state at the end. None if the trial has no queries.
 
 
 @contextmanager
 def two_processes(make: MakeMachine, hash_seeds: Sequence[int]) -> Iterator[Callable[[Trial], Difference | None]]:
-    """Yields a function that returns the first difference of a trial whose steps are all "apply".
+    """Yields a function that returns the first difference of a trial whose steps are "apply" or "query".
 
     The processes serve all its calls, and end with the block. Raises ``NotCompared``, and so does the function.
     """
@@ -59,9 +70,8 @@ def two_processes(make: MakeMachine, hash_seeds: Sequence[int]) -> Iterator[Call
             raise NotCompared(f"no process can be started here: {short_repr(error)}") from error
 
         def first_difference(trial: Trial) -> Difference | None:
-            commands = [step.value for step in trial.steps]
-            expected = _call_in(first, partial(_results, make, commands))
-            difference: Difference | None = _call_in(second, partial(_compare, make, commands, expected))
+            expected = _call_in(first, partial(_play, make, trial.steps))
+            difference: Difference | None = _call_in(second, partial(_compare, make, trial.steps, expected))
             return difference
 
         yield first_difference
@@ -109,28 +119,45 @@ def _call(pickled: bytes) -> Any:
         raise NotCompared(f"a new process gave {short_repr(error)}") from None
 
 
-def _results(make: MakeMachine, commands: Sequence[Any]) -> list[_Result]:
-    """Returns the results of a new machine, up to its first error."""
+def _play(make: MakeMachine, steps: Sequence[Step]) -> _Report:
     import cloudpickle
 
     machine = make()
+    index = 0
     results: list[_Result] = []
-    for index, command in enumerate(commands, 1):
-        outcome = apply_command(machine, command, index)
-        if outcome.error is not None:
-            return [*results, _Result(str(outcome), pickled=None)]
-        results.append(_Result(str(outcome), cloudpickle.dumps(outcome.value)))
-    return results
+    for verb, value in steps:
+        if verb == "query":
+            outcome = answer_query(machine, value)
+        else:
+            index += 1
+            outcome = apply_command(machine, value, index)
+
+        pickled = None if outcome.error is not None else cloudpickle.dumps(outcome.value)
+        results.append(_Result(str(outcome), pickled))
+        if verb == "apply" and outcome.error is not None:
+            return _Report(results, snapshot=None)
+
+    if any(step.verb == "query" for step in steps):
+        return _Report(results, cloudpickle.dumps(machine.snapshot()))
+    return _Report(results, snapshot=None)
 
 
-def _compare(make: MakeMachine, commands: Sequence[Any], expected: Sequence[_Result]) -> Difference | None:
-    for place, (first, second) in enumerate(zip(expected, _results(make, commands))):
-        if first.pickled is None and second.pickled is None:
+def _compare(make: MakeMachine, steps: Sequence[Step], expected: _Report) -> Difference | None:
+    found = _play(make, steps)
+    states_differ = not _are_equal(expected.snapshot, found.snapshot, equal_answers)
+
+    for place, (step, first, second) in enumerate(zip(steps, expected.results, found.results)):
+        if step.verb == "query":
+            if states_differ and not _are_equal(first.pickled, second.pickled, equal_answers):
+                return Difference(Kind.ANSWER, place, first.text, second.text)
+        elif first.pickled is None and second.pickled is None:
             raise NotCompared(f"apply {first.text} in new processes, which lack your patches")
-
-        difference = Difference(Kind.RESULT, place, first.text, second.text)
-        if first.pickled is None or second.pickled is None:
-            return difference
-        if not same(pickle.loads(first.pickled), pickle.loads(second.pickled)):
-            return difference
+        elif not _are_equal(first.pickled, second.pickled, same):
+            return Difference(Kind.RESULT, place, first.text, second.text)
     return None
+
+
+def _are_equal(one: bytes | None, other: bytes | None, equal: Callable[[Any, Any], bool]) -> bool:
+    if one is None or other is None:
+        return one is other
+    return equal(pickle.loads(one), pickle.loads(other))

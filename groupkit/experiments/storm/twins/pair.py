@@ -65,6 +65,7 @@ class Played:
     fatal: Difference | None = None  # The difference that has ended it.
     answers: dict[int, Difference] = field(default_factory=dict)  # The answers that differ, by place.
     equal_answers: int = 0
+    reordered_answers: int = 0  # Those of the equal answers that are sequences in different orders.
     failed_queries: int = 0  # Both machines have raised the same kind of error.
     attributes: set[str] = field(default_factory=set)  # The names that the original had when the twin was disturbed.
 
@@ -99,7 +100,8 @@ def apply_command(machine: StateMachine, command: Any, index: int, term: int = 1
         return Outcome(error=error)
 
 
-def _answer(machine: StateMachine, query: Any) -> Outcome:
+def answer_query(machine: StateMachine, query: Any) -> Outcome:
+    """Answers a copy of ``query``."""
     try:
         return Outcome(machine.query(_own_copy(query)))
     except Exception as error:
@@ -175,7 +177,7 @@ class Pair:
             case "restart" if self._disturb:
                 self._restart()
             case "read" if self._disturb:
-                self._clock.call(_answer, self._twin.machine, step.value)
+                self._clock.call(answer_query, self._twin.machine, step.value)
                 self._repair()
         return None
 
@@ -202,9 +204,9 @@ class Pair:
     def _compare_answers(self, query: Any, place: int) -> None:
         # Each reading moves the clock a little, and a machine with an empty cache may read it more often. An answer
         # such as the time to live of a row may differ by that much.
-        ours = self._clock.call(_answer, self._original.machine, query)
+        ours = self._clock.call(answer_query, self._original.machine, query)
         tolerance = self._clock.seconds_spent
-        theirs = self._clock.call(_answer, self._twin.machine, query)
+        theirs = self._clock.call(answer_query, self._twin.machine, query)
         tolerance += self._clock.seconds_spent
 
         same_error = type(ours.error) is type(theirs.error)
@@ -212,6 +214,8 @@ class Pair:
             self._played.failed_queries += 1
         elif same_error and equal_answers(ours.value, theirs.value, tolerance):
             self._played.equal_answers += 1
+            if isinstance(ours.value, list | tuple | str) and not same(ours.value, theirs.value):
+                self._played.reordered_answers += 1
         else:
             self._played.answers[place] = Difference(Kind.ANSWER, place, str(ours), str(theirs), error=theirs.error)
 

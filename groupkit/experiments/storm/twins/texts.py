@@ -48,6 +48,8 @@ def failure_text(make: MakeMachine, finding: Finding) -> str:
             "apply must not depend on hash(), the order of a set, or anything else that differs between processes."
         )
     if trial.disturbance is None or not finding.by_disturbance:
+        if difference.kind is Kind.SNAPSHOT:
+            return f"{happened} after the same commands\napply and snapshot {DETERMINISTIC}."
         return f"{happened} after the same commands\napply {DETERMINISTIC}."
 
     lines = [f"{happened} {CIRCUMSTANCES[trial.disturbance]}"]
@@ -56,6 +58,8 @@ def failure_text(make: MakeMachine, finding: Finding) -> str:
     lines.append(ADVICE[trial.disturbance])
     if difference.only_order:
         lines.append("Only the order differs. If it is that of a set, use sorted().")
+    elif not finding.attributes and trial.disturbance != "read":
+        lines.append("Also look for code that depends on the order of a set, which restore() can change.")
     if difference.kind is Kind.ANSWER:
         lines.append("If this query asks for a server's own statistics, leave it out of queries=.")
     return "\n".join(lines)
@@ -103,7 +107,8 @@ class Coverage:
             compared += f" and {counted(self.answers, 'answer')} to queries"
         lines = [f"Compared between twins: {compared}, also after restarts and after restore() on a running machine."]
         if self.hash_seeds:
-            lines.append("Compared between processes with different hash seeds: the results.")
+            what = "the results, and the answers at the end" if self.answers else "the results"
+            lines.append(f"Compared between processes with different hash seeds: {what}.")
 
         gaps = sorted(self.gaps)
         if self.hash_obstacle:

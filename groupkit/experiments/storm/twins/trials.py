@@ -82,17 +82,27 @@ def draw_trials(turns: Sequence[Turn], random: Random) -> Iterator[Trial]:
     """Yields the trials that run in this process, those with the simplest causes first."""
     has_queries = any(turn.queries for turn in turns)
 
-    # A query can hide a mistake, for example by rebuilding an index that ``apply`` needs. So these trials have none.
+    # A query can hide a mistake, for example by rebuilding an index that ``apply`` needs. So some trials have none.
     writes = [turn._replace(queries=()) for turn in turns]
     yield Trial(tuple(_undisturbed(writes)), clock_skew=CLOCK_SKEW_SECONDS)
     yield Trial(tuple(_with_restarts(writes, random)))
-    # Many machines return nothing from ``apply``. Without queries, only their snapshots can show a wrong state.
-    yield Trial(tuple(_with_lags(writes, random, compare_snapshots=not has_queries)))
+    # Many machines return nothing from ``apply``, and queries may miss a part of the state. The snapshot has it all.
+    lags_with_snapshots = Trial(tuple(_with_lags(writes, random, compare_snapshots=True)))
 
     if has_queries:
         yield Trial(tuple(_with_reads_at_twin(turns, random)))
         yield Trial(tuple(_with_restarts(turns, random)))
         yield Trial(tuple(_with_lags(turns, random, compare_snapshots=False)))
+
+    yield lags_with_snapshots  # It comes last, since a wrong answer makes a clearer report.
+
+
+def hash_seed_trial(turns: Sequence[Turn], hash_seeds: tuple[int, int]) -> Trial:
+    """Returns the trial for two new processes: all commands, and then each query once."""
+    queries = {stable_repr(query): query for turn in turns for query in turn.queries}
+    steps = [Step("apply", turn.command) for turn in turns]
+    steps += [Step("query", query) for query in queries.values()]
+    return Trial(tuple(steps), hash_seeds=hash_seeds)
 
 
 def restart_after_each(commands: Sequence[Any], queries: Sequence[Any] = ()) -> Trial:
