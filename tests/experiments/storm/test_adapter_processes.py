@@ -65,10 +65,12 @@ def processes_of_report(result, monkeypatch):
 )
 def test_the_report_of_an_adapter_starts_no_process_and_keeps_a_known_hash_seed(arguments, own, monkeypatch):
     monkeypatch.setattr(hash_seeds, "own_hash_seed", lambda: own)
+    monkeypatch.setattr(sys.modules["groupkit.experiments.storm.play"], "own_hash_seed", lambda: own)
     result = failed_storm(**arguments)
     assert processes_of_report(result, monkeypatch) == []
     assert (NOT_CHECKED in str(result)) is (own is None)
-    assert (f"hash_seed={own})" in str(result)) is (own is not None)
+    assert (f"# with PYTHONHASHSEED={own}" in str(result)) is (own is not None)
+    assert "hash_seed=" not in str(result)  # That call would run in a new process.
 
 
 def test_the_report_of_a_plain_node_tries_other_hash_seeds(monkeypatch):
