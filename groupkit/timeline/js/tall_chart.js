@@ -35,7 +35,7 @@ import { TallPlot } from "./tall_plot.js";
 /** @typedef {{lanes: Map<string, Lane>, signs: Set<string>}} Seen what earlier drawings had. It stays, or the height would jump */
 
 const WIDE = 560; // From this width on, there is a margin for the total.
-const WIDE_MARGIN = 66;
+const WIDE_MARGIN = 74;
 const OUTAGE_LABELS = 36;
 const PLOT = 224;
 const LANE = 23;
@@ -84,15 +84,14 @@ export class TallChart extends Chart {
   }
 
   /**
-   * Puts the key below the axis, which completes the height.
+   * Puts the key below the axis, which completes the height. A sign that is no longer used leaves its room free.
    * @param {Sign[]} signs
    */
   addKey(signs) {
     for (const { text } of signs.filter(({ isUsed }) => isUsed)) this.seen.signs.add(text);
     const room = { left: this.isWide ? GUTTER : 0, right: this.width, top: this.axis + AXIS + SPACE };
-    const { shapes, bottom } = layOutKey(signs.filter(({ text }) => this.seen.signs.has(text)), room, this.measure);
-    this.key = shapes;
-    this.height = bottom;
+    this.key = layOutKey(signs.filter(({ isUsed }) => isUsed), room, this.measure).shapes;
+    this.height = layOutKey(signs.filter(({ text }) => this.seen.signs.has(text)), room, this.measure).bottom;
   }
 
   /** @type {(name: string, y: number) => Shape} in line with the indexes, or with the names of the peers */
@@ -152,7 +151,7 @@ export class CommitChart extends TallChart {
     super(setting, CommitOverview);
     const { commits } = this.content;
 
-    const faults = this.faults.filter(({ look }) => look !== "violation" || !commits); // A violation stands on the curve.
+    const faults = this.faults.map(asCutLinks).filter(({ look }) => look !== "violation" || !commits); // A violation stands on the curve.
     this.stack(commits ? PLOT : LANE, [...this.leaderRows.map(boldLeaderLane), ...this.lanesOfFaults(faults), ...this.waitLanes]);
 
     const plot = commits && new TallPlot(this, commits);
@@ -163,7 +162,7 @@ export class CommitChart extends TallChart {
     this.addKey([
       { text: this.content.leaders ? "the group, in the colour of its leader" : "the group", isUsed: Boolean(plot), draw: stroke(colourOfTerm(null), 2.5) },
       { text: "the peers furthest behind", isUsed: Boolean(plot?.drawnLags.length), draw: stroke("amber_text", 1.3) },
-      { text: "outage: no leader has a majority", isUsed: this.outages.length > 0, draw: ({ left, right, y }) => outageShapes(left, y - 6, right, y + 6, false) },
+      { text: "outage: no leader has a majority", isUsed: this.outages.length > 0, draw: ({ left, right, y }) => outageShapes(left, y - 6, right, y + 6, this.outages.every(({ open }) => open)) },
     ]);
   }
 
@@ -213,7 +212,7 @@ function outageShapes(left, top, right, bottom, lasts) {
   return [pill(left, top, right, bottom, colour, 0.1, 0), pill(left, top, right, top + 3, colour, 0.9, 0)];
 }
 
-/** @type {(bar: Bar) => Bar} A partly healed isolation cuts nobody off, so the rows lack it. It counts as cut links. */
+/** @type {(bar: Bar) => Bar} A partly healed isolation cuts nobody off, so it counts as cut links. */
 function asCutLinks(bar) {
   if (bar.subject !== "isolated" || !bar.isPartlyHealed) return bar;
   const who = listNames(bar.members, 3);

@@ -112,7 +112,7 @@ export class TallPlot extends Plot {
       const level = columns.filter((column) => own[column] === own[middle]);
       if (level.length < Math.max(LEAST_STANDSTILL, 0.8 * columns.length)) continue;
       const [x, y] = this.point(middle, own[middle]);
-      yield* this.place([`${noun} ${word}`], [[x, y - 11, "center"], [x - 12, y - 11, "center"]], "soft");
+      yield* this.place([`${noun} ${word}, so nothing is committed`, `${noun} ${word}`], [[x, y - 11, "center"], [x - 12, y - 11, "center"]], "soft");
     }
   }
 

@@ -94,6 +94,9 @@ class Truth:
             return sum(bool(holds(name)) for name in self.peers) >= int(who.split()[0])
         return all(holds(name) for name in re.split(", | and ", who))
 
+    def some(self, who, holds):
+        return any(map(holds, self.peers if who.endswith(" peers") else re.split(", | and ", who)))
+
     def exactly(self, who, names):
         return who == f"{len(names)} peers" or set(re.split(", | and ", who)) == set(names)
 
@@ -169,7 +172,7 @@ class Truth:
         return {
             "The timer of @ ran out": lambda one: rounds[one][2] in ("leader_silent", "no_leader", "no_winner"),
             "@ won the pre-vote": lambda one: rounds[one][2] == "pre_vote_won",
-            "@ was told not to wait for its timer": lambda one: (one, "timeout_now", ()) in self.rows("fault"),
+            "@ does not wait for its timer": lambda one: (one, "timeout_now", ()) in self.rows("fault"),
             "It first asks who would vote for it: a pre-vote": lambda: rounds[it][1],
             "Several timers ran out almost together": lambda: len(rounds) > 1,
             "Each of these peers asks .* a pre-vote": lambda: sum(is_pre for _, is_pre, _ in rounds.values()) > 1,
@@ -197,10 +200,9 @@ class Truth:
             r"It needs a majority, (\d+) of (\d+), and can get only (\d+) votes?, including its own": (
                 lambda needed, of, has: self.is_majority(needed, of) and len(self.reach(it)) == int(has)
             ),
-            r"Split vote: @ each voted for themselves, and nobody got a majority, (\d+) of (\d+)": (
-                lambda who, *numbers: (
-                    self.is_majority(*numbers) and each(who, lambda one: one in rounds and count(one) < self.majority)
-                )
+            "Split vote: @ each voted for themselves": lambda who: each(who, rounds.__contains__),
+            r"Nobody got the (\d+) votes that make a majority": (
+                lambda needed: int(needed) == self.majority and each(it, lambda one: count(one) < self.majority)
             ),
             "@ was not elected": lambda one: count(one) < self.majority,
             f"@ said no{rule}": lambda who, why: self.exactly(who, refusers(it, why)),
@@ -261,11 +263,14 @@ class Truth:
         def of_each(holds):
             return lambda who, *rest: each(who, lambda one: holds(one, *rest))
 
-        def answered(one, ok):
-            return any(reply.ok == ok for reply in self.sent(one, leader, "append_reply"))
+        def answered(who, ok):
+            return self.some(who, lambda one: any(sent.ok == ok for sent in self.sent(one, leader, "append_reply")))
 
-        def is_sent(one, text):
-            return describes(text, missing[one]) and any(sent.entries for sent in self.sent(leader, one, "append"))
+        def is_sent(who, at, text):
+            is_right = each(who, lambda one: agreed[one] == int(at) and describes(text, missing[one]))
+            return is_right and self.some(
+                who, lambda one: any(sent.entries for sent in self.sent(leader, one, "append"))
+            )
 
         def is_level(one):
             return peers[one]["log"] == peers[leader]["log"] and self.role[one] == "follower"
@@ -290,20 +295,20 @@ class Truth:
                 lambda _, index, term: (int(index), int(term)) in asked
             ),
             rf"The leader {leader} checks the logs? of @: “Does your log match mine\?”": lambda _: (0, 0) in asked,
-            r"@ answers? no: \w+ entry (\d+) is from another term": of_each(
-                lambda one, at: answered(one, False) and old[one][int(at) - 1][0] != model[int(at) - 1][0]
+            r"The answer is no: in the logs? of @, entry (\d+) is from another term": lambda who, at: (
+                answered(who, False) and each(who, lambda one: old[one][int(at) - 1][0] != model[int(at) - 1][0])
             ),
-            r"@ answers? no: \w+ log (?:ends at entry (\d+)|is empty)": of_each(
-                lambda one, at: answered(one, False) and len(old[one]) == int(at or 0)
+            r"The answer is no: the logs? of @ (?:ends? at entry (\d+)|(?:is|are) empty)": (
+                lambda who, at: answered(who, False) and each(who, lambda one: len(old[one]) == int(at or 0))
             ),
-            r"@ answers? yes, but \w+ log is longer: it goes on with (.+)": of_each(
-                lambda one, text: answered(one, True) and describes(text, surplus[one])
+            "The answer is yes, but the logs? of @ go(?:es)? on with (.+)": (
+                lambda who, text: answered(who, True) and each(who, lambda one: describes(text, surplus[one]))
             ),
-            rf"The logs agree up to entry (\d+), so {leader} sends @ what follows: (.+)": (
-                lambda at, who, text: each(who, lambda one: agreed[one] == int(at) and is_sent(one, text))
+            rf"The logs agree up to entry (\d+), so @ gets? the rest from {leader}: (.+)": (
+                lambda at, who, text: is_sent(who, at, text)
             ),
-            f"The logs had no entry in common, so {leader} sends @ its log from the start: (.+)": of_each(
-                lambda one, text: agreed[one] == 0 and is_sent(one, text)
+            f"The logs had no entry in common, so @ gets? the whole log of {leader}: (.+)": (
+                lambda who, text: is_sent(who, 0, text)
             ),
             f"So {leader} adds (an empty entry), to replace (.+)": (
                 lambda new, text: model[-1][1] == new and any(describes(text, own) for own in surplus.values())
@@ -313,8 +318,10 @@ class Truth:
                 lambda who: any(is_level(one) and peers[one]["committed"] < len(model) for one in peers)
             ),
             "The repair is done at @": of_each(is_level),
-            "At @ it began later, and takes the same steps": of_each(lambda one: missing[one]),
-            f"{leader} has replaced its old entries with a snapshot of its state": lambda: peers[leader]["base"],
+            "At @ it takes a little longer": of_each(lambda one: missing[one]),
+            rf"{leader} has replaced its entries up to (\d+) with a snapshot": (
+                lambda at: any(sent.index == int(at) for one in peers for sent in self.sent(leader, one, "snapshot"))
+            ),
             "So it sends that to @": of_each(lambda one: self.sent(leader, one, "snapshot")),
             "@ took the state from the snapshot": of_each(dict(self.rows("applied", self.since)).__contains__),
             "The entries after it come next": lambda: any(not is_level(one) for one in peers),

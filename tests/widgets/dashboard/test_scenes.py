@@ -79,12 +79,20 @@ async def no_majority(cluster):
 
 
 STORIES = {  # the options, the act, and a part of each sentence from the first one on
-    "heal": (RAFT, heal, "healed. The logs differ|entry 2, of term 2|d and e answer no|follows: +8|call failed"),
+    "heal": (
+        RAFT,
+        heal,
+        "healed. The logs differ|entry 2, of term 2|no: in the logs of d and e|from a: +8|call failed",
+    ),
     "stuck write": (RAFT, stuck_write, "no majority|added +3|Only d and e|only 2 have it|cut off from a, b and c"),
-    "restart": (RAFT, restart, "began at 0|entry 3|ends at entry 1|follows: +2 and +5|reached 8"),
+    "restart": (RAFT, restart, "began at 0|entry 3|ends at entry 1|d: +2 and +5|reached 8"),
     "nothing missed": (RAFT, lambda cluster: restart(cluster, ()), "began at 0|is committed|reached 1"),
     "snapshot": (SNAPSHOTS, lambda cluster: restart(cluster, (2, 3, 4, 5)), "at 0|checks|no:|sends that|took|15"),
-    "nothing written": (RAFT, lambda cluster: heal(cluster, new=()), "nothing|checks|longer|empty|agree|call failed"),
+    "nothing written": (
+        RAFT,
+        lambda cluster: heal(cluster, new=()),
+        "nothing|checks|go on with +3|empty|agree|call failed",
+    ),
     "two leaders": (
         TWO_LEADERS,
         lambda cluster: heal(cluster, 1, [1]),
@@ -252,7 +260,7 @@ def test_the_page_gets_the_names_the_command_of_an_entry_and_the_failed_call():
         await asyncio.sleep(10)
         frame = Topology(cluster)._writer.full(cluster)
         page = Page(frame)
-        assert frame["story"]["parts"][1::2] == [cluster.leader(), "d", "e"]
+        assert frame["story"]["parts"][1::2] == ["d", "e", cluster.leader()]
         assert [word for word in page.said if word] == ["+8", "+8"]
         assert page.words["e"][-1]["text"] == "log differs"
 

@@ -10,7 +10,7 @@ from typing import Any, Literal, TypedDict
 JsonList = list[Any]
 JsonObject = dict[str, Any]
 
-TIME_DIGITS = 6  # All times in a frame are rounded alike, since a page compares them with each other.
+TIME_DIGITS = 6  # Times that a page compares with each other must be rounded alike.
 
 
 class Story(TypedDict):

@@ -156,7 +156,7 @@ class Election(Scene):
             return f"The timer of {who} ran out"
         if reason == "pre_vote_won":
             return f"{who} won the pre-vote"
-        return f"{who} was told not to wait for its timer"  # by ``timeout_now``, or by a leader that hands over
+        return f"{who} does not wait for its timer"  # by ``timeout_now``, or by a leader that hands over
 
     def _about_answers(self) -> str:
         if not self.facts.is_raft:
@@ -219,9 +219,8 @@ class Election(Scene):
         who = named(*self._candidates)
         if len(votes) > 1 and self._first.round.is_vote:
             labels = {name: f"got {counted(count, 'vote')}" for name, count in votes.items()}
-            return Sentence(
-                f"Split vote: {who} each voted for themselves, and nobody got {majority_of(reach)}.", labels
-            )
+            outcome = f"Nobody got the {needed} votes that make a majority"
+            return Sentence(f"Split vote: {who} each voted for themselves. {outcome}.", labels)
 
         refusals = [answer for answer in self._answers if not answer.is_granted]
         if len(votes) > 1 or not refusals:

@@ -4,8 +4,8 @@ The leader checks whether a follower has a certain entry. The follower refuses, 
 agree, and sends the rest or a snapshot. A follower whose log is only longer accepts the check. Then the leader appends
 an empty entry, which conflicts with the surplus ones.
 
-Several peers are repaired side by side, but the leader may reach one of them a whole message later. So the steps name
-only the *early* peers, and follow the slowest of these. The others get one sentence at the end.
+Several peers are repaired side by side, but the leader may reach one of them a whole message later. So the steps follow
+the slowest of the *early* peers, in words that hold for all. The others get one sentence at the end.
 """
 
 from __future__ import annotations
@@ -109,31 +109,30 @@ class RaftRepair(Repair):
         if self._waits_for_commit():
             return f"The logs agree again. Next, {self.who} must learn from {leader} what is committed."
         if all(self.is_repaired(name) for name in self._early):
-            late = named(*set(gap.peers) - self._early)
-            return f"The repair is done at {named(*self._early)}. At {late} it began later, and takes the same steps."
+            late = set(gap.peers) - self._early
+            return f"The repair is done at {named(*self._early)}. At {named(*late)} it takes a little longer."
         return self._step_of_early_peers()
 
     def _step_of_early_peers(self) -> str:
-        gap, leader, who = self.gap, self.leader, named(*self._early)
-        answer = f"{who} {by_number(self._early, 'answers', 'answer')}"
-        their = by_number(self._early, "its", "their")
+        gap, leader, early = self.gap, self.leader, named(*self._early)
+        logs = f"the {by_number(gap.peers, 'log', 'logs')} of {self.who}"
         match self._step:
             case _Step.CHECK:
-                logs = by_number(gap.peers, "log", "logs")
-                return f"The leader {leader} checks the {logs} of {self.who}: {self._question()}"
+                return f"The leader {leader} checks {logs}: {self._question()}"
             case _Step.REFUSAL if gap.surplus:
-                return f"{answer} no: {their} entry {gap.agreed + 1} is from another term."
+                return f"The answer is no: in {logs}, entry {gap.agreed + 1} is from another term."
+            case _Step.REFUSAL if gap.agreed:
+                return f"The answer is no: {logs} {by_number(gap.peers, 'ends', 'end')} at entry {gap.agreed}."
             case _Step.REFUSAL:
-                end = f"ends at entry {gap.agreed}" if gap.agreed else "is empty"
-                return f"{answer} no: {their} log {end}."
+                return f"The answer is no: {logs} {by_number(gap.peers, 'is', 'are')} empty."
             case _Step.LONGER_LOG:
-                return f"{answer} yes, but {their} log is longer: it goes on with {gap.surplus_text}."
+                return f"The answer is yes, but {logs} {by_number(gap.peers, 'goes', 'go')} on with {gap.surplus_text}."
             case _Step.ENTRIES:
-                return self._about_entries(who)
+                return self._about_entries()
             case _Step.SNAPSHOT:
-                return f"{leader} has replaced its old entries with a snapshot of its state. So it sends that to {who}."
+                return f"{leader} has replaced {self._in_snapshot()} with a snapshot. So it sends that to {early}."
             case _Step.INSTALLED:
-                return f"{who} took the state from the snapshot. The entries after it come next."
+                return f"{early} took the state from the snapshot. The entries after it come next."
 
     def _question(self) -> str:
         for mail in self.exchange.values():
@@ -141,14 +140,20 @@ class RaftRepair(Repair):
                 return f"“Do you have my entry {mail.content.prev_index}, of term {mail.content.prev_term}?”"
         return "“Does your log match mine?”"
 
-    def _about_entries(self, who: str) -> str:
+    def _in_snapshot(self) -> str:
+        index = max(mail.content.index for mail in self.exchange.values() if isinstance(mail.content, Snapshot))
+        return f"its entries up to {index}"
+
+    def _about_entries(self) -> str:
         gap, leader, entries = self.gap, self.leader, self.new_entries()
         if not gap.missing and self._has_added_empty_entry():
             rule = "A follower drops an entry only for another one"
             return f"{rule}. So {leader} adds {entries}, to replace {gap.surplus_text}."
+
+        they_get = f"{self.who} {by_number(gap.peers, 'gets', 'get')}"
         if not gap.agreed:
-            return f"The logs had no entry in common, so {leader} sends {who} its log from the start: {entries}."
-        return f"The logs agree up to entry {gap.agreed}, so {leader} sends {who} what follows: {entries}."
+            return f"The logs had no entry in common, so {they_get} the whole log of {leader}: {entries}."
+        return f"The logs agree up to entry {gap.agreed}, so {they_get} the rest from {leader}: {entries}."
 
     def _has_added_empty_entry(self) -> bool:
         """Whether the leader's next entry is one of its own. A client's write may have come first."""

@@ -6,7 +6,7 @@ slowest message takes, so a scene looks the same at any latency.
 
 What always holds:
 
-- Only ``take`` and ``update`` change a scene. No scene changes the run or the clock.
+- A scene changes only when the director passes it news. No scene changes the run or the clock.
 - Each scene has a ``deadline``, so the clock never stays slow for an event that does not come.
 - ``sentence`` is true at the moment of the call. It has no count that changes with each message: that would flicker.
 - An ``Ending`` stays in view, so it must stay true until the next fault, single write or change of the leader.
