@@ -7,6 +7,8 @@ in silence, and a label that it has kept up to date goes on showing an old value
 2. When a followed task fails, other tasks get ``GRACE`` seconds to read its exception.
 3. If a cell runs then, it may still await the task. So the report waits for the end of that cell.
 4. An exception that is still unread is logged, once. No cell fails, and a later ``await`` still raises it.
+
+One limit: a ``gather`` that has ended with one exception reads the later ones of its tasks, so these are not shown.
 """
 
 from __future__ import annotations
