@@ -458,6 +458,19 @@ async def test_the_fault_of_a_slowdown_beside_an_outage_stands_in_the_second_lin
     assert "80 ms latency" in headline.cause and "latency" not in headline.texts[0]
 
 
+@seeds(30, main=range(6))
+@virtual
+async def test_the_search_for_a_new_leader_is_no_slowdown(seed):
+    async with Cluster(5, machine=Counter, seed=seed) as cluster:
+        cluster.client(every=0.2)
+        await cluster.clock.advance(12)
+        cluster.partition({"a", cluster.leader()})  # The client begins at a.
+        for _ in range(20):
+            await cluster.clock.advance(0.5)
+            headline = headline_of(cluster.timeline)
+            assert "Commits fell" not in f"{headline.texts[0]} {headline.cause}"
+
+
 @virtual
 async def test_a_setting_has_its_value_whatever_the_name_of_its_peer():
     async with quick(["db:1", "db:2", "db:3"]) as cluster:

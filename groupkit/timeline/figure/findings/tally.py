@@ -33,7 +33,7 @@ from groupkit.timeline.figure.bars import DOWN, FAULT, LEADS, Bar
 from groupkit.timeline.figure.findings.rivals import Rivalry, rivalries
 from groupkit.timeline.figure.findings.slowdowns import Slowdown, slowdown_during
 from groupkit.timeline.figure.findings.window import Window, cost_of_outages, duration_of
-from groupkit.timeline.figure.harm import outages_since, waits
+from groupkit.timeline.figure.harm import lingering_waits, outages_since, waits
 from groupkit.timeline.figure.run_bars import bars_between
 from groupkit.timeline.recording import Recording
 
@@ -119,6 +119,7 @@ class _Step:
         # These also have what goes on after ``until``, since a part of its cost belongs to this step.
         self._outages = outages_since(self._run, since)
         self._waits = _waits_between(self._run, since, window.inner_end)
+        self._lingering_waits = lingering_waits(self._run, client_outages_since(self._run, since))
         self._faults = _faults_between(self._run, since, window.inner_end)
 
     def tally(self) -> Tally:
@@ -209,7 +210,7 @@ class _Step:
         """
         start = max(fault.start, self._since)
         end = min(fault.end, self._end)
-        with_cause = [wait for wait in self._waits if wait.reason != "unknown"]
+        with_cause = [wait for wait in (*self._waits, *self._lingering_waits) if wait.reason != "unknown"]
         earlier = self._before.explained_costs.get(fault.start, 0.0)
         return earlier + _cost_of_waits(self._run, with_cause, start, end) + cost_of_outages(self._outages, start, end)
 
