@@ -11,8 +11,8 @@ import { SIZE, Scale, area, colourOfTerm, label, line, pill, range, rectangle, t
 /** @import {TallChart} from "./tall_chart.js" */
 
 const CROWDED_BARS = 60; // A run with more leaderships and faults is crowded.
-const BARS_IN_WINDOW = 18; // A window has at least so many on average.
-const WINDOW_SECONDS = [5, 10, 30, 60, 120, 300, 600, 1800, 3600];
+const BARS_IN_WINDOW = 10; // A window has at least so many on average.
+const WINDOW_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
 const MAX_OUTAGES = 100; // A page gets only the newest ones (outline.py). The time before them would look healthy.
 const MAX_LEADER_ROWS = 9; // More leaders share one row.
 const [TITLE, ROW, CURVE, AXIS, WINDOW_TITLE] = [36, 15, 60, 20, 28];

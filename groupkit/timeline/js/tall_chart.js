@@ -39,6 +39,7 @@ const WIDE_MARGIN = 74;
 const OUTAGE_LABELS = 36;
 const PLOT = 224;
 const LANE = 23;
+const SAME_TIME = 1e-5; // Seconds. Pages get rounded times.
 const FAULTS_IN_ROWS = new Set(["down", "frozen", "isolated"]); // The rows of the peers show these.
 
 /** @returns {Seen} */
@@ -122,6 +123,18 @@ export class TallChart extends Chart {
     yield* this.key;
   }
 
+  /**
+   * The one term that lies between the leader that begins at `time` and all earlier leaders, or null.
+   * @type {(time: number) => number | null}
+   */
+  termWithoutLeader(time) {
+    const leaders = this.content.leaders ?? [];
+    const next = leaders.find(({ start }) => Math.abs(start - time) < SAME_TIME)?.term;
+    const earlier = leaders.filter(({ start }) => start < time - SAME_TIME).map(({ term }) => term ?? 0);
+    if (!next || !earlier.length || leaders.some(({ term }) => term === next - 1)) return null;
+    return earlier.includes(next - 2) ? next - 1 : null;
+  }
+
   // Each outage has its length above it, if there is room. One that lasts chooses first, and then the longest.
   *outageLabels() {
     const { time, measure } = this;
@@ -130,7 +143,10 @@ export class TallChart extends Chart {
     const taken = [];
     for (const { start, end, open, began_earlier: beganEarlier } of byImportance) {
       const length = `${beganEarlier ? "≥ " : ""}${durationText(end - start)}`;
-      for (const text of [`outage ${length}`, length]) {
+      const texts = [`outage ${length}`, length];
+      const term = this.termWithoutLeader(end);
+      if (term !== null) texts.unshift(`outage ${length}; nobody won term ${term}`);
+      for (const text of texts) {
         const half = measure(text, SIZE) / 2;
         const x = clamp((time.clipped(start) + time.clipped(end)) / 2, time.first + half, this.width - half);
         if (taken.some((other) => Math.abs(other.x - x) < other.half + half + 8)) continue;
@@ -156,6 +172,7 @@ export class CommitChart extends TallChart {
 
     const plot = commits && new TallPlot(this, commits);
     this.body = plot?.shapes([], true, shownTime) ?? [label("This protocol has no committed index", this.time.first, this.top + LANE / 2, "quiet", "left")];
+    this.tints = plot?.tints() ?? [];
 
     /** @type {(colour: string, width: number) => (box: Box) => Shape[]} */
     const stroke = (colour, width) => ({ left, right, y }) => [line([[left, y], [right, y]], colour, width)];
@@ -167,6 +184,7 @@ export class CommitChart extends TallChart {
   }
 
   *shapes() {
+    yield* this.tints; // They lie behind the outages, so that each outage is one whole band.
     yield* super.shapes();
     yield* this.body;
   }
@@ -206,10 +224,10 @@ export class LeadershipChart extends TallChart {
   }
 }
 
-/** @type {(left: number, top: number, right: number, bottom: number, lasts: boolean) => Shape[]} a band with a dark cap */
+/** @type {(left: number, top: number, right: number, bottom: number, lasts: boolean) => Shape[]} an opaque band with a dark cap */
 function outageShapes(left, top, right, bottom, lasts) {
   const colour = lasts ? "red" : "band";
-  return [pill(left, top, right, bottom, colour, 0.1, 0), pill(left, top, right, top + 3, colour, 0.9, 0)];
+  return [pill(left, top, right, bottom, "paper", 1, 0), pill(left, top, right, bottom, colour, 0.1, 0), pill(left, top, right, top + 3, colour, 0.9, 0)];
 }
 
 /** @type {(bar: Bar) => Bar} A partly healed isolation cuts nobody off, so it counts as cut links. */

@@ -17,7 +17,7 @@ const TOTAL_SIZE = 17;
 const SAME_HEIGHT = 3; // Two lags that are so close are one line,
 const SAME_END = 16; // even if they differ in so many columns: peers do not catch up at the same moment.
 const OVERHANG = 16;
-const LEAST_STANDSTILL = 30;
+const LEAST_STANDSTILL = 20;
 const LEAST_DEPTH = 8; // A smaller lag is left out once it is over.
 const LEAST_LABELLED_RISE = 32; // For the words "catches up".
 
@@ -99,20 +99,28 @@ export class TallPlot extends Plot {
       if (named.length) this.drawnLags.push(lag);
       shapes.push(...named);
     }
-    return [...this.drawnLags.flatMap((lag) => this.tint(lag)), ...shapes, ...groups.flatMap((group) => this.catchUpLabel(group)), ...this.standstillLabels()];
+    return [...shapes, ...groups.flatMap((group) => this.catchUpLabel(group)), ...this.standstillLabels()];
   }
 
   // A level curve under a working leader needs its reason: the client that would write is stuck.
   *standstillLabels() {
     const { times, own, chart } = this;
-    const isOutage = (/** @type {number} */ time) => chart.bands.some(({ look, start, end }) => look === "outage" && start <= time && time < end);
-    for (const { start, end, noun, word } of chart.bands.filter(({ look }) => look === "stuck")) {
+    const outages = chart.bands.filter(({ look }) => look === "outage");
+    const isOutage = (/** @type {number} */ time) => outages.some(({ start, end }) => start <= time && time < end);
+    const stuck = chart.bands.filter(({ look }) => look === "stuck");
+    const lingering = this.commits.lingering
+      .filter(([start, end]) => !stuck.some((band) => band.start < end && start < band.end))
+      .map(([start, end]) => ({ start, end, noun: "client", word: "waits" }));
+    for (const { start, end, noun, word } of [...stuck, ...lingering]) {
       const columns = range(0, times.length).filter((column) => start <= times[column] && times[column] < end && !isOutage(times[column]));
       const middle = columns[columns.length >> 1];
       const level = columns.filter((column) => own[column] === own[middle]);
       if (level.length < Math.max(LEAST_STANDSTILL, 0.8 * columns.length)) continue;
       const [x, y] = this.point(middle, own[middle]);
-      yield* this.place([`${noun} ${word}, so nothing is committed`, `${noun} ${word}`], [[x, y - 11, "center"], [x - 12, y - 11, "center"]], "soft");
+      const short = `${noun} ${word}`;
+      const full = `${short}, so nothing is committed`;
+      const texts = chart.measure(full, SIZE) < level.length ? [full, short] : [short];
+      yield* this.place(texts, [[x, y - 11, "center"], [x - 12, y - 11, "center"], [x - 24, y - 11, "center"]], "soft");
     }
   }
 
@@ -137,11 +145,13 @@ export class TallPlot extends Plot {
     return crossesLabel || this.drawnLags.some((other) => other.first < endOf(lag) && lag.first < endOf(other));
   }
 
-  /** @type {(lag: Lag) => Shape[]} It is opaque, so that it does not mix with the grey of an outage. */
-  tint(lag) {
-    const { first, indexes } = lag;
-    const outline = [...this.path(indexes, first), ...this.path(this.own.slice(first, endOf(lag)), first).reverse()];
-    return [area(outline, "paper"), area(outline, "amber", 0.12)];
+  /** @returns {Shape[]} the areas between the curve and the lags that `shapes` has drawn */
+  tints() {
+    return this.drawnLags.flatMap((lag) => {
+      const { first, indexes } = lag;
+      const outline = [...this.path(indexes, first), ...this.path(this.own.slice(first, endOf(lag)), first).reverse()];
+      return [area(outline, "paper"), area(outline, "amber", 0.12)];
+    });
   }
 
   /** @type {(one: Lag, other: Lag) => boolean} */

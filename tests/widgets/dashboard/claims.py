@@ -12,6 +12,7 @@ PEERS = r"((?:\w, )*\w and \w|\d+ peers|\w)"
 GENERAL_TRUTHS = {
     "The first one to end starts an election",
     "A pre-vote is no promise, so a peer can give it to several others",
+    "Random timeouts make a second tie unlikely",
     "A leader must have all committed entries",
     "A follower drops an entry only for another one",
 }
@@ -200,8 +201,8 @@ class Truth:
             r"It needs a majority, (\d+) of (\d+), and can get only (\d+) votes?, including its own": (
                 lambda needed, of, has: self.is_majority(needed, of) and len(self.reach(it)) == int(has)
             ),
-            "Split vote: @ each voted for themselves": lambda who: each(who, rounds.__contains__),
-            r"Nobody got the (\d+) votes that make a majority": (
+            "Split vote: @ voted for themselves": lambda who: each(who, rounds.__contains__),
+            r"Nobody got (\d+) votes": (
                 lambda needed: int(needed) == self.majority and each(it, lambda one: count(one) < self.majority)
             ),
             "@ was not elected": lambda one: count(one) < self.majority,
@@ -319,7 +320,7 @@ class Truth:
             ),
             "The repair is done at @": of_each(is_level),
             "At @ it takes a little longer": of_each(lambda one: missing[one]),
-            rf"{leader} has replaced its entries up to (\d+) with a snapshot": (
+            rf"{leader} has replaced entries 1 to (\d+) with a snapshot of its state": (
                 lambda at: any(sent.index == int(at) for one in peers for sent in self.sent(leader, one, "snapshot"))
             ),
             "So it sends that to @": of_each(lambda one: self.sent(leader, one, "snapshot")),
@@ -331,10 +332,10 @@ class Truth:
             r"The old entr\w+ \w+ never committed(?:, and (the client's|\d+) calls? failed)?": (
                 lambda calls: each(it, was_never_committed) and calls == failed
             ),
-            f"@ got (.+), and (?:applied the committed entries|caught up with the leader {leader})": of_each(
+            f"@ got (.+), and (?:applied its whole committed log|caught up with the leader {leader})": of_each(
                 lambda one, text: is_level(one) and describes(text, missing[one])
             ),
-            "@ learned what is committed, and applied the committed entries": of_each(
+            "@ learned what is committed, and applied its whole committed log": of_each(
                 lambda one: peers[one]["committed"] == len(old[one])
             ),
             f"@ caught up with the leader {leader}(, with the help of a snapshot)?": of_each(

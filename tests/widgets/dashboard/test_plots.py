@@ -189,6 +189,40 @@ def test_a_lag_has_its_name_and_its_size_until_it_ends(width):
     run(main, seed=2)
 
 
+@pytest.mark.parametrize("seed", range(4))
+def test_a_level_curve_after_an_outage_has_its_reason(seed):
+    async def main():
+        async with Cluster(5, machine=Counter, seed=seed) as cluster:
+            cluster.client(every=0.2)
+            await cluster.clock.advance(8)
+            assert not [text for text in texts_of(page_of(cluster).commit_plot) if "client" in text]
+
+            cut_off(cluster, {"a", cluster.leader()})  # The client begins at a.
+            await cluster.clock.advance(8)
+            served_again = cluster.timeline.outages()["end"].iloc[-1]
+            answered = min(call.ret for call in cluster.history() if call.ret and call.ret > served_again)
+            assert answered - served_again > 1
+            assert {"client waits", "client stuck"} & set(texts_of(page_of(cluster).commit_plot))
+
+    run(main)
+
+
+@pytest.mark.parametrize("is_split", [False, True])
+def test_an_outage_names_the_term_that_nobody_won(is_split):
+    async def main():
+        async with Cluster(5, machine=Counter, seed=7) as cluster:
+            await cluster.clock.advance(4)
+            cluster.kill(cluster.leader())
+            await cluster.clock.advance(0.1)
+            if is_split:
+                cluster.align_timers()
+            await cluster.clock.advance(8)
+            assert cluster.timeline.leadership()["term"].tolist() == [1, 3 if is_split else 2]
+            assert ("nobody won term 2" in " ".join(texts_of(page_of(cluster).commit_plot))) == is_split
+
+    run(main)
+
+
 def test_in_a_split_brain_the_curve_has_the_colour_of_the_leader_that_commits():
     async def main():
         async with Cluster(5, machine=Counter, quorum="bonded") as cluster:

@@ -219,8 +219,8 @@ class Election(Scene):
         who = named(*self._candidates)
         if len(votes) > 1 and self._first.round.is_vote:
             labels = {name: f"got {counted(count, 'vote')}" for name, count in votes.items()}
-            outcome = f"Nobody got the {needed} votes that make a majority"
-            return Sentence(f"Split vote: {who} each voted for themselves. {outcome}.", labels)
+            outcome = f"Split vote: {who} voted for themselves. Nobody got {needed} votes"
+            return Sentence(f"{outcome}. Random timeouts make a second tie unlikely.", labels)
 
         refusals = [answer for answer in self._answers if not answer.is_granted]
         if len(votes) > 1 or not refusals:

@@ -130,7 +130,7 @@ class RaftRepair(Repair):
             case _Step.ENTRIES:
                 return self._about_entries()
             case _Step.SNAPSHOT:
-                return f"{leader} has replaced {self._in_snapshot()} with a snapshot. So it sends that to {early}."
+                return f"{leader} has replaced {self._in_snapshot()}. So it sends that to {early}."
             case _Step.INSTALLED:
                 return f"{early} took the state from the snapshot. The entries after it come next."
 
@@ -142,7 +142,7 @@ class RaftRepair(Repair):
 
     def _in_snapshot(self) -> str:
         index = max(mail.content.index for mail in self.exchange.values() if isinstance(mail.content, Snapshot))
-        return f"its entries up to {index}"
+        return f"entries 1 to {index} with a snapshot of its state"
 
     def _about_entries(self) -> str:
         gap, leader, entries = self.gap, self.leader, self.new_entries()
@@ -203,7 +203,7 @@ class RaftRepair(Repair):
             )
         if self.cause.restarted.issuperset(gap.peers):
             got = f"got {gap.missing_text}" if gap.missing else "learned what is committed"
-            return Sentence(f"{who} {got}, and applied the committed entries.{self._about_counter()}")
+            return Sentence(f"{who} {got}, and applied its whole committed log.{self._about_counter()}")
         return super().outcome()
 
     def _about_counter(self) -> str:
