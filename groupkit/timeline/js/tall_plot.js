@@ -120,7 +120,7 @@ export class TallPlot extends Plot {
       const short = `${noun} ${word}`;
       const full = `${short}, so nothing is committed`;
       const texts = chart.measure(full, SIZE) < level.length ? [full, short] : [short];
-      yield* this.place(texts, [[x, y - 11, "center"], [x - 12, y - 11, "center"], [x - 24, y - 11, "center"]], "soft");
+      yield* this.place(texts, [[x, y - 11, "center"], [x - 12, y - 11, "center"], [x - 24, y - 11, "center"], [x, y + 12, "center"]], "soft");
     }
   }
 
