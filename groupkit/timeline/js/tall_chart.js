@@ -234,7 +234,7 @@ function outageShapes(left, top, right, bottom, lasts) {
 function asCutLinks(bar) {
   if (bar.subject !== "isolated" || !bar.isPartlyHealed) return bar;
   const who = listNames(bar.members, 3);
-  return { ...bar, subject: "cut", labels: [`some links of ${who}`, `links of ${who}`, `${who}–…`] };
+  return { ...bar, subject: "cut", labels: [`some links of ${who}`, `links of ${who}`, who] };
 }
 
 /** @type {(sides: string[][]) => string[]} a split into two sides in words, the fullest first */
