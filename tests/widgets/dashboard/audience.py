@@ -21,8 +21,8 @@ class Audience:
         self.cluster = Cluster(size, seed=seed, pace=pace, **(options or RAFT))
         self.checked = ""
 
-    async def begin(self, slow=True):
-        await self.cluster.clock.advance(6)
+    async def begin(self, slow=True, after=6):
+        await self.cluster.clock.advance(after)
         self.widget, self.sent = Dashboard(self.cluster, slow_motion=slow), []
         self.widget.send = self.sent.append
         return self.cluster

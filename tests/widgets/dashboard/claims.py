@@ -264,8 +264,9 @@ class Truth:
         def of_each(holds):
             return lambda who, *rest: each(who, lambda one: holds(one, *rest))
 
-        def answered(who, ok):
-            return self.some(who, lambda one: any(sent.ok == ok for sent in self.sent(one, leader, "append_reply")))
+        def answered(only_first, who, ok):
+            for_whom = self.some if only_first else each
+            return for_whom(who, lambda one: any(sent.ok == ok for sent in self.sent(one, leader, "append_reply")))
 
         def is_sent(who, at, text):
             is_right = each(who, lambda one: agreed[one] == int(at) and describes(text, missing[one]))
@@ -296,14 +297,18 @@ class Truth:
                 lambda _, index, term: (int(index), int(term)) in asked
             ),
             rf"The leader {leader} checks the logs? of @: “Does your log match mine\?”": lambda _: (0, 0) in asked,
-            r"The answer is no: in the logs? of @, entry (\d+) is from another term": lambda who, at: (
-                answered(who, False) and each(who, lambda one: old[one][int(at) - 1][0] != model[int(at) - 1][0])
+            r"The (first )?answer is no: in the logs? of @, entry (\d+) is from another term": lambda first, who, at: (
+                answered(first, who, False) and each(who, lambda one: old[one][int(at) - 1][0] != model[int(at) - 1][0])
             ),
-            r"The answer is no: the logs? of @ (?:ends? at entry (\d+)|(?:is|are) empty)": (
-                lambda who, at: answered(who, False) and each(who, lambda one: len(old[one]) == int(at or 0))
+            r"The (first )?answer is no: the logs? of @ (?:ends? at entry (\d+)|(?:is|are) empty)": (
+                lambda first, who, at: (
+                    answered(first, who, False) and each(who, lambda one: len(old[one]) == int(at or 0))
+                )
             ),
-            "The answer is yes, but the logs? of @ go(?:es)? on with (.+)": (
-                lambda who, text: answered(who, True) and each(who, lambda one: describes(text, surplus[one]))
+            "The (first )?answer is yes, but the logs? of @ go(?:es)? on with (.+)": (
+                lambda first, who, text: (
+                    answered(first, who, True) and each(who, lambda one: describes(text, surplus[one]))
+                )
             ),
             rf"The logs agree up to entry (\d+), so @ gets? the rest from {leader}: (.+)": (
                 lambda at, who, text: is_sent(who, at, text)

@@ -147,6 +147,30 @@ def test_a_leader_that_steps_down_is_named_at_once(seed):
     in_wall_time(main)
 
 
+def test_a_message_to_the_former_life_of_a_restarted_peer_is_no_step():
+    async def main(_):
+        audience = Audience(3, seed=883)
+        cluster = audience.cluster
+        cluster.clock.pause()
+        await cluster.clock.advance(5)
+        add(cluster, 1)
+        await cluster.clock.advance(1)
+        cluster.kill("a")
+        add(cluster, 2)
+        add(cluster, 5)
+        await audience.begin(after=2)
+        cluster.restart("a")
+        cluster.clock.resume()
+
+        sentences, _ = await audience.watch(17)
+        assert "no bond" in set(cluster.timeline.messages().query("sent >= 8 and dst == 'a'")["fate"])
+        parts = ["began at 0", "checks the log", "The answer is no", "gets the rest", "reached 8"]
+        assert [part for part, sentence in zip(parts, sentences) if part in sentence] == parts, sentences
+        cluster.close()
+
+    in_wall_time(main)
+
+
 async def to_the_end(audience):
     sentences, slow = await audience.watch(3)
     while slow:
@@ -186,7 +210,7 @@ def test_generated_faults_are_told_truly_to_their_end(seed):
         sentences = await to_the_end(audience)
         assert re.search("healed|restarted|no longer frozen", sentences[0])
         if differed and cluster.view()["peers"][leader]["term"] == term:
-            assert re.search("replaced|caught up|applied the|still differed", sentences[-1]), sentences
+            assert re.search("replaced|caught up|applied its|still differed", sentences[-1]), sentences
         await cluster.close()
 
     in_wall_time(main)
@@ -248,7 +272,7 @@ def test_a_repair_ends_beside_a_busy_client():
         cluster.client(every=0.02, peer="d")
         await restart(cluster)
         await asyncio.sleep(16)
-        assert audience.speed == 1 and "applied the committed" in slow_motion_of(cluster).sentence().text
+        assert audience.speed == 1 and "applied its whole committed log" in slow_motion_of(cluster).sentence().text
 
     in_wall_time(main)
 

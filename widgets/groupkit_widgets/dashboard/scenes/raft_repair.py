@@ -10,6 +10,7 @@ the slowest of the *early* peers, in words that hold for all. The others get one
 
 from __future__ import annotations
 
+import math
 from enum import IntEnum
 
 from groupkit.plain import BLANK
@@ -45,19 +46,23 @@ class RaftRepair(Repair):
         super().__init__(facts, gap, cause, since=since)
         self._steps = dict.fromkeys(gap.peers, _Step.CHECK)
         self._early: set[str] = set()
+        # Until the leader has a new bond with a restarted peer, it sends over the old one, and nothing arrives.
+        self._reachable_from = dict.fromkeys(cause.restarted, math.inf)
         self._failed_calls: list[str] = []  # The peer of each call whose entry was replaced.
 
     def take(self, row: Row) -> None:
         match row:
             case (_, "command", peer, _, "lost", _) if peer in self.gap.peers:
                 self._failed_calls.append(peer)
+            case (time, "bond", self.gap.leader, peer, True, _) if peer in self._reachable_from:
+                self._reachable_from[peer] = time
             case (_, "applied", peer, _) if self._steps.get(peer) == _Step.SNAPSHOT:
                 self._steps[peer] = _Step.INSTALLED
 
     def belongs(self, mail: Mail) -> bool:
         match mail.content:
             case Append() | Snapshot() | Commit():
-                return super().belongs(mail)
+                return super().belongs(mail) and mail.sent >= self._reachable_from.get(mail.dst, -math.inf)
             case AppendReply(term=term) if self.exchange:
                 return term == self.term and mail.src in self.gap.peers and mail.dst == self.gap.leader
         return False
@@ -116,17 +121,18 @@ class RaftRepair(Repair):
     def _step_of_early_peers(self) -> str:
         gap, leader, early = self.gap, self.leader, named(*self._early)
         logs = f"the {by_number(gap.peers, 'log', 'logs')} of {self.who}"
+        answer = "The answer" if self._early.issuperset(gap.peers) else "The first answer"
         match self._step:
             case _Step.CHECK:
                 return f"The leader {leader} checks {logs}: {self._question()}"
             case _Step.REFUSAL if gap.surplus:
-                return f"The answer is no: in {logs}, entry {gap.agreed + 1} is from another term."
+                return f"{answer} is no: in {logs}, entry {gap.agreed + 1} is from another term."
             case _Step.REFUSAL if gap.agreed:
-                return f"The answer is no: {logs} {by_number(gap.peers, 'ends', 'end')} at entry {gap.agreed}."
+                return f"{answer} is no: {logs} {by_number(gap.peers, 'ends', 'end')} at entry {gap.agreed}."
             case _Step.REFUSAL:
-                return f"The answer is no: {logs} {by_number(gap.peers, 'is', 'are')} empty."
+                return f"{answer} is no: {logs} {by_number(gap.peers, 'is', 'are')} empty."
             case _Step.LONGER_LOG:
-                return f"The answer is yes, but {logs} {by_number(gap.peers, 'goes', 'go')} on with {gap.surplus_text}."
+                return f"{answer} is yes, but {logs} {by_number(gap.peers, 'goes', 'go')} on with {gap.surplus_text}."
             case _Step.ENTRIES:
                 return self._about_entries()
             case _Step.SNAPSHOT:
