@@ -54,7 +54,11 @@ def test_a_right_machine_passes(machine):
         (machines.Merging, 3, ["self.names.", "restore() on a running machine"]),
         (machines.KeepsCache, 4, ["self.cache.", "caught up"]),
         (machines.Stale, 4, ["self.cache.", "stale"]),
-        (machines.Tickets, 3, ["returns 2, but its twin returns 1 after a restart", "from self.count."]),
+        (
+            machines.Tickets,
+            3,
+            ["Tickets.apply(", "returns 2, but its twin returns 1 after a restart", "from self.count."],
+        ),
         (machines.TwoLost, 3, ["self.cache and self.count."]),
         (machines.Statistics, 3, ["query(8)", "self.count.", "leave it out of queries="]),
         (machines.Overflowing, 101, ["raises OverflowError('full')", "check_command"]),
@@ -78,6 +82,18 @@ def test_the_snapshot_shows_a_restore_that_merges_if_no_answer_does(queries):
             return "ok"
 
     assert "Mute.snapshot() returns" in deep(Mute, queries=queries).harm
+
+
+def test_a_query_that_raises_only_on_the_original_is_a_difference():
+    class Exhausted(Present):
+        def apply(self, name, ctx):
+            self.count += 1
+
+        def query(self, name):
+            if self.count > 100:
+                raise OverflowError("full")
+
+    assert "raises OverflowError('full'), but its twin returns None" in deep(Exhausted).harm
 
 
 def test_a_pass_says_if_the_order_of_answers_has_differed():

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from groupkit import ConsensusConfig, Counter, Rules
+from groupkit import ConsensusConfig, Counter, KeyValue, Rules
 from groupkit_widgets import Topology
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 from tests.fake_time import in_wall_time
@@ -167,6 +167,38 @@ def test_a_message_to_the_former_life_of_a_restarted_peer_is_no_step():
         parts = ["began at 0", "checks the log", "The answer is no", "gets the rest", "reached 8"]
         assert [part for part, sentence in zip(parts, sentences) if part in sentence] == parts, sentences
         cluster.close()
+
+    in_wall_time(main)
+
+
+def test_only_a_counter_is_said_to_begin_at_0():
+    async def main(_):
+        audience = Audience(3, machine=KeyValue)
+        cluster = await audience.begin()
+        follower = followers(cluster)[0]
+        await cluster[follower].group.execute(KeyValue.Put("tea", 1))
+        cluster.kill(follower)
+        cluster.restart(follower)
+        await asyncio.sleep(0.5)
+        assert "The state machine was only in memory, so it began anew." in slow_motion_of(cluster).sentence().text
+        cluster.close()
+
+    in_wall_time(main)
+
+
+@pytest.mark.parametrize("towards_leader", [False, True])
+def test_no_repair_is_told_over_a_link_that_works_one_way(towards_leader):
+    async def act(cluster):
+        await restart(cluster)
+        cluster.kill("a")
+        cluster.cut(*(("a", "d") if towards_leader else ("d", "a")), one_way=True)
+        cluster.restart("a")
+
+    async def main(_):
+        audience = await audience_of(act)
+        await asyncio.sleep(0.5)
+        assert slow_motion_of(audience.cluster).scene.kind == "notice"
+        audience.cluster.close()
 
     in_wall_time(main)
 
