@@ -108,7 +108,7 @@ def test_the_lecture_with_two_leaders_by_clicks(notebook):
     hear("d is cut off from a, b and c", "Two leaders")
     write_at("d")
     hear("Only d and e have", "d cannot commit")
-    nb.wait_text(".gk-warning", "a call is stuck")
+    nb.wait_text(".gk-cause", "A call is stuck")  # With a wide font, the health line has no room for that.
     nb.screenshot("lecture-side", ".gk-side")
 
     from_menu(nb, "Full screen")
@@ -117,7 +117,8 @@ def test_the_lecture_with_two_leaders_by_clicks(notebook):
     hear("is committed")
     rows = value(nb, ".gk-logs", "style")
     nb.click("Recover")
-    hear("The network has healed", "d saw term 2", "d and e replaced .1 of term 1 with .1 of term 2", "call failed")
+    # The time of the clicks decides whether a split vote skips term 2.
+    hear("The network has healed", "d saw term", "d and e replaced .1 of term 1 with .1 of term [2-9]", "call failed")
     assert value(nb, ".gk-logs", "data-discarded") == "d:2–2 e:2–2" and value(nb, ".gk-logs", "style") == rows
     assert value(nb, ".gk-ring", "data-named") == "d e" and not nb.locator(".gk-cause").is_visible()
     nb.screenshot("lecture-full", ".gk")

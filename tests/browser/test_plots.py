@@ -40,16 +40,16 @@ def test_all_of_a_crowded_run_can_be_reached(notebook, widget):
     )
     nb.run_all()
     chart = nb.locator(CHART)
-    wait_attribute(nb, CHART, "data-window", "285.000 300.000")
+    wait_attribute(nb, CHART, "data-window", "290.000 300.000")
 
     chart.click(position={"x": 90, "y": 50})  # in the overview
-    wait_attribute(nb, CHART, "data-window", "0.000 15.000")
+    wait_attribute(nb, CHART, "data-window", "0.000 10.000")
     expect(chart).to_have_attribute("aria-valuenow", re.compile(r"^\d\.\d$"), timeout=30_000)
     chart.press("End")
-    wait_attribute(nb, CHART, "data-window", "285.000 300.000")
+    wait_attribute(nb, CHART, "data-window", "290.000 300.000")
 
-    for _ in range(4):
+    for _ in range(5):
         chart.press("-")
     wait_attribute(nb, CHART, "data-window", "0.000 300.000")
     nb.click("End zoom")
-    wait_attribute(nb, CHART, "data-window", "285.000 300.000")
+    wait_attribute(nb, CHART, "data-window", "290.000 300.000")
