@@ -228,6 +228,7 @@ STORED = sorted(
     path.relative_to(DATA).as_posix()
     for path in DATA.glob("*/*.gz")
     if path.name not in ("model.pickle.gz", "storm.pickle.gz", "values.pickle.gz")  # these hold no timeline
+    and not path.parent.name.startswith(("searches-", "storms-"))  # nor do these
 )
 
 
