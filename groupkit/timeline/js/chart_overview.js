@@ -4,7 +4,7 @@
 import { ownIndexes } from "./chart_plot.js";
 import { clamp, formatTime } from "./drawing.js";
 import { rowName } from "./peer_rows.js";
-import { SIZE, Scale, area, colourOfTerm, label, line, pill, range, rectangle, timeText, timeTicks } from "./shapes.js";
+import { BOLD, SIZE, Scale, area, durationText, label, line, pill, range, rectangle, timeText, timeTicks } from "./shapes.js";
 
 /** @import {Band} from "./chart_layout.js" */
 /** @import {Point, Shape} from "./shapes.js" */
@@ -70,10 +70,29 @@ export class Overview {
       yield line([[time.pixel(moment), TITLE], [time.pixel(moment), axis]], "red", 1.5);
     }
 
-    for (const tick of timeTicks(time, chart.measure)) {
-      const half = chart.measure(timeText(tick), SIZE - 1) / 2;
-      yield label(timeText(tick), clamp(time.pixel(tick), time.first + half, time.last - half), axis + 10, "quiet", "center", SIZE - 1);
+    yield* this.timeAxis();
+  }
+
+  // The times, and among them a pointer to the longest outage, which the headline tells of.
+  *timeAxis() {
+    const { time, axis, chart } = this;
+    /** @type {(text: string, moment: number) => {text: string, x: number, half: number}} */
+    const centred = (text, moment) => {
+      const half = chart.measure(text, SIZE - 1) / 2;
+      return { text, half, x: clamp(time.pixel(moment), time.first + half, time.last - half) };
+    };
+    let ticks = timeTicks(time, chart.measure).map((tick) => centred(timeText(tick), tick));
+
+    const [longest] = this.outages.toSorted((one, other) => other.end - other.start - (one.end - one.start));
+    if (this.outages.length > 1) {
+      const middle = (Math.max(time.low, longest.start) + longest.end) / 2;
+      const { text, x, half } = centred(`longest outage, ${durationText(longest.end - longest.start)}`, middle);
+      const tip = time.pixel(middle);
+      yield area([[tip, axis - 3], [tip + 4, axis + 3], [tip - 4, axis + 3]], "ink");
+      yield label(text, x, axis + 10, "ink", "center", SIZE - 1, true);
+      ticks = ticks.filter((tick) => Math.abs(tick.x - x) > tick.half + BOLD * half + 8);
     }
+    for (const { text, x } of ticks) yield label(text, x, axis + 10, "quiet", "center", SIZE - 1);
   }
 
   // The frame around the window, and a funnel from there to the chart.
@@ -146,7 +165,7 @@ export class LeaderOverview extends Overview {
       const bars = this.leaderships.filter(({ leader }) => names.includes(leader));
       yield label(rowName(names, time.first - 12, chart.measure), time.first - 10, y, "soft", "right");
       yield line([[time.first, y], [time.last, y]], "grid", 1);
-      for (const bar of bars) yield this.bar(bar, y, colourOfTerm(bar.colour ?? bar.term));
+      for (const bar of bars) yield this.bar(bar, y, "accent");
       if (names.length === 1) yield* this.share(bars, y, "led ");
     }
   }

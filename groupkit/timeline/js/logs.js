@@ -115,7 +115,7 @@ export class LogsPanel extends CanvasPanel {
     this.showTip(rows, grid);
     setText(this.difference, difference === null ? "" : `The logs differ at index ${difference}`);
     const hasDash = !this.showTerms && columns.some((column) => countOf(column) === 1 && peers.some((peer) => entryAt(peer, column.first)?.[1] === "no-op"));
-    const hasUnknown = columns.some((column) => peers.some((peer) => piecesOf(peer, column).some(({ look }) => look === "unknown")));
+    const hasUnknown = !Object.values(snapshots).some(Boolean) && columns.some((column) => peers.some((peer) => piecesOf(peer, column).some(({ look }) => look === "unknown")));
     const hasDashed = isSlowMotion && difference === null && peers.some((peer) => peer.role !== "down" && peer.committed < peer.last) && this.store.rate < 1;
     const ofDashed = hasDashed ? "dashed: not known to be committed" : "";
     setText(this.dash, hasUnknown ? "grey: in a snapshot, or too old" : hasDash && difference === null ? "“–”: a new leader's empty entry" : ofDashed);
@@ -243,13 +243,14 @@ export function drawEntries(context, theme, look, term, box) {
   const isEmpty = look === "missing";
   context.globalAlpha = look === "committed" || look === "unknown" ? 1 : PALE;
   context.fillStyle = look === "unknown" ? UNKNOWN_FILL : termColour(theme, term);
-  if (!isEmpty) context.fillRect(...box);
-  context.globalAlpha = isEmpty ? 0.5 : 1;
+  if (isEmpty) Object.assign(context, { fillStyle: theme.faint, globalAlpha: 0.07 });
+  context.fillRect(...box);
+  context.globalAlpha = 1;
   context.strokeStyle = theme.faint;
   context.lineWidth = 1;
-  context.setLineDash({ uncommitted: [3, 2.5], missing: [1.5, 3] }[look] ?? []);
+  context.setLineDash([3, 2.5]);
   const hasRoom = box[3] > 6;
-  if (hasRoom && (isEmpty || look === "uncommitted")) context.strokeRect(...box);
+  if (hasRoom && look === "uncommitted") context.strokeRect(...box);
   context.setLineDash([]);
   context.globalAlpha = 1;
 }

@@ -176,7 +176,7 @@ export function roleTexts(role) {
   if (!role.isCutOff) return texts;
   const full = texts.slice(0, 2).map((text) => `cut off, ${text}`);
   if (role.kind === "leads") return [...full, ...texts];
-  if (role.kind === "believes") return [...full, ...texts, "cut off"];
+  if (role.kind === "believes") return [...full, ...texts, "believes", "cut off"];
   return [...full, "cut off"];
 }
 

@@ -6,7 +6,7 @@
 
 import { clamp } from "./drawing.js";
 import { isSameRole, roleTexts } from "./peer_roles.js";
-import { BOLD, SIZE, area, colourOfTerm, fitting, label, line, pill, rectangle } from "./shapes.js";
+import { BOLD, SIZE, area, colourOfTerm, fitting, label, line, pill, rectangle, stripes } from "./shapes.js";
 
 /** @import {Chart} from "./chart_layout.js" */
 /** @import {Sign} from "./chart_key.js" */
@@ -32,7 +32,7 @@ export function* rowShapes(chart, rows) {
   for (const [place, row] of rows.entries()) {
     const y = Math.round(chart.top + height * (place + 0.5));
     yield label(rowName(row.names, chart.time.first - 12, chart.measure), chart.time.first - 10, y, "ink", "right", SIZE + 1, true);
-    for (const spell of visibleSpells(chart, row)) yield* spellShapes(chart, spell, y, half);
+    for (const spell of visibleSpells(chart, row)) yield* spellShapes(chart, spell, spellTexts(spell, row), y, half);
     for (const { start, role } of victoriesIn(row)) yield* diamond(chart.time.pixel(start), y, 0.7 * half, colourOf(chart, role));
   }
 }
@@ -96,14 +96,21 @@ function colourOf({ content }, { leader, term }) {
   return colourOfTerm(bar?.colour ?? term);
 }
 
-/** @type {(chart: Chart, spell: Spell, y: number, half: number) => Iterable<Shape>} */
-function* spellShapes(chart, { start, end, role }, y, half) {
+/** @type {(spell: Spell, row: PeerRow) => string[]} A peer that waits after it has led has stepped down. */
+function spellTexts({ start, role }, { spells }) {
+  const before = spells.find(({ end }) => end === start)?.role;
+  const hasSteppedDown = before?.kind === "believes" && role.kind === "waits" && role.isCutOff;
+  return hasSteppedDown ? ["cut off, has stepped down", "stepped down", "gave up", "cut off"] : roleTexts(role);
+}
+
+/** @type {(chart: Chart, spell: Spell, texts: string[], y: number, half: number) => Iterable<Shape>} */
+function* spellShapes(chart, { start, end, role }, texts, y, half) {
   const [left, right] = chart.ends(start, end).map(Math.round);
   const colour = colourOf(chart, role);
   const leads = role.kind === "leads";
   const isOnlyALine = role.kind === "waits" && !role.isCutOff;
   const padding = isOnlyALine ? 2 * LEAST_LINE : 6;
-  const text = fitting(roleTexts(role), leads ? (right - left - DIAMOND) / BOLD : right - left - padding, chart.measure);
+  const text = fitting(texts, leads ? (right - left - DIAMOND) / BOLD : right - left - padding, chart.measure);
   if (isOnlyALine && right - left < LEAST_OUTLINED) return; // It would look like dirt.
 
   const gap = right - left > LEAST_OUTLINED && !isOnlyALine ? 1 : 0;
@@ -149,7 +156,7 @@ function barShapes({ kind, isCutOff }, colour, box) {
     case "down":
       return filled("amber", 0.8);
     case "frozen":
-      return [...filled("amber", 0.3), ...stripes(box)];
+      return [...filled("amber", 0.3), ...stripes(left, y - half, right, y + half)];
     case "believes":
       return isNarrow ? filled(colour, 0.4) : [...filled(colour, 1), ...inside(1.5)];
     case "candidate": {
@@ -167,11 +174,6 @@ function barShapes({ kind, isCutOff }, colour, box) {
   }
 }
 
-/** @type {(box: Box) => Iterable<Shape>} */
-function* stripes({ left, right, y, half }) {
-  for (let x = left + 1; x + 2 < right; x += 4) yield area(rectangle(x, y - half, x + 2, y + half), "amber", 0.3);
-}
-
 /** @type {(x: number, y: number, radius: number, colour: string) => Shape[]} */
 function diamond(x, y, radius, colour) {
   /** @type {(r: number) => Point[]} */
@@ -181,18 +183,22 @@ function diamond(x, y, radius, colour) {
 
 /**
  * The signs of the key below the rows, for bars that are too narrow for their words.
- * @type {(chart: Chart, rows: PeerRow[]) => Sign[]}
+ * @type {(chart: Chart, rows: PeerRow[], hasPreVote: boolean) => Sign[]}
  */
-export function rowSigns({ time }, rows) {
+export function rowSigns(chart, rows, hasPreVote) {
+  const { time } = chart;
   const isSeen = (/** @type {Spell} */ { start, end, role }) => ALWAYS_SEEN.has(role.kind) || time.apart(start, end) >= LEAST_OUTLINED;
   const roles = rows.flatMap(({ spells }) => spells.filter(isSeen)).map(({ role }) => role);
   const colour = colourOfTerm(null);
   /** @type {(kind: string, text: string) => Sign} */
-  const signOf = (kind, text) => ({ text, isUsed: roles.some((role) => role.kind === kind), draw: (box) => barShapes({ kind }, colour, box) });
+  const signOf = (kind, text) => {
+    const role = roles.findLast((one) => one.kind === kind);
+    return { text, isUsed: Boolean(role), draw: (box) => barShapes({ kind }, role ? colourOf(chart, role) : colour, box) };
+  };
   return [
     { text: "wins an election", isUsed: rows.some((row) => victoriesIn(row).length), draw: ({ right, y }) => diamond(right - 6, y, 5, colour) },
-    signOf("believes", "believes it leads"),
-    signOf("candidate", "candidate"),
+    signOf("believes", "still believes it leads"),
+    signOf("candidate", hasPreVote ? "candidate (first asks if it could win)" : "candidate"),
     signOf("waits", "waits for a leader"),
     signOf("down", "down"),
     signOf("frozen", "frozen"),

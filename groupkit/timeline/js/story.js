@@ -23,3 +23,9 @@ export function namedPeers(store) {
  * @type {(store: any) => boolean}
  */
 export const isFocused = (store) => storyOf(store) !== null && store.running && ["write", "repair", "notice"].includes(store.slowPhase);
+
+/** @type {(store: any, message: {number: number}) => boolean} */
+export const isOfScene = (store, { number }) => storyOf(store)?.words?.[number] !== undefined;
+
+/** @type {(store: any) => boolean} A notice, such as that a leader steps down, may interrupt a repair. */
+export const isRepairShown = (store) => storyOf(store) !== null && ["repair", "notice"].includes(store.slowPhase);

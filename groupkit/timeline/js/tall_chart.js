@@ -5,17 +5,18 @@
 // height, but these take the `height` that they need, so each kind of fault has its own lane. A time has the same x in both.
 
 import { layOutKey } from "./chart_key.js";
-import { OLD_LEADER, faultLanes, harmLanes, leaderLane } from "./chart_lanes.js";
+import { OLD_LEADER, laneShapes, leaderLane } from "./chart_lanes.js";
 import { AXIS, Chart, GUTTER, MARGIN, SPACE } from "./chart_layout.js";
 import { CommitOverview, LeaderOverview } from "./chart_overview.js";
-import { clamp, listNames } from "./drawing.js";
+import { clamp } from "./drawing.js";
 import { memberLabels, rowHeight, rowShapes, rowSigns } from "./peer_rows.js";
 import { SIZE, Scale, colourOfTerm, durationText, label, line, pill } from "./shapes.js";
+import { asCutLinks, boldLeaderLane, clientLanes, lanesOfFaults, waitsIn, withoutHarmless } from "./tall_lanes.js";
 import { TallPlot } from "./tall_plot.js";
 
 /** @import {Sign} from "./chart_key.js" */
 /** @import {Lane, Piece} from "./chart_lanes.js" */
-/** @import {Band, Bar, Content} from "./chart_layout.js" */
+/** @import {Band, Content} from "./chart_layout.js" */
 /** @import {Overview} from "./chart_overview.js" */
 /** @import {Box} from "./peer_rows.js" */
 /** @import {PeerRow} from "./peer_roles.js" */
@@ -38,7 +39,7 @@ const WIDE = 560; // From this width on, there is a margin for the total.
 const WIDE_MARGIN = 74;
 const OUTAGE_LABELS = 36;
 const PLOT = 224;
-const LANE = 23;
+const [LANE, LANE_GAP] = [23, 4];
 const SAME_TIME = 1e-5; // Seconds. Pages get rounded times.
 const FAULTS_IN_ROWS = new Set(["down", "frozen", "isolated"]); // The rows of the peers show these.
 
@@ -58,7 +59,10 @@ export class TallChart extends Chart {
     this.isWide = width >= WIDE;
     this.seen = seen;
     this.outages = this.bands.filter(({ look }) => look === "outage");
-    this.waitLanes = harmLanes(this.bands, this.time).filter(({ look }) => look === "stuck");
+    this.waits = waitsIn(this);
+    this.waitLanes = clientLanes(this.waits, this.time);
+    // A discarded entry has harmed nobody, and a crowded run has many.
+    this.faults = this.faults.filter(({ subject }) => subject !== "discard" || overviewFrom === null).map(asCutLinks);
     /** @type {Overview | null} */
     this.overview = overviewFrom === null ? null : new OverviewClass(this, bands, overviewFrom);
     /** @type {Shape[]} */
@@ -67,7 +71,8 @@ export class TallChart extends Chart {
   }
 
   /**
-   * Gives the body and the lanes their places, below the overview. The lanes of leaders come first.
+   * Gives the body and the lanes their places, below the overview. The lanes of leaders come first, and then that
+   * of the clients: these explain the curve.
    * @type {(bodyHeight: number, lanes: Lane[]) => void}
    */
   stack(bodyHeight, lanes) {
@@ -75,7 +80,8 @@ export class TallChart extends Chart {
     for (const [key, lane] of known) known.set(key, { ...lane, pieces: [] });
     for (const lane of lanes) known.set(lane.key ?? lane.look ?? lane.name, lane);
     const all = [...known.values()];
-    this.lanes = [...all.filter(({ look }) => look === "leaders"), ...all.filter(({ look }) => look !== "leaders")];
+    const rank = (/** @type {Lane} */ { look }) => (look === "leaders" ? 0 : look === "stuck" ? 1 : 2);
+    this.lanes = all.toSorted((one, other) => rank(one) - rank(other));
 
     this.row = LANE;
     this.ceiling = this.overview?.height ?? 0;
@@ -100,13 +106,12 @@ export class TallChart extends Chart {
     return label(name, Math.max(this.time.first - 10, this.measure(name, SIZE)), y, "quiet", "right");
   }
 
-  /** @type {(bars: Bar[]) => Lane[]} */
-  lanesOfFaults(bars) {
-    const lanes = faultLanes(bars, this.time, Infinity);
-    for (const piece of lanes.flatMap(({ pieces }) => pieces)) {
-      if (piece.bars.length === 1) piece.texts.unshift(...splitTexts(piece.bars[0].sides ?? []));
+  /** @returns {Generator<Shape, void, any>} An empty lane only keeps its room. */
+  *allLanes() {
+    for (const [place, lane] of this.lanes.entries()) {
+      const top = this.bottom + SPACE + place * LANE;
+      if (lane.pieces.length) yield* laneShapes(this, lane, top, top + LANE - LANE_GAP);
     }
-    return lanes;
   }
 
   // All but the body.
@@ -167,18 +172,19 @@ export class CommitChart extends TallChart {
     super(setting, CommitOverview);
     const { commits } = this.content;
 
-    const faults = this.faults.map(asCutLinks).filter(({ look }) => look !== "violation" || !commits); // A violation stands on the curve.
-    this.stack(commits ? PLOT : LANE, [...this.leaderRows.map(boldLeaderLane), ...this.lanesOfFaults(faults), ...this.waitLanes]);
+    const faults = this.faults.filter(({ look }) => look !== "violation" || !commits); // A violation stands on the curve.
+    const leaders = this.leaderRows.map((bars) => withoutHarmless(bars, this)).filter((bars) => bars.length);
+    const leaderLanes = leaders.map(boldLeaderLane);
+    this.stack(commits ? PLOT : LANE, [...leaderLanes, ...lanesOfFaults(faults, this.time), ...this.waitLanes]);
 
     const plot = commits && new TallPlot(this, commits);
     this.body = plot?.shapes([], true, shownTime) ?? [label("This protocol has no committed index", this.time.first, this.top + LANE / 2, "quiet", "left")];
     this.tints = plot?.tints() ?? [];
 
-    /** @type {(colour: string, width: number) => (box: Box) => Shape[]} */
-    const stroke = (colour, width) => ({ left, right, y }) => [line([[left, y], [right, y]], colour, width)];
+    const newestColours = leaderLanes[0]?.pieces.slice(-2).map(({ tone: [colour] }) => colour) ?? [colourOfTerm(null)];
     this.addKey([
-      { text: this.content.leaders ? "the group, in the colour of its leader" : "the group", isUsed: Boolean(plot), draw: stroke(colourOfTerm(null), 2.5) },
-      { text: "the peers furthest behind", isUsed: Boolean(plot?.drawnLags.length), draw: stroke("amber_text", 1.3) },
+      { text: this.content.leaders ? "the group, in the colour of its leader" : "the group", isUsed: Boolean(plot), draw: (box) => stroke(box, newestColours, 2.5) },
+      { text: "peers that lag behind it", isUsed: Boolean(plot?.drawnLags.length), draw: (box) => stroke(box, ["amber_text"], 1.3) },
       { text: "outage: no leader has a majority", isUsed: this.outages.length > 0, draw: ({ left, right, y }) => outageShapes(left, y - 6, right, y + 6, this.outages.every(({ open }) => open)) },
     ]);
   }
@@ -194,15 +200,16 @@ export class LeadershipChart extends TallChart {
   /**
    * @param {Setting} setting
    * @param {PeerRow[]} rows
+   * @param {boolean} hasPreVote a candidate first asks who would vote for it
    */
-  constructor(setting, rows) {
+  constructor(setting, rows, hasPreVote) {
     super(setting, LeaderOverview);
     this.rows = rows;
 
-    const faults = this.faults.map(asCutLinks).filter(({ subject }) => !FAULTS_IN_ROWS.has(subject));
+    const faults = this.faults.filter(({ subject }) => !FAULTS_IN_ROWS.has(subject) && subject !== "discard"); // CommitPlot has the entries.
     const original = this.leaderRows.filter(([{ look }]) => look === "original").map(leaderLane);
-    this.stack(rows.length * rowHeight(rows.length), [...original, ...this.lanesOfFaults(faults), ...this.waitLanes, ...this.lossLanes()]);
-    this.addKey(rowSigns(this, rows));
+    this.stack(rows.length * rowHeight(rows.length), [...original, ...lanesOfFaults(faults, this.time), ...this.waitLanes, ...this.lossLanes()]);
+    this.addKey(rowSigns(this, rows, hasPreVote));
   }
 
   /** @returns {Lane[]} */
@@ -224,48 +231,14 @@ export class LeadershipChart extends TallChart {
   }
 }
 
+/** @type {(box: Box, colours: string[], width: number) => Shape[]} a line with a part in each colour */
+function stroke({ left, right, y }, colours, width) {
+  const length = (right - left) / colours.length;
+  return colours.map((colour, place) => line([[left + place * length, y], [left + (place + 1) * length, y]], colour, width));
+}
+
 /** @type {(left: number, top: number, right: number, bottom: number, lasts: boolean) => Shape[]} an opaque band with a dark cap */
 function outageShapes(left, top, right, bottom, lasts) {
   const colour = lasts ? "red" : "band";
   return [pill(left, top, right, bottom, "paper", 1, 0), pill(left, top, right, bottom, colour, 0.1, 0), pill(left, top, right, top + 3, colour, 0.9, 0)];
-}
-
-/** @type {(bar: Bar) => Bar} A partly healed isolation cuts nobody off, so it counts as cut links. */
-function asCutLinks(bar) {
-  if (bar.subject !== "isolated" || !bar.isPartlyHealed) return bar;
-  const who = listNames(bar.members, 3);
-  return { ...bar, subject: "cut", labels: [`some links of ${who}`, `links of ${who}`, who] };
-}
-
-/** @type {(sides: string[][]) => string[]} a split into two sides in words, the fullest first */
-function splitTexts(sides) {
-  if (sides.length !== 2) return [];
-  const [fewer, more] = sides.toSorted((one, other) => one.length - other.length);
-  return [`${listNames(fewer, 4)} cut off from ${listNames(more, 4)}`, `${listNames(fewer, 4)} cut off`];
-}
-
-/**
- * A lane of leaders with the colours and the words that they have in Leadership.
- * @type {(bars: Bar[], row: number) => Lane}
- */
-function boldLeaderLane(bars, row) {
-  const { name, pieces } = leaderLane(bars, row);
-  for (const [place, { look, leader, term, lasts }] of bars.entries()) {
-    const piece = pieces[place];
-    const [colour] = piece.tone;
-    if (look === "leads") {
-      piece.tone = [colour, 1, "paper"];
-      if (term) piece.texts.unshift(`${leader} leads term ${term}`);
-    } else if (look === "minority") {
-      piece.tone = [colour, 0.15, colour, colour];
-      // A text may stand beside a short bar. Its duration keeps it from seeming to describe the time there.
-      const past = `${leader} believed it still led, for ${durationText(piece.end - piece.start)}`;
-      piece.texts = [lasts ? `${leader} still believes it leads, but has no majority` : past, `${leader}: no majority`];
-      if (bars.length > 1) { // Texts between several bars could belong to either.
-        piece.tone = [colour, 0.15, colour];
-        piece.texts.push(leader);
-      }
-    }
-  }
-  return { name, pieces, look: "leaders", key: bars[0].look === "leads" ? `leaders ${row}` : name };
 }

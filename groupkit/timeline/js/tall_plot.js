@@ -18,6 +18,7 @@ const SAME_HEIGHT = 3; // Two lags that are so close are one line,
 const SAME_END = 16; // even if they differ in so many columns: peers do not catch up at the same moment.
 const OVERHANG = 16;
 const LEAST_STANDSTILL = 20;
+const OUTAGE_OVERLAP = 6;
 const LEAST_DEPTH = 8; // A smaller lag is left out once it is over.
 const LEAST_LABELLED_RISE = 32; // For the words "catches up".
 
@@ -38,9 +39,10 @@ export class TallPlot extends Plot {
    */
   constructor(chart, commits) {
     super(chart, commits);
-    this.index = new Scale(this.index.low, this.index.high, chart.bottom - 4, chart.top + 8);
+    this.index = new Scale(this.index.low, this.index.high, chart.bottom - 4, chart.top + 16);
     this.hasMargin = chart.isWide;
     this.election = chart.election;
+    this.waits = chart.waits;
   }
 
   // The axis and the grid, which leaves a gap for each label.
@@ -107,21 +109,31 @@ export class TallPlot extends Plot {
     const { times, own, chart } = this;
     const outages = chart.bands.filter(({ look }) => look === "outage");
     const isOutage = (/** @type {number} */ time) => outages.some(({ start, end }) => start <= time && time < end);
-    const stuck = chart.bands.filter(({ look }) => look === "stuck");
-    const lingering = this.commits.lingering
-      .filter(([start, end]) => !stuck.some((band) => band.start < end && start < band.end))
-      .map(([start, end]) => ({ start, end, noun: "client", word: "waits" }));
-    for (const { start, end, noun, word } of [...stuck, ...lingering]) {
+    for (const { start, end, noun, word } of this.waits) {
       const columns = range(0, times.length).filter((column) => start <= times[column] && times[column] < end && !isOutage(times[column]));
       const middle = columns[columns.length >> 1];
       const level = columns.filter((column) => own[column] === own[middle]);
       if (level.length < Math.max(LEAST_STANDSTILL, 0.8 * columns.length)) continue;
       const [x, y] = this.point(middle, own[middle]);
-      const short = `${noun} ${word}`;
-      const full = `${short}, so nothing is committed`;
-      const texts = chart.measure(full, SIZE) < level.length ? [full, short] : [short];
-      yield* this.place(texts, [[x, y - 11, "center"], [x - 12, y - 11, "center"], [x - 24, y - 11, "center"], [x, y + 12, "center"]], "soft");
+      const [left] = this.point(level[0], own[middle]);
+      yield* this.standstillLabel(`${noun} is ${word}`, `${noun} ${word}`, [left, x, y], level.length);
     }
+  }
+
+  /**
+   * Says that it is the client's turn: in one line, in two, or else in short. No word of a leader stands in an outage.
+   * @type {(clause: string, short: string, where: [left: number, middle: number, y: number], width: number) => Shape[]}
+   */
+  standstillLabel(clause, short, [left, x, y], width) {
+    const { content, measure } = this.chart;
+    const sentence = content.leaders ? `a leader is ready, but the ${clause}` : `the ${clause}`;
+    if (measure(sentence, SIZE) < width) return this.place([sentence, short], [[x, y - 11, "center"], [x, y + 12, "center"]], "soft");
+
+    const lower = this.place([short], [[left + 3, y - 11, "left"], [x, y - 11, "center"], [x - 12, y - 11, "center"], [x - 24, y - 11, "center"]], "soft");
+    if (!lower.length) return this.place([short], [[left + 3, y + 12, "left"]], "soft");
+    const [[start]] = this.boxes.slice(-1);
+    const isAfterOutage = start >= left - OUTAGE_OVERLAP;
+    return [...lower, ...(content.leaders && isAfterOutage ? this.place(["leader ready,"], [[start, y - 23.5, "left"]], "soft") : [])];
   }
 
   /** @type {(lag: Lag) => boolean} A healthy follower is one entry behind, too, until the next message of its leader. */

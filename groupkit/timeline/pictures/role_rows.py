@@ -138,7 +138,7 @@ def role_texts(role: Role) -> list[str]:
     if role.kind == "leads":
         return [*full, *texts]
     if role.kind == "believes":
-        return [*full, *texts, "cut off"]
+        return [*full, *texts, "believes", "cut off"]
     return [*full, "cut off"]
 
 

@@ -4,14 +4,15 @@ Each sentence of a caption must match a pattern, so one that nobody checks count
 """
 
 import re
+from functools import partial
 from itertools import pairwise
 
 from groupkit.plain import BLANK
 
 PEERS = r"((?:\w, )*\w and \w|\d+ peers|\w)"
 GENERAL_TRUTHS = {
-    "The first one to end starts an election",
-    "A pre-vote is no promise, so a peer can give it to several others",
+    "Whoever runs out first tries to get elected",
+    "A pre-vote is no promise, so several peers can get it",
     "Random timeouts make a second tie unlikely",
     "A leader must have all committed entries",
     "A follower drops an entry only for another one",
@@ -157,7 +158,7 @@ class Truth:
         votes = [row for row in self.rows("vote", recently) if row[2:4] == rounds.get(row[1], ())[:2]]
         refusals = {(voter, candidate, why[0]) for voter, candidate, _, _, granted, why in votes if not granted}
         reasons = {"behind its own": "log_behind", "no candidate": "leader_alive", "used it": "voted"}
-        reasons |= {"is over": "old_term", "out of date": "log_behind"}
+        reasons |= {"is over": "old_term"}
         rule = f"(?:[:,] .*({'|'.join(reasons)}))?"
         committed = max((index for _, index in self.rows("committed")), default=0)
 
@@ -173,10 +174,10 @@ class Truth:
         return {
             "The timer of @ ran out": lambda one: rounds[one][2] in ("leader_silent", "no_leader", "no_winner"),
             "@ won the pre-vote": lambda one: rounds[one][2] == "pre_vote_won",
-            "@ does not wait for its timer": lambda one: (one, "timeout_now", ()) in self.rows("fault"),
-            "It first asks who would vote for it: a pre-vote": lambda: rounds[it][1],
+            "You ended the timer of @ early": lambda one: (one, "timeout_now", ()) in self.rows("fault"),
+            "Before it starts a new term, it asks if it could win: a pre-vote": lambda: rounds[it][1],
             "Several timers ran out almost together": lambda: len(rounds) > 1,
-            "Each of these peers asks .* a pre-vote": lambda: sum(is_pre for _, is_pre, _ in rounds.values()) > 1,
+            "Each peer first asks .* a pre-vote": lambda: sum(is_pre for _, is_pre, _ in rounds.values()) > 1,
             r"It stands for election in term (\d+), and asks for votes": lambda term: (it, int(term)) in stood,
             r"It stands for election in term (\d+), although it has missed committed entries": (
                 lambda term: (it, int(term)) in stood and peers[it]["log"][1] < committed
@@ -193,8 +194,10 @@ class Truth:
             "Whoever gets a majority (wins|may stand for election)": (
                 lambda aim: any(is_pre == (aim != "wins") for _, is_pre, _ in rounds.values())
             ),
-            "The answers are yes": lambda: any(count(one) > 1 and not refusers(one, None) for one in rounds),
-            f"The answers are no{rule}": lambda why: any(count(one) == 1 and refusers(one, why) for one in rounds),
+            "The answers on the way are yes": lambda: any(count(one) > 1 and not refusers(one, None) for one in rounds),
+            f"The answers on the way are no{rule}": lambda why: any(
+                count(one) == 1 and refusers(one, why) for one in rounds
+            ),
             "The others are out of its reach": lambda: self.reach(it) < set(peers),
             "Too few peers can answer @": lambda one: len(self.reach(one)) < self.majority,
             "@ cannot win": lambda one: len(self.reach(one)) < self.majority,
@@ -204,6 +207,11 @@ class Truth:
             "Split vote: @ voted for themselves": lambda who: each(who, rounds.__contains__),
             r"Nobody got (\d+) votes": (
                 lambda needed: int(needed) == self.majority and each(it, lambda one: count(one) < self.majority)
+            ),
+            "@ lost, since its log is out of date": (
+                lambda one: (
+                    count(one) < self.majority and refusers(one, "behind its own") == refusers(one, None) != set()
+                )
             ),
             "@ was not elected": lambda one: count(one) < self.majority,
             f"@ said no{rule}": lambda who, why: self.exactly(who, refusers(it, why)),
@@ -264,15 +272,12 @@ class Truth:
         def of_each(holds):
             return lambda who, *rest: each(who, lambda one: holds(one, *rest))
 
-        def answered(only_first, who, ok):
-            for_whom = self.some if only_first else each
-            return for_whom(who, lambda one: any(sent.ok == ok for sent in self.sent(one, leader, "append_reply")))
+        def answered(who, ok):
+            return each(who, lambda one: any(sent.ok == ok for sent in self.sent(one, leader, "append_reply")))
 
         def is_sent(who, at, text):
             is_right = each(who, lambda one: agreed[one] == int(at) and describes(text, missing[one]))
-            return is_right and self.some(
-                who, lambda one: any(sent.entries for sent in self.sent(leader, one, "append"))
-            )
+            return is_right and each(who, lambda one: any(sent.entries for sent in self.sent(leader, one, "append")))
 
         def is_level(one):
             return peers[one]["log"] == peers[leader]["log"] and self.role[one] == "follower"
@@ -282,10 +287,18 @@ class Truth:
 
         commits = self.rows("committed")
         before = commits[: len(commits) - len(self.rows("committed", self.since))]
+        checks = f"The leader {leader} checks (?:the log|each log, first that) of @"
         asked = {(sent.prev_index, sent.prev_term) for one in peers for sent in self.sent(leader, one, "append")}
         return {
             f"The logs differ: @ (?:has|have) (.+) where the leader {leader} has (.+)": of_each(
                 lambda one, own, other: describes(own, logs[one][agreed[one] :]) and describes(other, missing[one])
+            ),
+            r"@ (?:has|have) (.+ of terms? \d.*)": of_each(lambda one, own: describes(own, logs[one][agreed[one] :])),
+            f"The leader {leader} has another write there: (.+)": (
+                lambda other: any(surplus[one] and describes(other, missing[one]) for one in peers)
+            ),
+            "@ replaced (.+) with the other write": of_each(
+                lambda one, own: is_level(one) and describes(own, surplus[one]) and missing[one]
             ),
             f"@ lacks? (.+), which the leader {leader} has": of_each(
                 lambda one, text: describes(text, model[len(logs[one]) :])
@@ -293,22 +306,18 @@ class Truth:
             f"The leader {leader} can reach @ again": of_each(self.reach(leader).__contains__),
             f"Messages of the leader {leader} travel to @ again": of_each(lambda one: self.sent(leader, one)),
             f"The leader {leader} sends @ its term, and how much .*": of_each(self.reach(leader).__contains__),
-            rf"The leader {leader} checks the logs? of @: “Do you have my entry (\d+), of term (\d+)\?”": (
-                lambda _, index, term: (int(index), int(term)) in asked
+            rf"{checks}: “Do you have my entry (\d+), of term (\d+)\?”": (
+                lambda who, index, term: (int(index), int(term)) in asked and each(who, partial(self.sent, leader))
             ),
-            rf"The leader {leader} checks the logs? of @: “Does your log match mine\?”": lambda _: (0, 0) in asked,
-            r"The (first )?answer is no: in the logs? of @, entry (\d+) is from another term": lambda first, who, at: (
-                answered(first, who, False) and each(who, lambda one: old[one][int(at) - 1][0] != model[int(at) - 1][0])
+            rf"{checks}: “Does your log match mine\?”": (lambda _: (0, 0) in asked),
+            r"@ answers? no: (?:its|their) entry (\d+) is from another term": lambda who, at: (
+                answered(who, False) and each(who, lambda one: old[one][int(at) - 1][0] != model[int(at) - 1][0])
             ),
-            r"The (first )?answer is no: the logs? of @ (?:ends? at entry (\d+)|(?:is|are) empty)": (
-                lambda first, who, at: (
-                    answered(first, who, False) and each(who, lambda one: len(old[one]) == int(at or 0))
-                )
+            r"@ answers? no: (?:its|their) logs? (?:ends? at entry (\d+)|(?:is|are) empty)": (
+                lambda who, at: answered(who, False) and each(who, lambda one: len(old[one]) == int(at or 0))
             ),
-            "The (first )?answer is yes, but the logs? of @ go(?:es)? on with (.+)": (
-                lambda first, who, text: (
-                    answered(first, who, True) and each(who, lambda one: describes(text, surplus[one]))
-                )
+            "@ answers? yes, but (?:its|their) logs? go(?:es)? on with (.+)": (
+                lambda who, text: answered(who, True) and each(who, lambda one: describes(text, surplus[one]))
             ),
             rf"The logs agree up to entry (\d+), so @ gets? the rest from {leader}: (.+)": (
                 lambda at, who, text: is_sent(who, at, text)
@@ -323,14 +332,14 @@ class Truth:
             f"Next, @ must learn from {leader} what is committed": (
                 lambda who: any(is_level(one) and peers[one]["committed"] < len(model) for one in peers)
             ),
-            "The repair is done at @": of_each(is_level),
-            "At @ it takes a little longer": of_each(lambda one: missing[one]),
-            rf"{leader} has replaced entries 1 to (\d+) with a snapshot of its state": (
+            f"@ now (?:has|have) the log of {leader}": of_each(is_level),
+            "The same steps repair the logs? of @": of_each(lambda one: missing[one]),
+            rf"{leader} has replaced entries 1 to (\d+) with a snapshot: the (?:state|counter) after them": (
                 lambda at: any(sent.index == int(at) for one in peers for sent in self.sent(leader, one, "snapshot"))
             ),
             "So it sends that to @": of_each(lambda one: self.sent(leader, one, "snapshot")),
             "@ took the state from the snapshot": of_each(dict(self.rows("applied", self.since)).__contains__),
-            "The entries after it come next": lambda: any(not is_level(one) for one in peers),
+            "Newer entries come next": lambda: any(not is_level(one) for one in peers),
             "@ replaced (.+) with (.+)": of_each(
                 lambda one, own, new: is_level(one) and describes(own, surplus[one]) and describes(new, missing[one])
             ),

@@ -202,7 +202,9 @@ def test_a_level_curve_after_an_outage_has_its_reason(seed):
             served_again = cluster.timeline.outages()["end"].iloc[-1]
             answered = min(call.ret for call in cluster.history() if call.ret and call.ret > served_again)
             assert answered - served_again > 1
-            assert {"client waits", "client stuck"} & set(texts_of(page_of(cluster).commit_plot))
+            texts = texts_of(page_of(cluster).commit_plot)
+            assert {"a leader is ready, but the client is stuck", "client stuck"} & set(texts)
+            assert any(text.startswith("stuck at peer a") for text in texts)
 
     run(main)
 

@@ -82,7 +82,7 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
     "heal": (
         RAFT,
         heal,
-        "healed. The logs differ|entry 2, of term 2|no: in the logs of d and e|from a: +8|call failed",
+        "healed. The logs differ|entry 2, of term 2|d and e answer no|from a: +8|call failed",
     ),
     "stuck write": (RAFT, stuck_write, "no majority|added +3|Only d and e|only 2 have it|cut off from a, b and c"),
     "restart": (RAFT, restart, "began at 0|entry 3|ends at entry 1|d: +2 and +5|reached 8"),
@@ -96,10 +96,10 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
     "two leaders": (
         TWO_LEADERS,
         lambda cluster: heal(cluster, 1, [1]),
-        "+1 of term 1 where|checks|d saw term 2|no:|+1 of term 2|replaced +1 of term 1 with +1 of term 2",
+        "another write there: +1 of term 2|checks|d saw term 2|no:|+1 of term 2|replaced +1 of term 1 with the other",
     ),
     "nodes": (NODE, heal, "have 3 where|travel|d went from term 1 to term 2|d and e replaced 3 with 8"),
-    "stale candidate": (RAFT, stale_candidate, "missed committed|behind its own|b, c and e said no|timers"),
+    "stale candidate": (RAFT, stale_candidate, "missed committed|behind its own|its log is out of date|timers"),
     "unheard candidate": (RAFT, unheard_candidate, "timers run down|pre-vote"),
     "split vote": (RAFT, split_vote, "d is down|Several|are yes|begins|are no|Split vote: a, b, c and e|timers"),
     "no majority": (RAFT, no_majority, "3 peers are down|pre-vote|can answer|only 2 votes"),
@@ -164,7 +164,7 @@ def test_a_message_to_the_former_life_of_a_restarted_peer_is_no_step():
 
         sentences, _ = await audience.watch(17)
         assert "no bond" in set(cluster.timeline.messages().query("sent >= 8 and dst == 'a'")["fate"])
-        parts = ["began at 0", "checks the log", "The answer is no", "gets the rest", "reached 8"]
+        parts = ["began at 0", "checks the log", "answers no", "gets the rest", "reached 8"]
         assert [part for part, sentence in zip(parts, sentences) if part in sentence] == parts, sentences
         cluster.close()
 
@@ -321,7 +321,9 @@ def test_the_page_gets_the_names_the_command_of_an_entry_and_the_failed_call():
         assert page.words["e"][-1]["text"] == "log differs"
 
         await asyncio.sleep(60)
-        assert Page(Topology(cluster)._writer.full(cluster)).words["d"] == [{"text": "call failed", "look": "bold"}]
+        assert Page(Topology(cluster)._writer.full(cluster)).words["d"] == [
+            {"text": "call at d failed", "look": "bold"}
+        ]
         cluster.kill("e")
         assert slow_motion_of(cluster).sentence() is None
 

@@ -77,7 +77,7 @@ def _story(network: Network, view: JsonObject, caption: str) -> Story | None:
         story["reading"] = scene.is_being_read()
         words = scene.message_words()
         if words is not None:
-            story["words"] = {str(number): word for number, word in words.items() if word}
+            story["words"] = {str(number): word for number, word in words.items()}
     return story
 
 

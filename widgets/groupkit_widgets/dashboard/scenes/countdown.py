@@ -56,7 +56,7 @@ class Countdown(Scene):
         for name, peer in facts.peers.items():
             if name in followed and name not in running and peer.role:
                 return Sentence(f"{self._fate_of_leader(name)}. No heartbeats come, so the election timers run down.")
-        return Sentence("Nobody leads, so the election timers run down. The first one to end starts an election.")
+        return Sentence("Nobody leads, so the election timers run down. Whoever runs out first tries to get elected.")
 
     def _fate_of_leader(self, leader: str) -> str:
         down = [name for name, peer in self.facts.peers.items() if peer.role == "down"]

@@ -21,7 +21,7 @@ from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majorit
 VOTE_FLIGHTS = 6  # An election is shown for at most so long.
 
 REFUSALS = {  # The recorded reason for a refused vote, and the rule behind it.
-    "log_behind": "a peer does not vote for a log that is behind its own",
+    "log_behind": "a peer refuses a candidate whose log is behind its own",
     "leader_alive": "a peer that has just heard from a leader supports no candidate",
     "voted": "a peer has one vote in a term, and these have used it",
     "old_term": "a peer does not vote in a term that is over",
@@ -138,9 +138,8 @@ class Election(Scene):
         has_rivals = len(self._in_any_round) > 1
         if not self._first.round.is_vote:
             if has_rivals:
-                cause = "Several timers ran out almost together"
-                return f"{cause}. Each of these peers asks who would vote for it: a pre-vote."
-            return f"The timer of {who} ran out. It first asks who would vote for it: a pre-vote."
+                return "Several timers ran out almost together. Each peer first asks if it could win: a pre-vote."
+            return f"The timer of {who} ran out. Before it starts a new term, it asks if it could win: a pre-vote."
 
         if not self.facts.is_raft:
             return f"{who} {by_number(self._candidates, 'stands', 'stand')} for election{self._in_term}."
@@ -156,14 +155,16 @@ class Election(Scene):
             return f"The timer of {who} ran out"
         if reason == "pre_vote_won":
             return f"{who} won the pre-vote"
-        return f"{who} does not wait for its timer"  # by ``timeout_now``, or by a leader that hands over
+        if reason == "timeout_now" and not self.facts.has_random_faults:
+            return f"You ended the timer of {who} early"
+        return f"{who} does not wait for its timer"  # A leader hands over, for example.
 
     def _about_answers(self) -> str:
         if not self.facts.is_raft:
             return f"Other peers answer {named(*self._candidates)}."
 
         if not any(answer.is_granted for answer in self._answers):
-            return f"The answers are no{self._rule_of_refusals()}."
+            return f"The answers on the way are no{self._rule_of_refusals()}."
 
         if not self.facts.reach(self._first.peer).is_majority:
             return f"Too few peers can answer {named(self._first.peer)}. The others are out of its reach."
@@ -171,7 +172,7 @@ class Election(Scene):
         answered = {answer.candidate for answer in self._answers}  # A rival may only just have asked.
         is_unanimous = all(answer.is_granted for answer in self._answers)
         if is_unanimous and len(answered) > 1 and not self._first.round.is_vote:
-            return "The answers are yes. A pre-vote is no promise, so a peer can give it to several others."
+            return "The answers on the way are yes. A pre-vote is no promise, so several peers can get it."
 
         aim = "wins" if self._first.round.is_vote else "may stand for election"
         if len(answered) > 1:
@@ -218,7 +219,7 @@ class Election(Scene):
 
         who = named(*self._candidates)
         if len(votes) > 1 and self._first.round.is_vote:
-            labels = {name: f"got {counted(count, 'vote')}" for name, count in votes.items()}
+            labels = {name: f"{name} got {counted(count, 'vote')}" for name, count in votes.items()}
             outcome = f"Split vote: {who} voted for themselves. Nobody got {needed} votes"
             return Sentence(f"{outcome}. Random timeouts make a second tie unlikely.", labels)
 
@@ -226,11 +227,10 @@ class Election(Scene):
         if len(votes) > 1 or not refusals:
             return None
 
-        voters = {answer.voter for answer in refusals}
-        why = self._rule_of_refusals()
         if all(answer.reason == "log_behind" for answer in refusals):
-            why = f", since the log of {who} was out of date. A leader must have all committed entries"
-        return Sentence(f"{who} was not elected. {named(*voters)} said no{why}.")
+            return Sentence(f"{who} lost, since its log is out of date. A leader must have all committed entries.")
+        voters = {answer.voter for answer in refusals}
+        return Sentence(f"{who} was not elected. {named(*voters)} said no{self._rule_of_refusals()}.")
 
     def _votes_for(self, candidate: str) -> int:
         others = {answer.voter for answer in self._answers if answer.candidate == candidate and answer.is_granted}

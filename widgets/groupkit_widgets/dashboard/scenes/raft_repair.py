@@ -4,13 +4,15 @@ The leader checks whether a follower has a certain entry. The follower refuses, 
 agree, and sends the rest or a snapshot. A follower whose log is only longer accepts the check. Then the leader appends
 an empty entry, which conflicts with the surplus ones.
 
-Several peers are repaired side by side, but the leader may reach one of them a whole message later. So the steps follow
-the slowest of the *early* peers, in words that hold for all. The others get one sentence at the end.
+Several peers are repaired side by side, but the leader may reach one of them a whole message later. So the steps name
+only the *early* peers, and follow the slowest of them. The others get one sentence at the end. Until then, their
+messages have no words.
 """
 
 from __future__ import annotations
 
 import math
+from collections.abc import Collection
 from enum import IntEnum
 
 from groupkit.plain import BLANK
@@ -21,7 +23,7 @@ from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
 from groupkit_widgets.dashboard.scenes.log_gap import LogGap
 from groupkit_widgets.dashboard.scenes.repair import Repair
 from groupkit_widgets.dashboard.scenes.scene import STEP_WALL_SECONDS
-from groupkit_widgets.dashboard.scenes.words import EMPTY_ENTRY, Sentence, by_number, entries_text, named
+from groupkit_widgets.dashboard.scenes.words import EMPTY_ENTRY, Sentence, by_number, named
 
 EARLY_FLIGHTS = 0.5  # An early peer is sent its first message at most so long after the very first one.
 
@@ -105,7 +107,7 @@ class RaftRepair(Repair):
         return Sentence(self._step_text(), self._labels())
 
     def _labels(self) -> dict[str, str]:
-        return dict.fromkeys(self._failed_calls, "call failed")
+        return {peer: f"call at {peer} failed" for peer in self._failed_calls}
 
     def _step_text(self) -> str:
         gap, leader = self.gap, self.leader
@@ -113,32 +115,42 @@ class RaftRepair(Repair):
             return f"The leader {leader} sends {self.who} its term, and how much of the log is committed."
         if self._waits_for_commit():
             return f"The logs agree again. Next, {self.who} must learn from {leader} what is committed."
-        if all(self.is_repaired(name) for name in self._early):
+        if self._are_early_peers_repaired():
             late = set(gap.peers) - self._early
-            return f"The repair is done at {named(*self._early)}. At {named(*late)} it takes a little longer."
+            done = f"{named(*self._early)} now {by_number(self._early, 'has', 'have')} the log of {leader}."
+            return f"{done} The same steps repair {_logs_of(late)}."
         return self._step_of_early_peers()
 
+    def _are_early_peers_repaired(self) -> bool:
+        return all(self.is_repaired(name) for name in self._early)
+
     def _step_of_early_peers(self) -> str:
-        gap, leader, early = self.gap, self.leader, named(*self._early)
-        logs = f"the {by_number(gap.peers, 'log', 'logs')} of {self.who}"
-        answer = "The answer" if self._early.issuperset(gap.peers) else "The first answer"
+        gap, leader, peers = self.gap, self.leader, self._early
+        early, its = named(*peers), by_number(peers, "its", "their")
+        answer = f"{early} {by_number(peers, 'answers', 'answer')}"
         match self._step:
             case _Step.CHECK:
-                return f"The leader {leader} checks {logs}: {self._question()}"
+                return f"The leader {leader} checks {self._checked_log()}: {self._question()}"
             case _Step.REFUSAL if gap.surplus:
-                return f"{answer} is no: in {logs}, entry {gap.agreed + 1} is from another term."
+                return f"{answer} no: {its} entry {gap.agreed + 1} is from another term."
             case _Step.REFUSAL if gap.agreed:
-                return f"{answer} is no: {logs} {by_number(gap.peers, 'ends', 'end')} at entry {gap.agreed}."
+                return f"{answer} no: {its} {by_number(peers, 'log ends', 'logs end')} at entry {gap.agreed}."
             case _Step.REFUSAL:
-                return f"{answer} is no: {logs} {by_number(gap.peers, 'is', 'are')} empty."
+                return f"{answer} no: {its} {by_number(peers, 'log is', 'logs are')} empty."
             case _Step.LONGER_LOG:
-                return f"{answer} is yes, but {logs} {by_number(gap.peers, 'goes', 'go')} on with {gap.surplus_text}."
+                return f"{answer} yes, but {its} {by_number(peers, 'log goes', 'logs go')} on with {gap.surplus_text}."
             case _Step.ENTRIES:
                 return self._about_entries()
             case _Step.SNAPSHOT:
                 return f"{leader} has replaced {self._in_snapshot()}. So it sends that to {early}."
             case _Step.INSTALLED:
-                return f"{early} took the state from the snapshot. The entries after it come next."
+                return f"{early} took the state from the snapshot.{self._about_counter(peers)} Newer entries come next."
+
+    def _checked_log(self) -> str:
+        if len(self.gap.peers) == 1:
+            return _logs_of(self.gap.peers)
+        first = next(iter(self.exchange.values()))  # Which other peers are early is not known yet.
+        return f"each log, first that of {named(first.dst)}"
 
     def _question(self) -> str:
         for mail in self.exchange.values():
@@ -148,7 +160,8 @@ class RaftRepair(Repair):
 
     def _in_snapshot(self) -> str:
         index = max(mail.content.index for mail in self.exchange.values() if isinstance(mail.content, Snapshot))
-        return f"entries 1 to {index} with a snapshot of its state"
+        state = "state" if self.facts.counter_of(self.gap.peers) is None else "counter"
+        return f"entries 1 to {index} with a snapshot: the {state} after them"
 
     def _about_entries(self) -> str:
         gap, leader, entries = self.gap, self.leader, self.new_entries()
@@ -156,7 +169,7 @@ class RaftRepair(Repair):
             rule = "A follower drops an entry only for another one"
             return f"{rule}. So {leader} adds {entries}, to replace {gap.surplus_text}."
 
-        they_get = f"{self.who} {by_number(gap.peers, 'gets', 'get')}"
+        they_get = f"{named(*self._early)} {by_number(self._early, 'gets', 'get')}"
         if not gap.agreed:
             return f"The logs had no entry in common, so {they_get} the whole log of {leader}: {entries}."
         return f"The logs agree up to entry {gap.agreed}, so {they_get} the rest from {leader}: {entries}."
@@ -171,7 +184,12 @@ class RaftRepair(Repair):
     def message_words(self) -> dict[int, str]:
         if self.is_being_read():
             return {}
-        return {number: self._word_of(mail) for number, mail in self.exchange.items()}
+
+        told = self.gap.peers if self._are_early_peers_repaired() or self._waits_for_commit() else self._early
+        words = {}
+        for number, mail in self.exchange.items():
+            words[number] = self._word_of(mail) if mail.src in told or mail.dst in told else ""
+        return words
 
     def _word_of(self, mail: Mail) -> str:
         match mail.content:
@@ -179,7 +197,7 @@ class RaftRepair(Repair):
                 return f"entry {before}?"
             case Append(prev_index=before, entries=entries) if entries:
                 indexes = range(before + 1, before + 1 + len(entries))
-                return entries_text(self.facts.peers[mail.src].log, indexes).replace(EMPTY_ENTRY, "empty")
+                return self.new_entries(indexes).replace(EMPTY_ENTRY, "empty")
             case Append():
                 return "heartbeat"
             case AppendReply(ok=False):
@@ -201,19 +219,18 @@ class RaftRepair(Repair):
 
     def outcome(self) -> Sentence:
         gap, who = self.gap, self.who
+        counter = self._about_counter(gap.peers)
         if gap.surplus:
             return Sentence(super().outcome().marked + self._fate_of_surplus(), self._labels())
         if min(self._steps.values()) == _Step.INSTALLED:
-            return Sentence(
-                f"{who} caught up with the leader {self.leader}, with the help of a snapshot.{self._about_counter()}"
-            )
+            return Sentence(f"{who} caught up with the leader {self.leader}, with the help of a snapshot.{counter}")
         if self.cause.restarted.issuperset(gap.peers):
             got = f"got {gap.missing_text}" if gap.missing else "learned what is committed"
-            return Sentence(f"{who} {got}, and applied its whole committed log.{self._about_counter()}")
+            return Sentence(f"{who} {got}, and applied its whole committed log.{counter}")
         return super().outcome()
 
-    def _about_counter(self) -> str:
-        counter = self.facts.counter_of(self.gap.peers)
+    def _about_counter(self, peers: Collection[str]) -> str:
+        counter = self.facts.counter_of(peers)
         return "" if counter is None else f" The counter reached {counter}."
 
     def _fate_of_surplus(self) -> str:
@@ -226,3 +243,7 @@ class RaftRepair(Repair):
             return f"{never}."
         calls = by_number(self._failed_calls, "the client's call", f"{len(self._failed_calls)} calls")
         return f"{never}, and {calls} failed."
+
+
+def _logs_of(peers: Collection[str]) -> str:
+    return f"the {by_number(peers, 'log', 'logs')} of {named(*peers)}"

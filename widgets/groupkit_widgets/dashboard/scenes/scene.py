@@ -67,7 +67,10 @@ class Scene(ABC):
         """Returns what is going on now."""
 
     def message_words(self) -> dict[int, str] | None:
-        """Returns a word for each message that belongs to the scene, by its number. With None, the page chooses."""
+        """Returns a word for each message that belongs to the scene, by its number.
+
+        A message whose word is "" is drawn faintly. With None, the page chooses.
+        """
         return None
 
     def is_over(self) -> bool:

@@ -28,7 +28,7 @@ class StepDowns:
                 led_term = self._terms.pop(peer)
                 if role != "down":
                     how = self._how(peer, time, led_term, term or 0)
-                    return Sentence(f"The old leader {named(peer)} {how}.", labels={peer: "stepped down"})
+                    return Sentence(f"The old leader {named(peer)} {how}.", labels={peer: f"{peer} stepped down"})
         return None
 
     def _how(self, peer: str, time: float, led_term: int, term: int) -> str:

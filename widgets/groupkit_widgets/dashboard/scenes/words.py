@@ -25,7 +25,7 @@ _MARK = "\0"
 
 @dataclass(frozen=True)
 class Sentence:
-    """What slow motion says. ``labels`` has a few words to stand beside some peers, such as "call failed"."""
+    """What slow motion says. ``labels`` has a few words to stand beside some peers, such as "a stepped down"."""
 
     marked: str
     labels: Mapping[str, str] = field(default_factory=dict)
