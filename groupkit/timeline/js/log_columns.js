@@ -57,10 +57,10 @@ export function haveDiverged(one, other) {
 
 /**
  * The columns from index 1 on. `difference`: see `firstDifference`. `struck`: the discarded entries that are shown.
- * `focus`: the index to which the reader has scrolled back, or null.
- * @type {(logs: Log[], difference: number | null, struck: Range[], widths: Widths, focus: number | null) => Column[]}
+ * `focus`: the index to which the reader has scrolled back, or null. The entries up to `snapshot` are drawn as one bar.
+ * @type {(logs: Log[], difference: number | null, struck: Range[], widths: Widths, focus: number | null, snapshot?: number) => Column[]}
  */
-export function columnsOf(logs, difference, struck, widths, focus) {
+export function columnsOf(logs, difference, struck, widths, focus, snapshot = 0) {
   const last = Math.max(0, ...[...logs, ...struck].map((one) => one.last));
   const most = Math.max(1, Math.floor(widths.room / widths.cell));
   if (last <= most) return place(Array.from({ length: most }, (_, number) => number + 1), most, widths);
@@ -85,13 +85,14 @@ export function columnsOf(logs, difference, struck, widths, focus) {
   if (difference !== null) split(difference);
   for (const log of logs) split(log.last + 1);
   for (const range of struck) [range.first, range.last + 1].forEach(split);
-  unfold(newest, newest + 1 - LEAST_UNFOLDED, -1);
+  split(snapshot + 1);
+  unfold(newest, Math.max(snapshot + 1, newest + 1 - LEAST_UNFOLDED), -1);
   for (const log of logs) split((log.committed ?? 0) + 1);
   for (const { terms } of logs) {
     // Where all logs are equal, a change of the term is only a change of colour within a cell.
     for (const [first] of terms) if (first > (difference ?? last)) split(first);
   }
-  unfold(newest, 1, -1);
+  unfold(newest, snapshot + 1, -1);
   if (newest < most) unfold(newest + 1, last, 1);
   return place(starts, last, widths);
 }

@@ -14,6 +14,7 @@ const FLASH = 700; // milliseconds that a newly committed entry is bright
 const RECENT = 30; // seconds for which discarded entries stay when their indexes are no longer among the newest
 const HEADER = 18; // pixels above the first row
 const READABLE = 13; // pixels: a lower row has no text
+const LONGEST_TOLD = 8; // letters of a command
 const ASIDE = 105; // pixels at the end of the rows, for discarded entries in slow motion
 const LARGE_ROW = 30; // pixels, for up to five peers in slow motion
 const PALE = 0.35;
@@ -86,7 +87,9 @@ export class LogsPanel extends CanvasPanel {
     const widths = this.widthsOf(theme, peers, fullRow, width - left - 4 - (isSlowMotion ? ASIDE : 0));
     const discards = peers.filter((peer) => this.showsDiscard(peer, Math.floor(widths.room / widths.cell)));
     const below = isSlowMotion ? [] : discards;
-    const columns = columnsOf(peers, difference, below.map(struckRange), widths, this.focus).map((column) => ({ ...column, left: left + column.left }));
+    const snapshots = storyOf(this.store)?.snapshots ?? {};
+    const inSnapshot = this.focus === null ? Math.max(0, ...Object.values(snapshots)) : 0;
+    const columns = columnsOf(peers, difference, below.map(struckRange), widths, this.focus, inSnapshot).map((column) => ({ ...column, left: left + column.left }));
     const rows = peers.flatMap((peer) => (below.includes(peer) ? [{ peer }, { peer, struck: true }] : [{ peer }]));
     const row = this.rowHeight(fullRow, peers.length, rows.length);
     const grid = { left, row, tall: row - (row >= 20 ? 5 : 1), columns };
@@ -99,7 +102,6 @@ export class LogsPanel extends CanvasPanel {
       if (differs) strokeLines(context, theme.ink, 1, [[column.left, 2], [column.left, this.height - 2]]);
     }
     if (isSlowMotion) drawTermKey(context, theme, peers, discards, columns.filter(({ first }) => first <= last), this.width);
-    const snapshots = storyOf(this.store)?.snapshots ?? {};
     const progress = cluster.leader()?.progress;
     rows.forEach(({ peer, struck }, place) => {
       const y = HEADER + place * row;
@@ -113,7 +115,7 @@ export class LogsPanel extends CanvasPanel {
     });
     if (!last) label(context, "all logs are empty", left + 14, HEADER + (peers.length * row) / 2, `12px ${theme.font}`, theme.faint, "left");
     this.showTip(rows, grid);
-    setText(this.difference, difference === null ? "" : `The logs differ at index ${difference}`);
+    setText(this.difference, difference === null ? "" : differenceText(peers, difference, isSlowMotion));
     const hasDash = !this.showTerms && columns.some((column) => countOf(column) === 1 && peers.some((peer) => entryAt(peer, column.first)?.[1] === "no-op"));
     const hasUnknown = !Object.values(snapshots).some(Boolean) && columns.some((column) => peers.some((peer) => piecesOf(peer, column).some(({ look }) => look === "unknown")));
     const hasDashed = isSlowMotion && difference === null && peers.some((peer) => peer.role !== "down" && peer.committed < peer.last) && this.store.rate < 1;
@@ -234,6 +236,14 @@ export class LogsPanel extends CanvasPanel {
     const side = x > this.width / 2 ? `right:${this.width - x + 8}px` : `left:${x + 8}px`;
     setAttribute(this.tip, "style", `${side};top:${y + 14}px`);
   }
+}
+
+// Two writes of the same command differ only in colour. Slow motion says that they are two.
+function differenceText(peers, index, isSlowMotion) {
+  const commands = new Set(peers.map((peer) => entryAt(peer, index)?.[1]).filter(Boolean));
+  const [command] = commands;
+  const lookAlike = isSlowMotion && commands.size === 1 && command !== "no-op" && command.length <= LONGEST_TOLD;
+  return `The logs differ at index ${index}${lookAlike ? `: two different writes of ${command}` : ""}`;
 }
 
 // -- Signs ---------------------------------------------------------------------------------------------------------

@@ -198,7 +198,7 @@ export function rowSigns(chart, rows, hasPreVote) {
   return [
     { text: "wins an election", isUsed: rows.some((row) => victoriesIn(row).length), draw: ({ right, y }) => diamond(right - 6, y, 5, colour) },
     signOf("believes", "still believes it leads"),
-    signOf("candidate", hasPreVote ? "candidate (first asks if it could win)" : "candidate"),
+    signOf("candidate", hasPreVote ? "candidate (a lost pre-vote starts no new term)" : "candidate"),
     signOf("waits", "waits for a leader"),
     signOf("down", "down"),
     signOf("frozen", "frozen"),

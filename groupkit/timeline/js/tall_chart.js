@@ -60,7 +60,7 @@ export class TallChart extends Chart {
     this.seen = seen;
     this.outages = this.bands.filter(({ look }) => look === "outage");
     this.waits = waitsIn(this);
-    this.waitLanes = clientLanes(this.waits, this.time);
+    this.waitLanes = clientLanes(this.waits, this.faults, this.time);
     // A discarded entry has harmed nobody, and a crowded run has many.
     this.faults = this.faults.filter(({ subject }) => subject !== "discard" || overviewFrom === null).map(asCutLinks);
     /** @type {Overview | null} */
@@ -183,8 +183,8 @@ export class CommitChart extends TallChart {
 
     const newestColours = leaderLanes[0]?.pieces.slice(-2).map(({ tone: [colour] }) => colour) ?? [colourOfTerm(null)];
     this.addKey([
-      { text: this.content.leaders ? "the group, in the colour of its leader" : "the group", isUsed: Boolean(plot), draw: (box) => stroke(box, newestColours, 2.5) },
-      { text: "peers that lag behind it", isUsed: Boolean(plot?.drawnLags.length), draw: (box) => stroke(box, ["amber_text"], 1.3) },
+      { text: this.content.leaders ? "committed entries (colour: the leader)" : "committed entries", isUsed: Boolean(plot), draw: (box) => stroke(box, newestColours, 2.5) },
+      { text: "those of a peer that lags", isUsed: Boolean(plot?.drawnLags.length), draw: (box) => stroke(box, ["amber_text"], 1.3) },
       { text: "outage: no leader has a majority", isUsed: this.outages.length > 0, draw: ({ left, right, y }) => outageShapes(left, y - 6, right, y + 6, this.outages.every(({ open }) => open)) },
     ]);
   }

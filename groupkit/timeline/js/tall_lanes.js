@@ -25,7 +25,7 @@ const LEAST_RIVALRY = 6; // Pixels. For so long an old leader must have run besi
 export function asCutLinks(bar) {
   if (bar.subject !== "isolated" || !bar.isPartlyHealed) return bar;
   const who = listNames(bar.members, 3);
-  return { ...bar, subject: "cut", labels: [`some links of ${who}`, `links of ${who}`, `of ${who}`] };
+  return { ...bar, subject: "cut", labels: [`some links of ${who}`, `links of ${who}`, "various"] };
 }
 
 /** @type {(bars: Bar[], time: Scale) => Lane[]} a lane for each kind of fault */
@@ -83,30 +83,32 @@ export function waitsIn(chart) {
 
 /**
  * The lane of these waits, if there are any. One that stands alone says at which peers the client has tried.
- * @type {(waits: Band[], time: Scale) => Lane[]}
+ * @type {(waits: Band[], faults: Bar[], time: Scale) => Lane[]}
  */
-export function clientLanes(waits, time) {
+export function clientLanes(waits, faults, time) {
   return harmLanes(waits, time).map((lane) => ({
     ...lane,
     pieces: lane.pieces.flatMap((piece) => {
       const [wait, ...others] = waits.filter(({ start, end }) => start < piece.end && piece.start < end);
-      return wait?.moves && !others.length && !wait.began_earlier ? piecesOfStays(wait, piece, time) : [piece];
+      return wait?.moves && !others.length && !wait.began_earlier ? piecesOfStays(wait, piece, faults, time) : [piece];
     }),
   }));
 }
 
 /**
  * Cuts the piece of a wait where the client has moved to another peer.
- * @type {(wait: Band, whole: Piece, time: Scale) => Piece[]}
+ * @type {(wait: Band, whole: Piece, faults: Bar[], time: Scale) => Piece[]}
  */
-function piecesOfStays({ start, end, peer, moves, word }, whole, time) {
+function piecesOfStays({ start, end, peer, moves, word }, whole, faults, time) {
   const stays = [[start, peer], ...(moves ?? [])].map(([since, name]) => ({ since: Number(since), name }));
   const pieces = stays.map(({ since, name }, place) => {
     const until = stays[place + 1]?.since ?? end;
     const isLast = place === stays.length - 1;
     const isSequel = place > 0 && isLast && time.apart(since, until) < LEAST_STAY;
     const stay = `${word} at peer ${name}`;
-    const texts = isSequel ? [`then it calls peer ${name}`, `then ${name}`] : [`${stay} for ${durationText(until - since)}`, stay, `${word} at ${name}`, `at ${name}`];
+    const endsWithFault = faults.some((fault) => !fault.lasts && since <= fault.end && fault.end <= until); // Then the move was not the cure.
+    const ofMove = endsWithFault ? [] : [`then it calls peer ${name}`, `then ${name}`];
+    const texts = isSequel ? ofMove : [`${stay} for ${durationText(until - since)}`, stay, `${word} at ${name}`, `at ${name}`];
     return { ...whole, start: since, end: until, texts, isSequel, lasts: whole.lasts && isLast };
   });
   const shown = pieces.filter((piece) => piece.start <= time.high && piece.end >= time.low);

@@ -65,7 +65,7 @@ export class TallPlot extends Plot {
   }
 
   /**
-   * The total stands at the end of the curve. Without a margin, or for an earlier time, it stands in the free corner.
+   * The total stands at the end of the curve. Without a margin it stands above that, and for an earlier time in the free corner.
    * @type {(count: number, all: number) => Shape[]}
    */
   total(count, all) {
@@ -76,8 +76,9 @@ export class TallPlot extends Plot {
     }
 
     const text = count === all ? `${indexText(count)} committed` : `${indexText(count)} of ${indexText(all)} committed`;
-    const [x, y] = [time.first + 4, top + 10];
-    this.boxes.push([x, x + measure(text, SIZE) * BOLD, y]);
+    const width = measure(text, SIZE) * BOLD;
+    const [x, y] = [count === all ? time.last - width : time.first + 4, top + 6];
+    this.boxes.push([x, x + width, y]);
     return [label(text, x, y, "ink", "left", SIZE, true)];
   }
 
@@ -244,8 +245,13 @@ export class TallPlot extends Plot {
     const [x, top] = this.point(endOf(lag), this.own[endOf(lag)]);
     const rise = this.index.apart(0, this.sizeOf(lag));
     if (rise < LEAST_LABELLED_RISE) return [];
-    const text = namesIn(group).length > 1 ? "they catch up" : "it catches up";
-    return this.place([text], [[x + 5, top + LEAST_LABELLED_RISE / 2, "left"]], "amber_text");
+    const names = namesIn(group);
+    const texts = names.length > 1 ? [`${listNames(names, 3)} catch up`, "they catch up"] : [`peer ${names[0]} catches up`, `${names[0]} catches up`];
+    // Across an outage, the words would seem to say that it happened then.
+    const outage = this.chart.bands.find(({ look, start }) => look === "outage" && this.chart.time.pixel(start) > x);
+    const room = outage ? this.chart.time.pixel(outage.start) - x - 5 : Infinity;
+    const clear = texts.filter((text) => this.chart.measure(text, SIZE) < room);
+    return this.place(clear, [[x + 5, top + LEAST_LABELLED_RISE / 2, "left"]], "amber_text");
   }
 }
 

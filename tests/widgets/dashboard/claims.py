@@ -13,7 +13,7 @@ PEERS = r"((?:\w, )*\w and \w|\d+ peers|\w)"
 GENERAL_TRUTHS = {
     "Whoever runs out first tries to get elected",
     "A pre-vote is no promise, so several peers can get it",
-    "Random timeouts make a second tie unlikely",
+    "New random timeouts make a second tie unlikely",
     "A leader must have all committed entries",
     "A follower drops an entry only for another one",
 }
@@ -174,7 +174,7 @@ class Truth:
         return {
             "The timer of @ ran out": lambda one: rounds[one][2] in ("leader_silent", "no_leader", "no_winner"),
             "@ won the pre-vote": lambda one: rounds[one][2] == "pre_vote_won",
-            "You ended the timer of @ early": lambda one: (one, "timeout_now", ()) in self.rows("fault"),
+            "You told @ to skip its timer": lambda one: (one, "timeout_now", ()) in self.rows("fault"),
             "Before it starts a new term, it asks if it could win: a pre-vote": lambda: rounds[it][1],
             "Several timers ran out almost together": lambda: len(rounds) > 1,
             "Each peer first asks .* a pre-vote": lambda: sum(is_pre for _, is_pre, _ in rounds.values()) > 1,
@@ -333,6 +333,7 @@ class Truth:
                 lambda who: any(is_level(one) and peers[one]["committed"] < len(model) for one in peers)
             ),
             f"@ now (?:has|have) the log of {leader}": of_each(is_level),
+            r"The same steps repair the other (\d+) logs": lambda count: sum(map(bool, missing.values())) >= int(count),
             "The same steps repair the logs? of @": of_each(lambda one: missing[one]),
             rf"{leader} has replaced entries 1 to (\d+) with a snapshot: the (?:state|counter) after them": (
                 lambda at: any(sent.index == int(at) for one in peers for sent in self.sent(leader, one, "snapshot"))

@@ -184,7 +184,7 @@ def test_a_lag_has_its_name_and_its_size_until_it_ends(width):
             await cluster.clock.advance(10)
             assert size <= lag("fell") <= size + 5
             assert len({lag("fell", start) for start in range(6)}) == 1, "the scale does not change it"
-            assert "it catches up" in texts_of(page_of(cluster).commit_plot)
+            assert f"peer {slow} catches up" in texts_of(page_of(cluster).commit_plot)
 
     run(main, seed=2)
 

@@ -81,7 +81,7 @@ def past_outages(found: PastOutages, is_live: bool) -> Headline:
         cause = sentences(cause, f"{PEER_OF_LONGEST} {wait.brief}")
     elif _is_due_to_own_peer(wait):
         verb = "is" if wait.open else "was"
-        cause = sentences(cause, f"A {_caller(wait)} {verb} {client_word(wait)}: its peer {wait.brief}")
+        cause = sentences(cause, f"A {_caller(wait)} {verb} {client_word(wait)}: its {_peer_word(wait)} {wait.brief}")
     return Headline("outage", _distinct(*texts, short), cause, moment=found.longest.start)
 
 
@@ -153,7 +153,7 @@ def stuck(found: Stuck, is_live: bool) -> Headline:
         texts.insert(0, both.texts[0])
         cause = both.cause
     elif _is_due_to_own_peer(wait):
-        whose = PEER_OF_LONGEST if found.held_up.are_several else "Its peer"
+        whose = PEER_OF_LONGEST if found.held_up.are_several else f"Its {_peer_word(wait)}"
         cause = f"{whose} {with_large_sides_counted(wait.why, wait.splits)}"
     else:
         cause = coincidence_text(found.faults)
@@ -200,6 +200,11 @@ def _wait_length(held_up: HeldUp, is_live: bool) -> str:
 def _caller(wait: Outage) -> str:
     """Returns "client" for a ``cluster.client()``, and "caller" for the user's own code."""
     return "client" if wait.client else "caller"
+
+
+def _peer_word(wait: Outage) -> str:
+    """Returns "first peer" if the client also called a second one in vain, and else "peer"."""
+    return "peer" if wait.moves is not None and len(wait.moves) < 2 else "first peer"
 
 
 def _is_due_to_own_peer(wait: Outage) -> bool:

@@ -156,7 +156,7 @@ class Election(Scene):
         if reason == "pre_vote_won":
             return f"{who} won the pre-vote"
         if reason == "timeout_now" and not self.facts.has_random_faults:
-            return f"You ended the timer of {who} early"
+            return f"You told {who} to skip its timer"
         return f"{who} does not wait for its timer"  # A leader hands over, for example.
 
     def _about_answers(self) -> str:
@@ -221,7 +221,7 @@ class Election(Scene):
         if len(votes) > 1 and self._first.round.is_vote:
             labels = {name: f"{name} got {counted(count, 'vote')}" for name, count in votes.items()}
             outcome = f"Split vote: {who} voted for themselves. Nobody got {needed} votes"
-            return Sentence(f"{outcome}. Random timeouts make a second tie unlikely.", labels)
+            return Sentence(f"{outcome}. New random timeouts make a second tie unlikely.", labels)
 
         refusals = [answer for answer in self._answers if not answer.is_granted]
         if len(votes) > 1 or not refusals:

@@ -23,7 +23,7 @@ from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
 from groupkit_widgets.dashboard.scenes.log_gap import LogGap
 from groupkit_widgets.dashboard.scenes.repair import Repair
 from groupkit_widgets.dashboard.scenes.scene import STEP_WALL_SECONDS
-from groupkit_widgets.dashboard.scenes.words import EMPTY_ENTRY, Sentence, by_number, named
+from groupkit_widgets.dashboard.scenes.words import EMPTY_ENTRY, MOST_NAMES, Sentence, by_number, named
 
 EARLY_FLIGHTS = 0.5  # An early peer is sent its first message at most so long after the very first one.
 
@@ -118,7 +118,8 @@ class RaftRepair(Repair):
         if self._are_early_peers_repaired():
             late = set(gap.peers) - self._early
             done = f"{named(*self._early)} now {by_number(self._early, 'has', 'have')} the log of {leader}."
-            return f"{done} The same steps repair {_logs_of(late)}."
+            others = _logs_of(late) if len(late) <= MOST_NAMES else f"the other {len(late)} logs"
+            return f"{done} The same steps repair {others}."
         return self._step_of_early_peers()
 
     def _are_early_peers_repaired(self) -> bool:
