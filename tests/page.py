@@ -63,7 +63,7 @@ const tallOf = (store, [low, high, width, overviewFrom = null]) => {
   for (const spell of rows.flatMap(({ spells }) => spells)) spell.texts = roleTexts(spell.role);
   return {
     rows, commit_plot: [...new CommitChart({ ...setting, seen: nothingSeen() }, Infinity).shapes()],
-    leadership: [...new LeadershipChart({ ...setting, seen: nothingSeen() }, rows, store.meta.pre_vote).shapes()],
+    leadership: [...new LeadershipChart({ ...setting, seen: nothingSeen() }, rows).shapes()],
   };
 };
 const logsOf = ({ peers }, [struck, widths, focus]) => {

@@ -38,6 +38,7 @@ def test_the_switch_slows_a_write_of_a_cell_and_the_pace_stays(notebook):
     nb.wait_text(".gk-change", r"\+3 is committed")
     assert nb.locator("[data-do=pace]").input_value() == "1"
     nb.wait_output(1, "1.0")
+    nb.click_on(SWITCH)
     nb.wait_text(".gk-shared", r"its counter \(3 after 1 commit\)")
 
 

@@ -5,7 +5,7 @@ from playwright.sync_api import expect
 
 from groupkit import Cluster, Counter, run
 from groupkit_widgets import Stepper
-from tests.browser.dashboards import BUILD, from_menu, value, wait_attribute, x_of
+from tests.browser.dashboards import BUILD, from_menu, wait_attribute, x_of
 from tests.browser.test_replay import a_run, show  # noqa: F401
 from tests.browser.test_stand_ins import RENDER
 from tests.timeline.test_discards import repair
@@ -68,7 +68,8 @@ def test_a_dashboard_is_used_on_the_full_screen_while_a_cell_awaits(notebook):
     y = axis["y"] + axis["height"] - 20
     drag(page, (axis["x"] + axis["width"] - 30, y), (x_of(axis, 0.4, zoom=2.5), y))
     wait_attribute(nb, ".gk", "data-state", "past")
-    assert float(value(nb, ".gk", "data-now")) == pytest.approx(0.4 * 2.5, abs=0.05)
+    # The page is in the past from the first move on, and may not have drawn the last one yet.
+    page.wait_for_function("now => Math.abs(document.querySelector('.gk').dataset.now - now) < 0.05", arg=0.4 * 2.5)
     nb.click("Back to now")
 
     from_menu(nb, "Legend")

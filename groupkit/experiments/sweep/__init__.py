@@ -151,7 +151,7 @@ def _unused_seeds(plan: SweepPlan, outcomes: dict[int, RunOutcome]) -> str:
     if compared and all(len(fingerprints) == 1 for fingerprints in compared):  # one point may be a baseline
         texts.append(
             f"all seeds gave the same run, since {name_of(plan.scenario)} gives its cluster a fixed seed: leave out "
-            "seed=, or use seeds=1 if you mean one run"
+            "seed=, or use seeds=1 if you mean one run. A fork repeats its recording, unless it gets seed=seed"
         )
     if len(with_default_faults) > 1:
         texts.append(

@@ -14,6 +14,7 @@ const CROWDED_BARS = 60; // A run with more leaderships and faults is crowded.
 const BARS_IN_WINDOW = 10; // A window has at least so many on average.
 const WINDOW_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
 const MAX_OUTAGES = 100; // A page gets only the newest ones (outline.py). The time before them would look healthy.
+const TICK_GAP = 18;
 const MAX_LEADER_ROWS = 9; // More leaders share one row.
 const [TITLE, ROW, CURVE, AXIS, WINDOW_TITLE] = [36, 15, 60, 20, 28];
 
@@ -90,7 +91,7 @@ export class Overview {
       const tip = time.pixel(middle);
       yield area([[tip, axis - 3], [tip + 4, axis + 3], [tip - 4, axis + 3]], "ink");
       yield label(text, x, axis + 10, "ink", "center", SIZE - 1, true);
-      ticks = ticks.filter((tick) => Math.abs(tick.x - x) > tick.half + BOLD * half + 8);
+      ticks = ticks.filter((tick) => Math.abs(tick.x - x) > tick.half + BOLD * half + TICK_GAP);
     }
     for (const { text, x } of ticks) yield label(text, x, axis + 10, "quiet", "center", SIZE - 1);
   }

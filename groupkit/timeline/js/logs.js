@@ -88,6 +88,7 @@ export class LogsPanel extends CanvasPanel {
     const discards = peers.filter((peer) => this.showsDiscard(peer, Math.floor(widths.room / widths.cell)));
     const below = isSlowMotion ? [] : discards;
     const snapshots = storyOf(this.store)?.snapshots ?? {};
+    const twice = isSlowMotion && difference !== null ? commandWrittenTwice(peers, difference) : "";
     const inSnapshot = this.focus === null ? Math.max(0, ...Object.values(snapshots)) : 0;
     const columns = columnsOf(peers, difference, below.map(struckRange), widths, this.focus, inSnapshot).map((column) => ({ ...column, left: left + column.left }));
     const rows = peers.flatMap((peer) => (below.includes(peer) ? [{ peer }, { peer, struck: true }] : [{ peer }]));
@@ -111,11 +112,12 @@ export class LogsPanel extends CanvasPanel {
       for (const column of columns) if (column.first <= last) this.drawCell(context, theme, peer, column, y, grid);
       drawSnapshot(context, theme, Math.min(...peer.names.map((name) => snapshots[name] ?? 0)), y, grid);
       if (isSlowMotion && discards.includes(peer)) this.drawDiscardedAside(context, theme, peer, y, grid);
+      else if (twice && difference === last) drawTermAside(context, theme, peer, difference, y, grid);
       if (!isSlowMotion && progress?.[peer.name]?.[1] < last && row >= 20) drawProgress(context, theme, progress[peer.name], y, grid);
     });
     if (!last) label(context, "all logs are empty", left + 14, HEADER + (peers.length * row) / 2, `12px ${theme.font}`, theme.faint, "left");
     this.showTip(rows, grid);
-    setText(this.difference, difference === null ? "" : differenceText(peers, difference, isSlowMotion));
+    setText(this.difference, difference === null ? "" : `The logs differ at index ${difference}${twice && `: two different writes of ${twice}`}`);
     const hasDash = !this.showTerms && columns.some((column) => countOf(column) === 1 && peers.some((peer) => entryAt(peer, column.first)?.[1] === "no-op"));
     const hasUnknown = !Object.values(snapshots).some(Boolean) && columns.some((column) => peers.some((peer) => piecesOf(peer, column).some(({ look }) => look === "unknown")));
     const hasDashed = isSlowMotion && difference === null && peers.some((peer) => peer.role !== "down" && peer.committed < peer.last) && this.store.rate < 1;
@@ -238,12 +240,17 @@ export class LogsPanel extends CanvasPanel {
   }
 }
 
-// Two writes of the same command differ only in colour. Slow motion says that they are two.
-function differenceText(peers, index, isSlowMotion) {
+// The short command that all logs have at the index at which they differ, or "". Its entries differ only in colour.
+function commandWrittenTwice(peers, index) {
   const commands = new Set(peers.map((peer) => entryAt(peer, index)?.[1]).filter(Boolean));
   const [command] = commands;
-  const lookAlike = isSlowMotion && commands.size === 1 && command !== "no-op" && command.length <= LONGEST_TOLD;
-  return `The logs differ at index ${index}${lookAlike ? `: two different writes of ${command}` : ""}`;
+  return commands.size === 1 && command !== "no-op" && command.length <= LONGEST_TOLD ? command : "";
+}
+
+function drawTermAside(context, theme, peer, index, y, { row, tall, columns }) {
+  const [term] = entryAt(peer, index) ?? [];
+  const column = columns.find(({ last }) => last === index);
+  if (term && column && row >= READABLE) label(context, `written in term ${term}`, column.left + column.width + 10, y + tall / 2, `11px ${theme.font}`, theme.faint, "left");
 }
 
 // -- Signs ---------------------------------------------------------------------------------------------------------

@@ -176,7 +176,8 @@ export function roleTexts(role) {
   if (!role.isCutOff) return texts;
   const full = texts.slice(0, 2).map((text) => `cut off, ${text}`);
   if (role.kind === "leads") return [...full, ...texts];
-  if (role.kind === "believes") return [...full, ...texts, "believes", "cut off"];
+  if (role.kind === "believes") return [...full, ...texts, "cut off"];
+  if (role.kind === "candidate") return ["cut off, asks for votes but gets no majority", "cut off, gets too few votes", ...full, "cut off"];
   return [...full, "cut off"];
 }
 

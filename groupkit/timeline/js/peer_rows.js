@@ -28,12 +28,12 @@ export const rowHeight = (count) => clamp(Math.floor(ALL_ROWS / count), LEAST_RO
 /** @type {(chart: Chart, rows: PeerRow[]) => Iterable<Shape>} */
 export function* rowShapes(chart, rows) {
   const height = rowHeight(rows.length);
-  const half = Math.min(10, Math.floor(height / 2) - 2);
+  const half = Math.min(12, Math.floor(height / 2) - 2);
   for (const [place, row] of rows.entries()) {
     const y = Math.round(chart.top + height * (place + 0.5));
     yield label(rowName(row.names, chart.time.first - 12, chart.measure), chart.time.first - 10, y, "ink", "right", SIZE + 1, true);
     for (const spell of visibleSpells(chart, row)) yield* spellShapes(chart, spell, spellTexts(spell, row), y, half);
-    for (const { start, role } of victoriesIn(row)) yield* diamond(chart.time.pixel(start), y, 0.7 * half, colourOf(chart, role));
+    for (const { start, role } of victoriesIn(row)) yield* diamond(chart.time.pixel(start), y, Math.min(7, 0.7 * half), colourOf(chart, role));
   }
 }
 
@@ -96,11 +96,16 @@ function colourOf({ content }, { leader, term }) {
   return colourOfTerm(bar?.colour ?? term);
 }
 
-/** @type {(spell: Spell, row: PeerRow) => string[]} A peer that waits after it has led has stepped down. */
+/**
+ * The words on a bar, the fullest first. A leader that is cut off soon steps down, so both bars get words in two lines.
+ * @type {(spell: Spell, row: PeerRow) => string[]}
+ */
 function spellTexts({ start, role }, { spells }) {
   const before = spells.find(({ end }) => end === start)?.role;
   const hasSteppedDown = before?.kind === "believes" && role.kind === "waits" && role.isCutOff;
-  return hasSteppedDown ? ["cut off, has stepped down", "stepped down", "gave up", "cut off"] : roleTexts(role);
+  if (hasSteppedDown) return ["cut off, has stepped down", "steps down", "steps\ndown"];
+  const texts = roleTexts(role);
+  return role.kind === "believes" ? texts.toSpliced(texts.indexOf("no majority"), 0, "thinks it\nleads", "thinks\nit leads") : texts;
 }
 
 /** @type {(chart: Chart, spell: Spell, texts: string[], y: number, half: number) => Iterable<Shape>} */
@@ -110,13 +115,28 @@ function* spellShapes(chart, { start, end, role }, texts, y, half) {
   const leads = role.kind === "leads";
   const isOnlyALine = role.kind === "waits" && !role.isCutOff;
   const padding = isOnlyALine ? 2 * LEAST_LINE : 6;
-  const text = fitting(texts, leads ? (right - left - DIAMOND) / BOLD : right - left - padding, chart.measure);
+  const room = leads ? (right - left - DIAMOND) / BOLD : right - left - padding;
+  const text = texts.find((one) => fits(one.split("\n"), room, half, chart.measure)) ?? "";
   if (isOnlyALine && right - left < LEAST_OUTLINED) return; // It would look like dirt.
 
   const gap = right - left > LEAST_OUTLINED && !isOnlyALine ? 1 : 0;
   if (isOnlyALine && text) yield* lineAround({ left, right, y, half }, chart.measure(text, SIZE));
   else yield* barShapes(role, colour, { left, right: right - gap, y, half });
-  if (text) yield label(text, (left + right) / 2, y, inkOf(role, colour), "center", SIZE, leads);
+
+  const lines = text ? text.split("\n") : [];
+  for (const [place, one] of lines.entries()) {
+    const middle = y + SIZE * (place - (lines.length - 1) / 2);
+    yield label(one, (left + right) / 2, middle, inkOf(role, colour), "center", sizeFor(lines), leads);
+  }
+}
+
+/** @param {string[]} lines */
+const sizeFor = (lines) => (lines.length > 1 ? SIZE - 1 : SIZE);
+
+/** @type {(lines: string[], width: number, half: number, measure: Measure) => boolean} */
+function fits(lines, width, half, measure) {
+  const isHighEnough = lines.length === 1 || SIZE * lines.length < 2 * half;
+  return isHighEnough && lines.every((one) => measure(one, sizeFor(lines)) <= width);
 }
 
 /** @type {(box: Box) => Shape} */
@@ -183,9 +203,9 @@ function diamond(x, y, radius, colour) {
 
 /**
  * The signs of the key below the rows, for bars that are too narrow for their words.
- * @type {(chart: Chart, rows: PeerRow[], hasPreVote: boolean) => Sign[]}
+ * @type {(chart: Chart, rows: PeerRow[]) => Sign[]}
  */
-export function rowSigns(chart, rows, hasPreVote) {
+export function rowSigns(chart, rows) {
   const { time } = chart;
   const isSeen = (/** @type {Spell} */ { start, end, role }) => ALWAYS_SEEN.has(role.kind) || time.apart(start, end) >= LEAST_OUTLINED;
   const roles = rows.flatMap(({ spells }) => spells.filter(isSeen)).map(({ role }) => role);
@@ -198,7 +218,7 @@ export function rowSigns(chart, rows, hasPreVote) {
   return [
     { text: "wins an election", isUsed: rows.some((row) => victoriesIn(row).length), draw: ({ right, y }) => diamond(right - 6, y, 5, colour) },
     signOf("believes", "still believes it leads"),
-    signOf("candidate", hasPreVote ? "candidate (a lost pre-vote starts no new term)" : "candidate"),
+    signOf("candidate", "candidate"),
     signOf("waits", "waits for a leader"),
     signOf("down", "down"),
     signOf("frozen", "frozen"),

@@ -184,7 +184,7 @@ export class CommitChart extends TallChart {
     const newestColours = leaderLanes[0]?.pieces.slice(-2).map(({ tone: [colour] }) => colour) ?? [colourOfTerm(null)];
     this.addKey([
       { text: this.content.leaders ? "committed entries (colour: the leader)" : "committed entries", isUsed: Boolean(plot), draw: (box) => stroke(box, newestColours, 2.5) },
-      { text: "those of a peer that lags", isUsed: Boolean(plot?.drawnLags.length), draw: (box) => stroke(box, ["amber_text"], 1.3) },
+      { text: "entries of a lagging peer", isUsed: Boolean(plot?.drawnLags.length), draw: (box) => stroke(box, ["amber_text"], 1.3) },
       { text: "outage: no leader has a majority", isUsed: this.outages.length > 0, draw: ({ left, right, y }) => outageShapes(left, y - 6, right, y + 6, this.outages.every(({ open }) => open)) },
     ]);
   }
@@ -200,16 +200,15 @@ export class LeadershipChart extends TallChart {
   /**
    * @param {Setting} setting
    * @param {PeerRow[]} rows
-   * @param {boolean} hasPreVote a candidate first asks who would vote for it
    */
-  constructor(setting, rows, hasPreVote) {
+  constructor(setting, rows) {
     super(setting, LeaderOverview);
     this.rows = rows;
 
     const faults = this.faults.filter(({ subject }) => !FAULTS_IN_ROWS.has(subject) && subject !== "discard"); // CommitPlot has the entries.
     const original = this.leaderRows.filter(([{ look }]) => look === "original").map(leaderLane);
     this.stack(rows.length * rowHeight(rows.length), [...original, ...lanesOfFaults(faults, this.time), ...this.waitLanes, ...this.lossLanes()]);
-    this.addKey(rowSigns(this, rows, hasPreVote));
+    this.addKey(rowSigns(this, rows));
   }
 
   /** @returns {Lane[]} */

@@ -105,7 +105,7 @@ export class LeadershipPanel extends TallPanel {
   /** @type {(content: Content, low: number, high: number, measure: Measure) => Chart} */
   layOut(content, low, high, measure) {
     const { history, meta } = this.store;
-    return new LeadershipChart(this.setting(content, low, high, measure), history.roles.rows(low, high, meta.election), meta.pre_vote);
+    return new LeadershipChart(this.setting(content, low, high, measure), history.roles.rows(low, high, meta.election));
   }
 
   /**

@@ -127,8 +127,10 @@ export class TallPlot extends Plot {
    */
   standstillLabel(clause, short, [left, x, y], width) {
     const { content, measure } = this.chart;
-    const sentence = content.leaders ? `a leader is ready, but the ${clause}` : `the ${clause}`;
+    const sentence = content.leaders ? `the leader is ready, but the ${clause}` : `the ${clause}`;
     if (measure(sentence, SIZE) < width) return this.place([sentence, short], [[x, y - 11, "center"], [x, y + 12, "center"]], "soft");
+
+    if (!this.hasMargin) return this.place([short], [[left + 3, y - 11, "left"]], "soft"); // Without room, the lane has to do.
 
     const lower = this.place([short], [[left + 3, y - 11, "left"], [x, y - 11, "center"], [x - 12, y - 11, "center"], [x - 24, y - 11, "center"]], "soft");
     if (!lower.length) return this.place([short], [[left + 3, y + 12, "left"]], "soft");
@@ -163,7 +165,7 @@ export class TallPlot extends Plot {
     return this.drawnLags.flatMap((lag) => {
       const { first, indexes } = lag;
       const outline = [...this.path(indexes, first), ...this.path(this.own.slice(first, endOf(lag)), first).reverse()];
-      return [area(outline, "paper"), area(outline, "amber", 0.12)];
+      return [area(outline, "paper"), area(outline, "amber", 0.09)];
     });
   }
 

@@ -51,7 +51,7 @@ from groupkit.timeline.pictures.health import Health, HealthReader
 from groupkit.timeline.pictures.settings import settings_line
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind_of, recorded
 from groupkit.timeline.recording import Recording, rules_off
-from groupkit.timeline.schema import CALLED_AT, KIND, PEER, SENT_AT, TIME, is_builtin_raft
+from groupkit.timeline.schema import CALLED_AT, KIND, PEER, SENT_AT, TIME
 from groupkit.timeline.short_texts import checksum, command_text, is_shortened, value_text
 from groupkit.timeline.verbs import DISABLING, LINK_VERBS, PeerFaults, label_of, undo
 
@@ -144,7 +144,6 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
         "menu": [_menu_item(verb, described) for verb, described in protocol.verbs.items() if described.menu],
         "voters": [str(name) for name in meta.get("voters") or ()],
         "off": list(rules_off(meta)),
-        "pre_vote": is_builtin_raft(meta) and "pre_vote" not in rules_off(meta),
         "settings": settings_line(meta),
         "fork": _fork_as_json(meta),
         "machine": str(meta.get("machine", "")),

@@ -138,7 +138,9 @@ def role_texts(role: Role) -> list[str]:
     if role.kind == "leads":
         return [*full, *texts]
     if role.kind == "believes":
-        return [*full, *texts, "believes", "cut off"]
+        return [*full, *texts, "cut off"]
+    if role.kind == "candidate":
+        return ["cut off, asks for votes but gets no majority", "cut off, gets too few votes", *full, "cut off"]
     return [*full, "cut off"]
 
 

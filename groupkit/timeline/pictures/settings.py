@@ -20,7 +20,7 @@ WITHOUT_RULE: Final = {  # for each field of ``Rules``: what peers do if it is o
     "higher_term_steps_down": "a higher term unseats no leader",
     "stale_ignored": "messages of old terms count",
     "pre_vote": "every election timeout starts a new term",
-    "check_quorum": "so a cut-off leader does not step down",
+    "check_quorum": "so a leader without a majority stays in office",
     "read_index": "a former leader may answer reads",
     "applied_once": "a command that is sent twice is applied twice",
     "timers_randomised": "all election timeouts are equal",

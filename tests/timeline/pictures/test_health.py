@@ -7,6 +7,7 @@ import pytest
 
 from groupkit import Cluster, Counter, Node, run
 from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.pictures.health import HealthReader
 from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.pictures.still import health_of, still
 from groupkit_widgets.dashboard import updates
@@ -309,3 +310,24 @@ def test_links_of_later_peers_and_of_former_voters_do_not_count():
 
     healths = run(main, seed=7)
     assert (healths[5]["rests"], healths[max(healths)]["level"]) == (["3 links are slow"], "well")
+
+
+@pytest.mark.parametrize("size", range(2, 7))
+def test_a_group_without_a_majority_says_how_many_it_needs(size):
+    async def main():
+        cluster = Cluster(size, machine=Counter)
+        await cluster.when().leader_elected()
+        cluster.kill(*cluster.timeline.peers)
+        reader = HealthReader(cluster.recorder)
+        for row in cluster.recorder.rows:
+            reader.take(row)
+        text, _ = reader.health().phrases[-1]
+
+        needed = 0
+        while not cluster.leader():
+            cluster.restart(cluster.timeline.peers[needed])
+            needed += 1
+            await cluster.clock.advance(20)
+        assert text == f"it takes {needed} of the {size} voters to elect or commit"
+
+    run(main, seed=size)

@@ -9,10 +9,10 @@ from itertools import pairwise
 
 from groupkit.plain import BLANK
 
-PEERS = r"((?:\w, )*\w and \w|\d+ peers|\w)"
+PEERS = r"((?:\w, )*\w and \w|(?:\d+ of the )?\d+ peers|\w)"
 GENERAL_TRUTHS = {
     "Whoever runs out first tries to get elected",
-    "A pre-vote is no promise, so several peers can get it",
+    "A pre-vote is no promise, so a peer may say yes to all",
     "New random timeouts make a second tie unlikely",
     "A leader must have all committed entries",
     "A follower drops an entry only for another one",
@@ -131,11 +131,13 @@ class Truth:
             "The network has healed": lambda: not self.cut and any(verb == "heal" for _, verb in faults),
             "@ restarted": lambda who: each(who, lambda one: (one, "restart") in faults),
             "@ (?:is|are) no longer frozen": lambda who: each(who, lambda one: (one, "thaw") in faults),
-            "The counter was only in memory, so it began at 0": (
+            "(?:The counter was only in memory, so it|So the counter) began at 0": (
                 lambda: each(it, lambda one: peers[one]["machine"] == (("", "0"),))
             ),
             "The counter was only .* last snapshot on disk": lambda: each(it, lambda one: peers[one]["base"]),
-            "The log was kept on disk": lambda: each(it, lambda one: self.logs[one] == self.old_logs[one] != []),
+            "The disk kept the log, but not the counter, nor what is committed": (
+                lambda: each(it, lambda one: self.logs[one] == self.old_logs[one] != [] and not peers[one]["committed"])
+            ),
             "The old leader @ heard from no majority .* so it stepped down": (
                 lambda one: self.rows("unseated")[-1][0] == one and role[one] != "leader"
             ),
@@ -335,7 +337,7 @@ class Truth:
             f"@ now (?:has|have) the log of {leader}": of_each(is_level),
             r"The same steps repair the other (\d+) logs": lambda count: sum(map(bool, missing.values())) >= int(count),
             "The same steps repair the logs? of @": of_each(lambda one: missing[one]),
-            rf"{leader} has replaced entries 1 to (\d+) with a snapshot: the (?:state|counter) after them": (
+            rf"{leader} has replaced entries 1 to (\d+) with a snapshot, which holds only their result": (
                 lambda at: any(sent.index == int(at) for one in peers for sent in self.sent(leader, one, "snapshot"))
             ),
             "So it sends that to @": of_each(lambda one: self.sent(leader, one, "snapshot")),

@@ -11,8 +11,10 @@ import pytest
 from groupkit import Cluster, ConsensusConfig, Counter, Node, Rules, run
 from groupkit.textbook import Raft
 from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.figure.headline import headline_of
 from groupkit.timeline.pictures.role_rows import role_texts, rows_of
 from groupkit.timeline.pictures.roles import MAX_ROLE_CHANGES, roles_of
+from groupkit.timeline.recording import Recording
 from groupkit_widgets.dashboard import past, still
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
@@ -203,10 +205,47 @@ def test_a_level_curve_after_an_outage_has_its_reason(seed):
             answered = min(call.ret for call in cluster.history() if call.ret and call.ret > served_again)
             assert answered - served_again > 1
             texts = texts_of(page_of(cluster).commit_plot)
-            assert {"a leader is ready, but the client is stuck", "client stuck"} & set(texts)
+            assert {"the leader is ready, but the client is stuck", "client stuck"} & set(texts)
             assert any(text.startswith("stuck at peer a") for text in texts)
 
     run(main)
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_wait_is_cut_where_the_client_calls_another_peer(seed):
+    async def main():
+        async with Cluster(5, machine=Counter, seed=seed) as cluster:
+            cluster.client(every=0.2)
+            await cluster.clock.advance(6)
+            cluster.freeze("a")
+            cluster.freeze("b")
+            await cluster.clock.advance(14)
+
+            calls = cluster.timeline.commands()
+            unanswered = calls[calls["outcome"] != "committed"]
+            assert unanswered["origin"].tolist() == ["a", "b"]
+            page = page_of(cluster)
+            for shapes in page.commit_plot, page.leadership:
+                told = [text for text in texts_of(shapes) if text.startswith(("stuck at", "then it"))]
+                assert [re.search(r"peer (\w)", text)[1] for text in sorted(told)] == ["a", "b", "c"]
+            assert "Old leader" not in texts_of(page.commit_plot), "the lane of the fault has a frozen leader"
+            assert "first peer a " in headline_of(Recording(cluster.recorder), is_live=True).cause
+
+    run(main)
+
+
+@pytest.mark.parametrize("check_quorum", [False, True])
+def test_only_a_rival_of_the_new_leader_has_a_lane(check_quorum):
+    async def main():
+        async with Cluster(5, machine=Counter, rules=Rules(check_quorum=check_quorum)) as cluster:
+            await cluster.clock.advance(6)
+            cluster.isolate(cluster.leader())
+            await cluster.clock.advance(10)
+            page = page_of(cluster)
+            assert ("Old leader" in texts_of(page.commit_plot)) != check_quorum
+            assert bool({"steps", "steps down"} & set(texts_of(page.leadership))) == check_quorum
+
+    run(main, seed=7)
 
 
 @pytest.mark.parametrize("is_split", [False, True])
@@ -289,6 +328,9 @@ def test_each_chart_that_leaves_out_the_start_says_so():
                 page = page_of(cluster, now - 30, overview=first, chart=[first, now, 600, 200])
                 for shapes in page.shapes, page.commit_plot, page.leadership:
                     assert any("left out" in text for text in texts_of(shapes)) == is_cut
+                if not is_cut:
+                    longest = cluster.timeline.outages()["duration"].max()
+                    assert f"longest outage, {longest:.1f} s" in texts_of(page.commit_plot)
                 for part in "timeline", "leadership":
                     assert any("leaves out" in text for text in still_texts(cluster, part)) == is_cut
 

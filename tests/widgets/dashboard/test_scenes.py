@@ -180,7 +180,7 @@ def test_only_a_counter_is_said_to_begin_at_0():
         cluster.kill(follower)
         cluster.restart(follower)
         await asyncio.sleep(0.5)
-        assert "The state machine was only in memory, so it began anew." in slow_motion_of(cluster).sentence().text
+        assert "So the state began anew." in slow_motion_of(cluster).sentence().text
         cluster.close()
 
     in_wall_time(main)

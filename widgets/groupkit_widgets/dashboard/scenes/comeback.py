@@ -48,13 +48,15 @@ def _what_is_lost(facts: Facts, restarted: set[str]) -> str:
 
     peers = [facts.peers[name] for name in restarted]
     view = facts.network.view(wires=False)["peers"]
-    is_counter = facts.meta.get("machine") == "Counter"
-    lost = f"The {'counter' if is_counter else 'state machine'} was only in memory"
+    noun = "counter" if facts.meta.get("machine") == "Counter" else "state"
+    lost = f"The {noun} was only in memory"
     if all(view[name]["base"] for name in restarted):
         return f" {lost}, so it began at the last snapshot on disk."
     if any(peer.committed for peer in peers):
         return ""
 
     is_zero = facts.counter_of(restarted) == "0"
-    kept = " The log was kept on disk." if all(peer.log.last for peer in peers) else ""
-    return f" {lost}, so it began {'at 0' if is_zero else 'anew'}.{kept}"
+    began = "began at 0" if is_zero else "began anew"
+    if not all(peer.log.last for peer in peers):
+        return f" {lost}, so it {began}."
+    return f" The disk kept the log, but not the {noun}, nor what is committed. So the {noun} {began}."

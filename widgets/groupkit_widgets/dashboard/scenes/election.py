@@ -172,7 +172,7 @@ class Election(Scene):
         answered = {answer.candidate for answer in self._answers}  # A rival may only just have asked.
         is_unanimous = all(answer.is_granted for answer in self._answers)
         if is_unanimous and len(answered) > 1 and not self._first.round.is_vote:
-            return "The answers on the way are yes. A pre-vote is no promise, so several peers can get it."
+            return "The answers on the way are yes. A pre-vote is no promise, so a peer may say yes to all."
 
         aim = "wins" if self._first.round.is_vote else "may stand for election"
         if len(answered) > 1:

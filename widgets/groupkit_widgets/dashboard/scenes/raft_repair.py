@@ -117,17 +117,23 @@ class RaftRepair(Repair):
             return f"The logs agree again. Next, {self.who} must learn from {leader} what is committed."
         if self._are_early_peers_repaired():
             late = set(gap.peers) - self._early
-            done = f"{named(*self._early)} now {by_number(self._early, 'has', 'have')} the log of {leader}."
+            done = f"{self._early_text()} now {by_number(self._early, 'has', 'have')} the log of {leader}."
             others = _logs_of(late) if len(late) <= MOST_NAMES else f"the other {len(late)} logs"
             return f"{done} The same steps repair {others}."
         return self._step_of_early_peers()
+
+    def _early_text(self) -> str:
+        """Returns the early peers in words. A bare count would seem to contradict that of all peers of the repair."""
+        if MOST_NAMES < len(self._early) < len(self.gap.peers):
+            return f"{len(self._early)} of the {len(self.gap.peers)} peers"
+        return named(*self._early)
 
     def _are_early_peers_repaired(self) -> bool:
         return all(self.is_repaired(name) for name in self._early)
 
     def _step_of_early_peers(self) -> str:
         gap, leader, peers = self.gap, self.leader, self._early
-        early, its = named(*peers), by_number(peers, "its", "their")
+        early, its = self._early_text(), by_number(peers, "its", "their")
         answer = f"{early} {by_number(peers, 'answers', 'answer')}"
         match self._step:
             case _Step.CHECK:
@@ -161,8 +167,7 @@ class RaftRepair(Repair):
 
     def _in_snapshot(self) -> str:
         index = max(mail.content.index for mail in self.exchange.values() if isinstance(mail.content, Snapshot))
-        state = "state" if self.facts.counter_of(self.gap.peers) is None else "counter"
-        return f"entries 1 to {index} with a snapshot: the {state} after them"
+        return f"entries 1 to {index} with a snapshot, which holds only their result"
 
     def _about_entries(self) -> str:
         gap, leader, entries = self.gap, self.leader, self.new_entries()
@@ -170,7 +175,7 @@ class RaftRepair(Repair):
             rule = "A follower drops an entry only for another one"
             return f"{rule}. So {leader} adds {entries}, to replace {gap.surplus_text}."
 
-        they_get = f"{named(*self._early)} {by_number(self._early, 'gets', 'get')}"
+        they_get = f"{self._early_text()} {by_number(self._early, 'gets', 'get')}"
         if not gap.agreed:
             return f"The logs had no entry in common, so {they_get} the whole log of {leader}: {entries}."
         return f"The logs agree up to entry {gap.agreed}, so {they_get} the rest from {leader}: {entries}."
