@@ -107,6 +107,7 @@ export class Overview {
 
     const title = high >= time.high ? `The last ${Number((high - low).toPrecision(3))} s` : `${formatTime(low)} to ${formatTime(high)}`;
     yield label(`${title}, enlarged`, 0, height - 13, "ink", "left", SIZE, true);
+    if (chart.isWide) yield label("Click above to enlarge another time", time.last, height - 13, "quiet", "right");
   }
 
   /** @type {(period: {start: number, end: number}, y: number, colour: string) => Shape} */

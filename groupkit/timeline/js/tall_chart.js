@@ -16,7 +16,7 @@ import { TallPlot } from "./tall_plot.js";
 
 /** @import {Sign} from "./chart_key.js" */
 /** @import {Lane, Piece} from "./chart_lanes.js" */
-/** @import {Band, Content} from "./chart_layout.js" */
+/** @import {Band, Content, Span} from "./chart_layout.js" */
 /** @import {Overview} from "./chart_overview.js" */
 /** @import {Box} from "./peer_rows.js" */
 /** @import {PeerRow} from "./peer_roles.js" */
@@ -38,6 +38,7 @@ import { TallPlot } from "./tall_plot.js";
 const WIDE = 560; // From this width on, there is a margin for the total.
 const WIDE_MARGIN = 74;
 const OUTAGE_LABELS = 36;
+const LABELS_APART = 8;
 const PLOT = 224;
 const [LANE, LANE_GAP] = [23, 4];
 const SAME_TIME = 1e-5; // Seconds. Pages get rounded times.
@@ -142,24 +143,43 @@ export class TallChart extends Chart {
 
   // Each outage has its length above it, if there is room. One that lasts chooses first, and then the longest.
   *outageLabels() {
-    const { time, measure } = this;
     const byImportance = this.outages.toSorted((one, other) => Number(other.open) - Number(one.open) || other.end - other.start - (one.end - one.start));
-    /** @type {{x: number, half: number}[]} */
+    /** @type {Span[]} */
     const taken = [];
-    for (const { start, end, open, began_earlier: beganEarlier } of byImportance) {
-      const length = `${beganEarlier ? "≥ " : ""}${durationText(end - start)}`;
-      const texts = [`outage ${length}`, length];
-      const term = this.termWithoutLeader(end);
-      if (term !== null) texts.unshift(`outage ${length}; nobody won term ${term}`);
-      for (const text of texts) {
-        const half = measure(text, SIZE) / 2;
-        const x = clamp((time.clipped(start) + time.clipped(end)) / 2, time.first + half, this.width - half);
-        if (taken.some((other) => Math.abs(other.x - x) < other.half + half + 8)) continue;
-        taken.push({ x, half });
-        yield label(text, x, this.top - 13, open ? "red" : "ink");
-        break;
-      }
+    for (const outage of byImportance) {
+      const isFree = (/** @type {string} */ text) => taken.every((span) => areApart(span, this.spanAbove(outage, text)));
+      const text = this.outageTexts(outage).find(isFree);
+      if (!text) continue;
+
+      const [left, right] = this.spanAbove(outage, text);
+      taken.push([left, right]);
+      yield label(text, (left + right) / 2, this.top - 13, outage.open ? "red" : "ink");
     }
+  }
+
+  /**
+   * The labels of an outage, the fullest first. The headline has the cause of a single outage.
+   * @type {(outage: Band) => string[]}
+   */
+  outageTexts(outage) {
+    const { start, end, why, began_earlier: beganEarlier } = outage;
+    const length = `${beganEarlier ? "≥ " : ""}${durationText(end - start)}`;
+    const term = this.termWithoutLeader(end);
+    const ofTerm = term === null ? "" : `; nobody won term ${term}`;
+    const texts = [`outage ${length}${ofTerm}`, `outage ${length}`, length];
+
+    const others = this.outages.filter((other) => other !== outage);
+    const withCause = `outage ${length}: ${why}${ofTerm}`;
+    const span = this.spanAbove(outage, withCause);
+    const fits = span[1] - span[0] < this.width / 2 && others.every((other) => areApart(span, this.ends(other.start, other.end)));
+    return fits && !beganEarlier && (others.length || this.overview) ? [withCause, ...texts] : texts;
+  }
+
+  /** @type {(outage: Band, text: string) => Span} */
+  spanAbove({ start, end }, text) {
+    const half = this.measure(text, SIZE) / 2;
+    const x = clamp((this.time.clipped(start) + this.time.clipped(end)) / 2, this.time.first + half, this.width - half);
+    return [x - half, x + half];
   }
 }
 
@@ -240,4 +260,9 @@ function stroke({ left, right, y }, colours, width) {
 function outageShapes(left, top, right, bottom, lasts) {
   const colour = lasts ? "red" : "band";
   return [pill(left, top, right, bottom, "paper", 1, 0), pill(left, top, right, bottom, colour, 0.1, 0), pill(left, top, right, top + 3, colour, 0.9, 0)];
+}
+
+/** @type {(one: Span, other: Span) => boolean} */
+function areApart([left, right], [otherLeft, otherRight]) {
+  return right + LABELS_APART <= otherLeft || otherRight + LABELS_APART <= left;
 }

@@ -108,7 +108,7 @@ function piecesOfStays({ start, end, peer, moves, word }, whole, faults, time) {
     const stay = `${word} at peer ${name}`;
     const endsWithFault = faults.some((fault) => !fault.lasts && since <= fault.end && fault.end <= until); // Then the move was not the cure.
     const ofMove = endsWithFault ? [] : [`then it calls peer ${name}`, `then ${name}`];
-    const texts = isSequel ? ofMove : [`${stay} for ${durationText(until - since)}`, stay, `${word} at ${name}`, `at ${name}`];
+    const texts = isSequel ? ofMove : [`${stay} for ${durationText(until - since)}`, stay, `${word} at ${name}`, `at peer ${name}`, `peer ${name}`];
     return { ...whole, start: since, end: until, texts, isSequel, lasts: whole.lasts && isLast };
   });
   const shown = pieces.filter((piece) => piece.start <= time.high && piece.end >= time.low);

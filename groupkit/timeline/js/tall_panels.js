@@ -36,6 +36,11 @@ class TallPanel extends ChartPanel {
     return this.span === null ? super.zoomOutText : "End zoom";
   }
 
+  /** @param {{cause: string, safe: string}} headline There is room to say that failed calls have lost nothing. */
+  lineBelow({ cause, safe }) {
+    return cause && safe ? `${cause} ${safe}.` : cause || safe;
+  }
+
   stretch(present = this.now) {
     const { store, span, shownTime } = this;
     if (store.closeUp || span === null) return super.stretch(present);

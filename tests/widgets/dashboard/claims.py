@@ -9,7 +9,7 @@ from itertools import pairwise
 
 from groupkit.plain import BLANK
 
-PEERS = r"((?:\w, )*\w and \w|(?:\d+ of the )?\d+ peers|\w)"
+PEERS = r"((?:\w, )*\w and \w|(?:[Tt]he first|\d+) peers|\w)"
 GENERAL_TRUTHS = {
     "Whoever runs out first tries to get elected",
     "A pre-vote is no promise, so a peer may say yes to all",
@@ -92,6 +92,8 @@ class Truth:
         return [one for one in between if kind in ("", one.kind)]
 
     def each(self, who, holds):
+        if who.endswith(" first peers"):
+            who = "5 peers"  # Fewer are named.
         if who.endswith(" peers"):
             return sum(bool(holds(name)) for name in self.peers) >= int(who.split()[0])
         return all(holds(name) for name in re.split(", | and ", who))

@@ -321,9 +321,7 @@ def test_the_page_gets_the_names_the_command_of_an_entry_and_the_failed_call():
         assert page.words["e"][-1]["text"] == "log differs"
 
         await asyncio.sleep(60)
-        assert Page(Topology(cluster)._writer.full(cluster)).words["d"] == [
-            {"text": "call at d failed", "look": "bold"}
-        ]
+        assert Page(Topology(cluster)._writer.full(cluster)).words["d"] == [{"text": "d: call failed", "look": "bold"}]
         cluster.kill("e")
         assert slow_motion_of(cluster).sentence() is None
 

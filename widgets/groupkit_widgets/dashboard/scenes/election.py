@@ -70,6 +70,7 @@ class Election(Scene):
         super().__init__(facts, first.time, VOTE_FLIGHTS)
         self.can_be_won = facts.reach(first.peer).is_majority
         self._in_any_round = {first.peer}
+        self._expects_rivals = False  # Several peers are about to win the pre-vote.
         self._begin_round(first)
 
     def _begin_round(self, first: Candidacy) -> None:
@@ -86,6 +87,8 @@ class Election(Scene):
 
         self._in_any_round.add(candidacy.peer)
         if candidacy.round > self._first.round:
+            needed = self.facts.reach(candidacy.peer).voters // 2 + 1
+            self._expects_rivals = sum(self._votes_for(name) >= needed for name in self._candidates) > 1
             self._begin_round(candidacy)
         elif candidacy.round == self._first.round:
             self._candidates.add(candidacy.peer)
@@ -135,7 +138,7 @@ class Election(Scene):
 
     def _about_requests(self) -> str:
         who = named(*self._candidates)
-        has_rivals = len(self._in_any_round) > 1
+        has_rivals = len(self._candidates) > 1
         if not self._first.round.is_vote:
             if has_rivals:
                 return "Several timers ran out almost together. Each peer first asks if it could win: a pre-vote."
@@ -143,7 +146,7 @@ class Election(Scene):
 
         if not self.facts.is_raft:
             return f"{who} {by_number(self._candidates, 'stands', 'stand')} for election{self._in_term}."
-        if has_rivals:  # They join one after the other, so a list of them would flicker.
+        if has_rivals or self._expects_rivals:  # They join one after the other, so a list of them would flicker.
             return f"The election{self._in_term} begins. Each candidate votes for itself, and asks the others."
 
         rest = "although it has missed committed entries" if self._is_stale else "and asks for votes"

@@ -107,7 +107,7 @@ class RaftRepair(Repair):
         return Sentence(self._step_text(), self._labels())
 
     def _labels(self) -> dict[str, str]:
-        return {peer: f"call at {peer} failed" for peer in self._failed_calls}
+        return {peer: f"{peer}: call failed" for peer in self._failed_calls}
 
     def _step_text(self) -> str:
         gap, leader = self.gap, self.leader
@@ -122,10 +122,10 @@ class RaftRepair(Repair):
             return f"{done} The same steps repair {others}."
         return self._step_of_early_peers()
 
-    def _early_text(self) -> str:
-        """Returns the early peers in words. A bare count would seem to contradict that of all peers of the repair."""
+    def _early_text(self, article: str = "The") -> str:
+        """Returns the early peers in words. Their count would seem to contradict that of all peers of the repair."""
         if MOST_NAMES < len(self._early) < len(self.gap.peers):
-            return f"{len(self._early)} of the {len(self.gap.peers)} peers"
+            return f"{article} first peers"
         return named(*self._early)
 
     def _are_early_peers_repaired(self) -> bool:
@@ -149,7 +149,7 @@ class RaftRepair(Repair):
             case _Step.ENTRIES:
                 return self._about_entries()
             case _Step.SNAPSHOT:
-                return f"{leader} has replaced {self._in_snapshot()}. So it sends that to {early}."
+                return f"{leader} has replaced {self._in_snapshot()}. So it sends that to {self._early_text('the')}."
             case _Step.INSTALLED:
                 return f"{early} took the state from the snapshot.{self._about_counter(peers)} Newer entries come next."
 
@@ -175,7 +175,7 @@ class RaftRepair(Repair):
             rule = "A follower drops an entry only for another one"
             return f"{rule}. So {leader} adds {entries}, to replace {gap.surplus_text}."
 
-        they_get = f"{self._early_text()} {by_number(self._early, 'gets', 'get')}"
+        they_get = f"{self._early_text('the')} {by_number(self._early, 'gets', 'get')}"
         if not gap.agreed:
             return f"The logs had no entry in common, so {they_get} the whole log of {leader}: {entries}."
         return f"The logs agree up to entry {gap.agreed}, so {they_get} the rest from {leader}: {entries}."
