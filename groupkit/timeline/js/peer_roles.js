@@ -177,7 +177,7 @@ export function roleTexts(role) {
   const full = texts.slice(0, 2).map((text) => `cut off, ${text}`);
   if (role.kind === "leads") return [...full, ...texts];
   if (role.kind === "believes") return [...full, ...texts, "cut off"];
-  if (role.kind === "candidate") return ["cut off, asks for votes but gets no majority", "cut off, gets too few votes", ...full, "cut off"];
+  if (role.kind === "candidate") return ["cut off, asks for votes in vain", ...full, "cut off"];
   return [...full, "cut off"];
 }
 

@@ -105,7 +105,9 @@ function spellTexts({ start, role }, { spells }) {
   const hasSteppedDown = before?.kind === "believes" && role.kind === "waits" && role.isCutOff;
   if (hasSteppedDown) return ["cut off, has stepped down", "steps down", "steps\ndown"];
   const texts = roleTexts(role);
-  return role.kind === "believes" ? texts.toSpliced(texts.indexOf("no majority"), 0, "thinks it\nleads", "thinks\nit leads") : texts;
+  const isLast = spells[spells.length - 1].start === start;
+  if (role.kind === "candidate" && !role.isCutOff && isLast) return ["asks for votes, so far in vain", ...texts];
+  return role.kind === "believes" ? texts.toSpliced(texts.indexOf("no majority"), 0, "believes\nit leads") : texts;
 }
 
 /** @type {(chart: Chart, spell: Spell, texts: string[], y: number, half: number) => Iterable<Shape>} */

@@ -12,7 +12,7 @@ import { clamp } from "./drawing.js";
 import { memberLabels, rowHeight, rowShapes, rowSigns } from "./peer_rows.js";
 import { SIZE, Scale, colourOfTerm, durationText, label, line, pill } from "./shapes.js";
 import { asCutLinks, boldLeaderLane, clientLanes, lanesOfFaults, waitsIn, withoutHarmless } from "./tall_lanes.js";
-import { TallPlot } from "./tall_plot.js";
+import { TallPlot, hatching } from "./tall_plot.js";
 
 /** @import {Sign} from "./chart_key.js" */
 /** @import {Lane, Piece} from "./chart_lanes.js" */
@@ -205,6 +205,7 @@ export class CommitChart extends TallChart {
     this.addKey([
       { text: this.content.leaders ? "committed entries (colour: the leader)" : "committed entries", isUsed: Boolean(plot), draw: (box) => stroke(box, newestColours, 2.5) },
       { text: "entries of a lagging peer", isUsed: Boolean(plot?.drawnLags.length), draw: (box) => stroke(box, ["amber_text"], 1.3) },
+      { text: "no write gets through", isUsed: Boolean(plot && [...plot.standstills()].length), draw: ({ left, right, y }) => hatching(left, y - 6, right, y + 6) },
       { text: "outage: no leader has a majority", isUsed: this.outages.length > 0, draw: ({ left, right, y }) => outageShapes(left, y - 6, right, y + 6, this.outages.every(({ open }) => open)) },
     ]);
   }

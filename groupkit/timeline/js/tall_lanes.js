@@ -25,7 +25,7 @@ const LEAST_RIVALRY = 6; // Pixels. For so long an old leader must have run besi
 export function asCutLinks(bar) {
   if (bar.subject !== "isolated" || !bar.isPartlyHealed) return bar;
   const who = listNames(bar.members, 3);
-  return { ...bar, subject: "cut", labels: [`some links of ${who}`, `links of ${who}`, "various"] };
+  return { ...bar, subject: "cut", labels: [`some links of ${who}`, `links of ${who}`, "some"] };
 }
 
 /** @type {(bars: Bar[], time: Scale) => Lane[]} a lane for each kind of fault */
@@ -40,7 +40,23 @@ export function lanesOfFaults(bars, time) {
     piece.isStriped = subject === "frozen";
     if (piece.bars.length === 1) piece.texts.unshift(...splitTexts(sides ?? []));
   }
-  return lanes;
+  return withDiscardsAsSequels(lanes, time);
+}
+
+/**
+ * Moves a discard into the lane of the fault whose end has caused it. That saves a lane, and shows the cause.
+ * @type {(lanes: Lane[], time: Scale) => Lane[]}
+ */
+function withDiscardsAsSequels(lanes, time) {
+  const events = lanes.find(({ pieces }) => pieces.some(({ bars }) => bars[0].subject === "discard"));
+  for (const piece of events?.pieces.filter(({ bars }) => bars.every(({ subject }) => subject === "discard")) ?? []) {
+    const hasJustEnded = (/** @type {Piece} */ { end, lasts }) => !lasts && end <= piece.start && time.apart(end, piece.start) < LEAST_STAY;
+    const cause = lanes.find((lane) => lane !== events && hasJustEnded(lane.pieces[lane.pieces.length - 1]));
+    if (!cause || !events) continue;
+    events.pieces = events.pieces.filter((other) => other !== piece);
+    cause.pieces.push({ ...piece, isSequel: true });
+  }
+  return lanes.filter(({ pieces }) => pieces.length);
 }
 
 /**
@@ -55,10 +71,16 @@ function withoutSlivers(pieces, time) {
     const last = joined.at(-1);
     if (last?.end === piece.start && (isSliver(last) || isSliver(piece))) {
       const bars = [...new Set([...last.bars, ...piece.bars])];
-      joined[joined.length - 1] = { ...piece, start: last.start, bars, texts: ["various links", "various"] };
+      joined[joined.length - 1] = { ...piece, start: last.start, bars, texts: changingLinkTexts(bars) };
     } else joined.push(piece);
   }
   return joined;
+}
+
+/** @type {(bars: Bar[]) => string[]} */
+function changingLinkTexts(bars) {
+  const names = [...new Set(bars.flatMap(({ members, isPartlyHealed }) => members.map((one) => (isPartlyHealed ? `links of ${one}` : one))))];
+  return [`at times ${names.join(" and ")}`, `${names[0]} and others`, "several"];
 }
 
 /** @type {(sides: string[][]) => string[]} a split into two sides in words, the fullest first */

@@ -4,14 +4,16 @@
 import { indexAt } from "./chart_layout.js";
 import { Plot, ownIndexes } from "./chart_plot.js";
 import { firstAfter, listNames } from "./drawing.js";
-import { BOLD, SIZE, Scale, area, dot, label, line, range } from "./shapes.js";
+import { BOLD, SIZE, Scale, area, dot, label, line, range, rectangle } from "./shapes.js";
 
-/** @import {Commits} from "./chart_layout.js" */
+/** @import {Band, Commits} from "./chart_layout.js" */
 /** @import {Lag, Place} from "./chart_plot.js" */
 /** @import {Shape} from "./shapes.js" */
 /** @import {TallChart} from "./tall_chart.js" */
+/** @typedef {{wait: Band, left: number, right: number, y: number}} Standstill */
 
 // Pixels
+const HATCHING = 5;
 const TICKS_APART = 30;
 const TOTAL_SIZE = 17;
 const SAME_HEIGHT = 3; // Two lags that are so close are one line,
@@ -43,6 +45,7 @@ export class TallPlot extends Plot {
     this.hasMargin = chart.isWide;
     this.election = chart.election;
     this.waits = chart.waits;
+    this.isCrowded = chart.overview !== null;
   }
 
   // The axis and the grid, which leaves a gap for each label.
@@ -65,7 +68,7 @@ export class TallPlot extends Plot {
   }
 
   /**
-   * The total stands at the end of the curve. Without a margin it stands above that, and for an earlier time in the free corner.
+   * The total stands at the end of the curve. Without a margin, or for an earlier time, it stands in the free corner.
    * @type {(count: number, all: number) => Shape[]}
    */
   total(count, all) {
@@ -75,10 +78,9 @@ export class TallPlot extends Plot {
       return [label(indexText(count), x, y, "ink", "left", count < 1e5 ? TOTAL_SIZE : SIZE, true), label("committed", x, y + 15, "quiet", "left")];
     }
 
-    const text = count === all ? `${indexText(count)} committed` : `${indexText(count)} of ${indexText(all)} committed`;
-    const width = measure(text, SIZE) * BOLD;
-    const [x, y] = [count === all ? time.last - width : time.first + 4, top + 6];
-    this.boxes.push([x, x + width, y]);
+    const text = count === all ? `${indexText(count)} committed in all` : `${indexText(count)} of ${indexText(all)} committed`;
+    const [x, y] = [time.first + 4, top + 6];
+    this.boxes.push([x, x + measure(text, SIZE) * BOLD, y]);
     return [label(text, x, y, "ink", "left", SIZE, true)];
   }
 
@@ -102,31 +104,32 @@ export class TallPlot extends Plot {
       if (named.length) this.drawnLags.push(lag);
       shapes.push(...named);
     }
-    return [...shapes, ...groups.flatMap((group) => this.catchUpLabel(group)), ...this.standstillLabels()];
+    return [...shapes, ...groups.flatMap((group) => this.catchUpLabel(group)), ...[...this.standstills()].flatMap((one) => this.standstillLabel(one))];
   }
 
-  // A level curve under a working leader needs its reason: the client that would write is stuck.
-  *standstillLabels() {
+  /** @returns {Iterable<Standstill>} where the curve is level under a working leader, since the client that would write is stuck */
+  *standstills() {
     const { times, own, chart } = this;
     const outages = chart.bands.filter(({ look }) => look === "outage");
     const isOutage = (/** @type {number} */ time) => outages.some(({ start, end }) => start <= time && time < end);
-    for (const { start, end, noun, word } of this.waits) {
-      const columns = range(0, times.length).filter((column) => start <= times[column] && times[column] < end && !isOutage(times[column]));
-      const middle = columns[columns.length >> 1];
-      const level = columns.filter((column) => own[column] === own[middle]);
-      if (level.length < Math.max(LEAST_STANDSTILL, 0.8 * columns.length)) continue;
-      const [x, y] = this.point(middle, own[middle]);
-      const [left] = this.point(level[0], own[middle]);
-      yield* this.standstillLabel(`${noun} is ${word}`, `${noun} ${word}`, [left, x, y], level.length);
+    for (const wait of this.waits) {
+      const columns = range(0, times.length).filter((column) => wait.start <= times[column] && times[column] < wait.end && !isOutage(times[column]));
+      const index = own[columns[columns.length >> 1]];
+      const level = longestRun(columns.filter((column) => own[column] === index)); // A wait may begin just before an outage.
+      if (level.length < Math.max(LEAST_STANDSTILL, 0.4 * columns.length)) continue;
+      const [[left, y], [right]] = [this.point(level[0], index), this.point(level[level.length - 1], index)];
+      yield { wait, left, right, y };
     }
   }
 
   /**
    * Says that it is the client's turn: in one line, in two, or else in short. No word of a leader stands in an outage.
-   * @type {(clause: string, short: string, where: [left: number, middle: number, y: number], width: number) => Shape[]}
+   * @type {(standstill: Standstill) => Shape[]}
    */
-  standstillLabel(clause, short, [left, x, y], width) {
+  standstillLabel({ wait: { noun, word }, left, right, y }) {
     const { content, measure } = this.chart;
+    const [x, width] = [(left + right) / 2, right - left];
+    const [clause, short] = [`${noun} is ${word}`, `${noun} ${word}`];
     const sentence = content.leaders ? `the leader is ready, but the ${clause}` : `the ${clause}`;
     if (measure(sentence, SIZE) < width) return this.place([sentence, short], [[x, y - 11, "center"], [x, y + 12, "center"]], "soft");
 
@@ -160,13 +163,15 @@ export class TallPlot extends Plot {
     return crossesLabel || this.drawnLags.some((other) => other.first < endOf(lag) && lag.first < endOf(other));
   }
 
-  /** @returns {Shape[]} the areas between the curve and the lags that `shapes` has drawn */
+  /** @returns {Shape[]} the areas below the standstills, and between the curve and the lags that `shapes` has drawn */
   tints() {
-    return this.drawnLags.flatMap((lag) => {
+    const ofWaits = [...this.standstills()].flatMap(({ left, right, y }) => hatching(left, y, right, this.chart.bottom));
+    const ofLags = this.drawnLags.flatMap((lag) => {
       const { first, indexes } = lag;
       const outline = [...this.path(indexes, first), ...this.path(this.own.slice(first, endOf(lag)), first).reverse()];
       return [area(outline, "paper"), area(outline, "amber", 0.09)];
     });
+    return [...ofWaits, ...ofLags];
   }
 
   /** @type {(one: Lag, other: Lag) => boolean} */
@@ -243,7 +248,7 @@ export class TallPlot extends Plot {
   /** @type {(group: Lag[]) => Shape[]} */
   catchUpLabel(group) {
     const [lag] = group;
-    if (!this.drawnLags.includes(lag) || !this.catchesUp(lag) || this.drawnLags.length > FEW_LAGS) return [];
+    if (!this.drawnLags.includes(lag) || !this.catchesUp(lag) || this.drawnLags.length > FEW_LAGS || this.isCrowded) return [];
     const [x, top] = this.point(endOf(lag), this.own[endOf(lag)]);
     const rise = this.index.apart(0, this.sizeOf(lag));
     if (rise < LEAST_LABELLED_RISE) return [];
@@ -255,6 +260,23 @@ export class TallPlot extends Plot {
     const clear = texts.filter((text) => this.chart.measure(text, SIZE) < room);
     return this.place(clear, [[x + 5, top + LEAST_LABELLED_RISE / 2, "left"]], "amber_text");
   }
+}
+
+/** @type {(left: number, top: number, right: number, bottom: number) => Shape[]} the sign of a client's wait; a solid band would read as an outage */
+export function hatching(left, top, right, bottom) {
+  const places = range(0, Math.ceil((right - left) / HATCHING)).map((step) => Math.round(left) + step * HATCHING);
+  return places.map((x) => area(rectangle(x, top, x + 1, bottom), "slate", 0.2));
+}
+
+/** @type {(numbers: number[]) => number[]} the longest part of ascending whole numbers that has no gap */
+function longestRun(numbers) {
+  /** @type {number[][]} */
+  const runs = [];
+  for (const [place, number] of numbers.entries()) {
+    if (number !== numbers[place - 1] + 1) runs.push([]);
+    runs[runs.length - 1].push(number);
+  }
+  return runs.reduce((longest, run) => (run.length > longest.length ? run : longest), []);
 }
 
 /** @param {Lag[]} lags */

@@ -140,7 +140,7 @@ def role_texts(role: Role) -> list[str]:
     if role.kind == "believes":
         return [*full, *texts, "cut off"]
     if role.kind == "candidate":
-        return ["cut off, asks for votes but gets no majority", "cut off, gets too few votes", *full, "cut off"]
+        return ["cut off, asks for votes in vain", *full, "cut off"]
     return [*full, "cut off"]
 
 

@@ -4,12 +4,11 @@ Each sentence of a caption must match a pattern, so one that nobody checks count
 """
 
 import re
-from functools import partial
 from itertools import pairwise
 
 from groupkit.plain import BLANK
 
-PEERS = r"((?:\w, )*\w and \w|(?:[Tt]he first|\d+) peers|\w)"
+PEERS = r"((?:\w, )*\w and \w|\d+ peers|\w)"
 GENERAL_TRUTHS = {
     "Whoever runs out first tries to get elected",
     "A pre-vote is no promise, so a peer may say yes to all",
@@ -92,8 +91,6 @@ class Truth:
         return [one for one in between if kind in ("", one.kind)]
 
     def each(self, who, holds):
-        if who.endswith(" first peers"):
-            who = "5 peers"  # Fewer are named.
         if who.endswith(" peers"):
             return sum(bool(holds(name)) for name in self.peers) >= int(who.split()[0])
         return all(holds(name) for name in re.split(", | and ", who))
@@ -291,7 +288,7 @@ class Truth:
 
         commits = self.rows("committed")
         before = commits[: len(commits) - len(self.rows("committed", self.since))]
-        checks = f"The leader {leader} checks (?:the log|each log, first that) of @"
+        checks = f"The leader {leader} checks (?:the log of @|each log that differs)"
         asked = {(sent.prev_index, sent.prev_term) for one in peers for sent in self.sent(leader, one, "append")}
         return {
             f"The logs differ: @ (?:has|have) (.+) where the leader {leader} has (.+)": of_each(
@@ -301,8 +298,11 @@ class Truth:
             f"The leader {leader} has another write there: (.+)": (
                 lambda other: any(surplus[one] and describes(other, missing[one]) for one in peers)
             ),
-            "@ replaced (.+) with the other write": of_each(
-                lambda one, own: is_level(one) and describes(own, surplus[one]) and missing[one]
+            r"@ dropped (.+), so (the client's|\d+) calls? failed": of_each(
+                lambda one, own, calls: was_never_committed(one) and describes(own, surplus[one]) and calls == failed
+            ),
+            "Only the other write counts: (.+)": (
+                lambda new: each(it, lambda one: is_level(one) and describes(new, missing[one]))
             ),
             f"@ lacks? (.+), which the leader {leader} has": of_each(
                 lambda one, text: describes(text, model[len(logs[one]) :])
@@ -311,7 +311,7 @@ class Truth:
             f"Messages of the leader {leader} travel to @ again": of_each(lambda one: self.sent(leader, one)),
             f"The leader {leader} sends @ its term, and how much .*": of_each(self.reach(leader).__contains__),
             rf"{checks}: “Do you have my entry (\d+), of term (\d+)\?”": (
-                lambda who, index, term: (int(index), int(term)) in asked and each(who, partial(self.sent, leader))
+                lambda who, index, term: (int(index), int(term)) in asked and (not who or self.sent(leader, who))
             ),
             rf"{checks}: “Does your log match mine\?”": (lambda _: (0, 0) in asked),
             r"@ answers? no: (?:its|their) entry (\d+) is from another term": lambda who, at: (

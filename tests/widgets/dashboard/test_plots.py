@@ -208,6 +208,11 @@ def test_a_level_curve_after_an_outage_has_its_reason(seed):
             assert {"the leader is ready, but the client is stuck", "client stuck"} & set(texts)
             assert any(text.startswith("stuck at peer a") for text in texts)
 
+            shapes = page_of(cluster).commit_plot
+            outage = next(shape for shape in shapes if shape["colour"] == "band")
+            hatching = [shape for shape in shapes if shape["colour"] == "slate" and shape.get("opacity") == 0.2]
+            assert hatching[0]["points"][0][0] >= max(x for x, _ in outage["points"]) - 1, "it begins after the outage"
+
     run(main)
 
 
@@ -232,6 +237,24 @@ def test_a_wait_is_cut_where_the_client_calls_another_peer(seed):
             assert "first peer a " in headline_of(Recording(cluster.recorder), is_live=True).cause
 
     run(main)
+
+
+def test_a_discarded_entry_stands_after_the_fault_whose_end_has_caused_it():
+    async def main():
+        async with Cluster(3, machine=Counter) as cluster:
+            await cluster.clock.advance(6)
+            old = cluster.leader()
+            cluster.isolate(old)
+            cluster[old].group.execute(Counter.Increment(1))
+            await cluster.clock.advance(6)
+            cluster.heal()
+            await cluster.clock.advance(8)
+
+            heights = {shape["text"]: shape["y"] for shape in page_of(cluster).commit_plot if "text" in shape}
+            assert heights[f"{old} discards 1 entry, never committed"] == heights["Isolated"]
+            assert "Events" not in heights
+
+    run(main, seed=1)
 
 
 @pytest.mark.parametrize("check_quorum", [False, True])

@@ -96,7 +96,7 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
     "two leaders": (
         TWO_LEADERS,
         lambda cluster: heal(cluster, 1, [1]),
-        "another write there: +1 of term 2|checks|d saw term 2|no:|+1 of term 2|replaced +1 of term 1 with the other",
+        "another write there: +1 of term 2|checks|d saw term 2|no:|+1 of term 2|dropped +1 of term 1",
     ),
     "nodes": (NODE, heal, "have 3 where|travel|d went from term 1 to term 2|d and e replaced 3 with 8"),
     "stale candidate": (RAFT, stale_candidate, "missed committed|behind its own|its log is out of date|timers"),
@@ -242,7 +242,7 @@ def test_generated_faults_are_told_truly_to_their_end(seed):
         sentences = await to_the_end(audience)
         assert re.search("healed|restarted|no longer frozen", sentences[0])
         if differed and cluster.view()["peers"][leader]["term"] == term:
-            assert re.search("replaced|caught up|applied its|still differed", sentences[-1]), sentences
+            assert re.search("replaced|dropped|caught up|applied its|still differed", sentences[-1]), sentences
         await cluster.close()
 
     in_wall_time(main)

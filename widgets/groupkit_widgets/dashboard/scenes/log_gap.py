@@ -25,6 +25,11 @@ class LogGap:
     looks_alike: bool  # The commands look the same on both sides, so the texts name their terms.
     was_committed: bool  # One of the peers has committed a surplus entry, which safe Raft never does.
 
+    @property
+    def is_written_twice(self) -> bool:
+        """Whether each side has one entry of its own, and their commands look the same."""
+        return self.looks_alike and len(self.surplus) == len(self.missing) == 1
+
 
 def widest_gap(facts: Facts, leader: str, *, up_to: int, restarted: Collection[str] = ()) -> LogGap | None:
     """Returns the gap that is most worth showing, or None if no peer within the leader's reach needs a repair.

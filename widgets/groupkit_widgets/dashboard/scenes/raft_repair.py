@@ -6,7 +6,7 @@ an empty entry, which conflicts with the surplus ones.
 
 Several peers are repaired side by side, but the leader may reach one of them a whole message later. So the steps name
 only the *early* peers, and follow the slowest of them. The others get one sentence at the end. Until then, their
-messages have no words.
+messages have no words. If the early peers are too many to name, the steps follow all peers.
 """
 
 from __future__ import annotations
@@ -93,7 +93,7 @@ class RaftRepair(Repair):
 
     @property
     def _step(self) -> _Step:
-        return min(self._steps[name] for name in self._early)
+        return min(self._steps[name] for name in self._told)
 
     def pace_of_step(self) -> float:
         is_round_trip = self._waits_for_commit() or self._step == _Step.INSTALLED
@@ -117,27 +117,27 @@ class RaftRepair(Repair):
             return f"The logs agree again. Next, {self.who} must learn from {leader} what is committed."
         if self._are_early_peers_repaired():
             late = set(gap.peers) - self._early
-            done = f"{self._early_text()} now {by_number(self._early, 'has', 'have')} the log of {leader}."
+            done = f"{named(*self._early)} now {by_number(self._early, 'has', 'have')} the log of {leader}."
             others = _logs_of(late) if len(late) <= MOST_NAMES else f"the other {len(late)} logs"
             return f"{done} The same steps repair {others}."
         return self._step_of_early_peers()
 
-    def _early_text(self, article: str = "The") -> str:
-        """Returns the early peers in words. Their count would seem to contradict that of all peers of the repair."""
-        if MOST_NAMES < len(self._early) < len(self.gap.peers):
-            return f"{article} first peers"
-        return named(*self._early)
+    @property
+    def _told(self) -> Collection[str]:
+        """The peers that the steps name. A count of the early ones would seem to contradict that of all."""
+        return self._early if len(self._early) <= MOST_NAMES else self.gap.peers
 
     def _are_early_peers_repaired(self) -> bool:
-        return all(self.is_repaired(name) for name in self._early)
+        return all(self.is_repaired(name) for name in self._told)
 
     def _step_of_early_peers(self) -> str:
-        gap, leader, peers = self.gap, self.leader, self._early
-        early, its = self._early_text(), by_number(peers, "its", "their")
+        gap, leader, peers = self.gap, self.leader, self._told
+        early, its = named(*peers), by_number(peers, "its", "their")
         answer = f"{early} {by_number(peers, 'answers', 'answer')}"
         match self._step:
             case _Step.CHECK:
-                return f"The leader {leader} checks {self._checked_log()}: {self._question()}"
+                logs = by_number(gap.peers, _logs_of(gap.peers), "each log that differs")  # Who is early is not known.
+                return f"The leader {leader} checks {logs}: {self._question()}"
             case _Step.REFUSAL if gap.surplus:
                 return f"{answer} no: {its} entry {gap.agreed + 1} is from another term."
             case _Step.REFUSAL if gap.agreed:
@@ -149,15 +149,9 @@ class RaftRepair(Repair):
             case _Step.ENTRIES:
                 return self._about_entries()
             case _Step.SNAPSHOT:
-                return f"{leader} has replaced {self._in_snapshot()}. So it sends that to {self._early_text('the')}."
+                return f"{leader} has replaced {self._in_snapshot()}. So it sends that to {early}."
             case _Step.INSTALLED:
                 return f"{early} took the state from the snapshot.{self._about_counter(peers)} Newer entries come next."
-
-    def _checked_log(self) -> str:
-        if len(self.gap.peers) == 1:
-            return _logs_of(self.gap.peers)
-        first = next(iter(self.exchange.values()))  # Which other peers are early is not known yet.
-        return f"each log, first that of {named(first.dst)}"
 
     def _question(self) -> str:
         for mail in self.exchange.values():
@@ -175,7 +169,7 @@ class RaftRepair(Repair):
             rule = "A follower drops an entry only for another one"
             return f"{rule}. So {leader} adds {entries}, to replace {gap.surplus_text}."
 
-        they_get = f"{self._early_text('the')} {by_number(self._early, 'gets', 'get')}"
+        they_get = f"{named(*self._told)} {by_number(self._early, 'gets', 'get')}"
         if not gap.agreed:
             return f"The logs had no entry in common, so {they_get} the whole log of {leader}: {entries}."
         return f"The logs agree up to entry {gap.agreed}, so {they_get} the rest from {leader}: {entries}."
@@ -191,7 +185,7 @@ class RaftRepair(Repair):
         if self.is_being_read():
             return {}
 
-        told = self.gap.peers if self._are_early_peers_repaired() or self._waits_for_commit() else self._early
+        told = self.gap.peers if self._are_early_peers_repaired() or self._waits_for_commit() else self._told
         words = {}
         for number, mail in self.exchange.items():
             words[number] = self._word_of(mail) if mail.src in told or mail.dst in told else ""
@@ -226,6 +220,9 @@ class RaftRepair(Repair):
     def outcome(self) -> Sentence:
         gap, who = self.gap, self.who
         counter = self._about_counter(gap.peers)
+        if gap.is_written_twice and self._failed_calls and self._fate_of_surplus():
+            dropped = f"{who} dropped {gap.surplus_text}, so {self._calls_text()} failed."
+            return Sentence(f"{dropped} Only the other write counts: {self.new_entries()}.", self._labels())
         if gap.surplus:
             return Sentence(super().outcome().marked + self._fate_of_surplus(), self._labels())
         if min(self._steps.values()) == _Step.INSTALLED:
@@ -247,8 +244,10 @@ class RaftRepair(Repair):
         never = f" The old {by_number(gap.surplus, 'entry was', 'entries were')} never committed"
         if not self._failed_calls:
             return f"{never}."
-        calls = by_number(self._failed_calls, "the client's call", f"{len(self._failed_calls)} calls")
-        return f"{never}, and {calls} failed."
+        return f"{never}, and {self._calls_text()} failed."
+
+    def _calls_text(self) -> str:
+        return by_number(self._failed_calls, "the client's call", f"{len(self._failed_calls)} calls")
 
 
 def _logs_of(peers: Collection[str]) -> str:

@@ -93,7 +93,7 @@ class Repair(Scene):
 
         if gap.surplus:
             theirs = f"{self.who} {by_number(gap.peers, 'has', 'have')} {gap.surplus_text}"
-            if gap.looks_alike:
+            if gap.is_written_twice:
                 return f"{theirs}. The leader {self.leader} has another write there: {gap.missing_text}."
             return f"The logs differ: {theirs} where the leader {self.leader} has {gap.missing_text or 'nothing'}."
         if gap.missing:
@@ -142,8 +142,7 @@ class Repair(Scene):
     def outcome(self) -> Sentence:
         """Returns what a complete repair has changed."""
         if self.gap.surplus:
-            new = "the other write" if self.gap.looks_alike and len(self.gap.missing) == 1 else self.new_entries()
-            return Sentence(f"{self.who} replaced {self.gap.surplus_text} with {new}.")
+            return Sentence(f"{self.who} replaced {self.gap.surplus_text} with {self.new_entries()}.")
         if self.gap.missing:
             return Sentence(f"{self.who} got {self.new_entries()}, and caught up with the leader {self.leader}.")
         return Sentence(f"{self.who} caught up with the leader {self.leader}. No entry was missing.")
