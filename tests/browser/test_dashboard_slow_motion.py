@@ -119,7 +119,7 @@ def test_the_lecture_with_two_leaders_by_clicks(notebook):
     rows = value(nb, ".gk-logs", "style")
     nb.click("Recover")
     # The time of the clicks decides whether a split vote skips term 2.
-    hear("The network has healed", "d saw term", "d and e dropped .1 of term 1", "call failed")
+    hear("The network has healed", "d saw term", "d and e dropped the uncommitted .1 of term 1", "call failed")
     assert value(nb, ".gk-logs", "data-discarded") == "d:2–2 e:2–2" and value(nb, ".gk-logs", "style") == rows
     assert value(nb, ".gk-ring", "data-named") == "d e" and not nb.locator(".gk-cause").is_visible()
     nb.screenshot("lecture-full", ".gk")

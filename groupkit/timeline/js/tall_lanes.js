@@ -79,8 +79,8 @@ function withoutSlivers(pieces, time) {
 
 /** @type {(bars: Bar[]) => string[]} */
 function changingLinkTexts(bars) {
-  const names = [...new Set(bars.flatMap(({ members, isPartlyHealed }) => members.map((one) => (isPartlyHealed ? `links of ${one}` : one))))];
-  return [`at times ${names.join(" and ")}`, `${names[0]} and others`, "several"];
+  const [link] = bars.find(({ isPartlyHealed }) => !isPartlyHealed)?.members ?? [];
+  return [...(link ? [`${link} and other links`, `${link} and others`] : []), "several links", "several"];
 }
 
 /** @type {(sides: string[][]) => string[]} a split into two sides in words, the fullest first */

@@ -288,7 +288,7 @@ class Truth:
 
         commits = self.rows("committed")
         before = commits[: len(commits) - len(self.rows("committed", self.since))]
-        checks = f"The leader {leader} checks (?:the log of @|each log that differs)"
+        checks = f"The leader {leader} checks (?:the log of @|their logs)"
         asked = {(sent.prev_index, sent.prev_term) for one in peers for sent in self.sent(leader, one, "append")}
         return {
             f"The logs differ: @ (?:has|have) (.+) where the leader {leader} has (.+)": of_each(
@@ -298,12 +298,10 @@ class Truth:
             f"The leader {leader} has another write there: (.+)": (
                 lambda other: any(surplus[one] and describes(other, missing[one]) for one in peers)
             ),
-            r"@ dropped (.+), so (the client's|\d+) calls? failed": of_each(
+            r"@ dropped the uncommitted (.+), so (the client's|\d+) calls? failed": of_each(
                 lambda one, own, calls: was_never_committed(one) and describes(own, surplus[one]) and calls == failed
             ),
-            "Only the other write counts: (.+)": (
-                lambda new: each(it, lambda one: is_level(one) and describes(new, missing[one]))
-            ),
+            "Only (.+) counts": (lambda new: each(it, lambda one: is_level(one) and describes(new, missing[one]))),
             f"@ lacks? (.+), which the leader {leader} has": of_each(
                 lambda one, text: describes(text, model[len(logs[one]) :])
             ),

@@ -96,7 +96,7 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
     "two leaders": (
         TWO_LEADERS,
         lambda cluster: heal(cluster, 1, [1]),
-        "another write there: +1 of term 2|checks|d saw term 2|no:|+1 of term 2|dropped +1 of term 1",
+        "another write there: +1 of term 2|checks|d saw term 2|no:|+1 of term 2|dropped the uncommitted +1 of term 1",
     ),
     "nodes": (NODE, heal, "have 3 where|travel|d went from term 1 to term 2|d and e replaced 3 with 8"),
     "stale candidate": (RAFT, stale_candidate, "missed committed|behind its own|its log is out of date|timers"),

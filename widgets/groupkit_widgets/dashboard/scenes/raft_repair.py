@@ -136,7 +136,7 @@ class RaftRepair(Repair):
         answer = f"{early} {by_number(peers, 'answers', 'answer')}"
         match self._step:
             case _Step.CHECK:
-                logs = by_number(gap.peers, _logs_of(gap.peers), "each log that differs")  # Who is early is not known.
+                logs = by_number(gap.peers, _logs_of(gap.peers), "their logs")  # Who is early is not known yet.
                 return f"The leader {leader} checks {logs}: {self._question()}"
             case _Step.REFUSAL if gap.surplus:
                 return f"{answer} no: {its} entry {gap.agreed + 1} is from another term."
@@ -221,8 +221,8 @@ class RaftRepair(Repair):
         gap, who = self.gap, self.who
         counter = self._about_counter(gap.peers)
         if gap.is_written_twice and self._failed_calls and self._fate_of_surplus():
-            dropped = f"{who} dropped {gap.surplus_text}, so {self._calls_text()} failed."
-            return Sentence(f"{dropped} Only the other write counts: {self.new_entries()}.", self._labels())
+            dropped = f"{who} dropped the uncommitted {gap.surplus_text}, so {self._calls_text()} failed."
+            return Sentence(f"{dropped} Only {self.new_entries()} counts.", self._labels())
         if gap.surplus:
             return Sentence(super().outcome().marked + self._fate_of_surplus(), self._labels())
         if min(self._steps.values()) == _Step.INSTALLED:
