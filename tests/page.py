@@ -55,10 +55,11 @@ const chartOf = (store, [start, end, width, height, detailed, shownTime]) => {
   const plot = content.commits ? new Plot(chart, content.commits).shapes(rates, true, shownTime) : [];
   return { shapes: [...chart.shapes(), ...plot], plot, lanes: chart.lanes };
 };
-const tallOf = (store, [low, high, width, overviewFrom = null]) => {
+const tallOf = (store, [low, high, width, overviewFrom = null, isZoomed = false]) => {
   const bands = store.history.bands.map((band) => bandUntil(band, store.time));
   const { election } = store.meta;
-  const setting = { content: contentOf(store, store.time), bands, low, high, election, width, measure, overviewFrom };
+  const content = contentOf(store, store.time);
+  const setting = { content, bands, low, high, election, width, measure, overviewFrom, isZoomed };
   const rows = store.history.roles.rows(low, high, election);
   for (const spell of rows.flatMap(({ spells }) => spells)) spell.texts = roleTexts(spell.role);
   return {
@@ -167,8 +168,8 @@ class Page:
     ``feed``: its lines, with the writes merged; ``health``; ``words``: beside each peer, and ``shared``; ``bands``
     and ``sentence``; ``first``: where its chart begins. Keys of a frame ask for more: ``chart``, (start, end, width,
     height, with details), for ``shapes``, those of its ``plot``, and ``lanes``;
-    ``tall``, (start, end, width, start of an overview), for the shapes of ``commit_plot`` and ``leadership``, and the
-    ``rows`` of the latter, whose present ``roles`` are always there;
+    ``tall``, (start, end, width, start of an overview, is zoomed), for the shapes of ``commit_plot`` and
+    ``leadership``, and the ``rows`` of the latter, whose present ``roles`` are always there;
     ``logs``, a list of (struck ranges, widths, focus), for their columns;
     ``changing``, for the words while the voters change; ``pasts``, a list of (time, *answers of the kernel), for what
     the ring has then. ``counted`` is the feed with its repetitions merged. ``odd`` has the dashed links.

@@ -4,7 +4,7 @@
 import { ownIndexes } from "./chart_plot.js";
 import { clamp, formatTime } from "./drawing.js";
 import { rowName } from "./peer_rows.js";
-import { BOLD, SIZE, Scale, area, durationText, label, line, pill, range, rectangle, timeText, timeTicks } from "./shapes.js";
+import { BOLD, SIZE, Scale, area, durationText, fitting, label, line, pill, range, rectangle, timeText, timeTicks } from "./shapes.js";
 
 /** @import {Band} from "./chart_layout.js" */
 /** @import {Point, Shape} from "./shapes.js" */
@@ -14,6 +14,8 @@ const CROWDED_BARS = 60; // A run with more leaderships and faults is crowded.
 const BARS_IN_WINDOW = 10; // A window has at least so many on average.
 const WINDOW_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
 const MAX_OUTAGES = 100; // A page gets only the newest ones (outline.py). The time before them would look healthy.
+/** @type {Record<string, string>} by the subject of a fault */
+const KINDS = { down: "crashes", frozen: "freezes", isolated: "isolations", split: "network splits", cut: "cut links" };
 const TICK_GAP = 18;
 const MAX_LEADER_ROWS = 9; // More leaders share one row.
 const [TITLE, ROW, CURVE, AXIS, WINDOW_TITLE] = [36, 15, 60, 20, 28];
@@ -56,7 +58,8 @@ export class Overview {
   *shapes() {
     const { time, axis, chart } = this;
     const title = time.low > 0 ? `${this.subject} since ${timeText(Math.round(time.low))} (the start is left out)` : `${this.subject} in the whole run`;
-    yield label(title, 0, TITLE - 15, "ink", "left", SIZE, true);
+    const titles = [...this.kindsOfFaults().map((kinds) => `${title}, with ${kinds}`), title];
+    yield label(fitting(titles, chart.width / BOLD, chart.measure) || title, 0, TITLE - 15, "ink", "left", SIZE, true);
     yield* this.window();
 
     const y = axis - ROW / 2 - 1;
@@ -74,7 +77,17 @@ export class Overview {
     yield* this.timeAxis();
   }
 
-  // The times, and among them a pointer to the longest outage, which the headline tells of.
+  // The kinds of faults in the overview, in words, if it has any.
+  kindsOfFaults() {
+    const faults = this.chart.content.faults.filter(({ end }) => end >= this.time.low);
+    const subjects = new Set(faults.map(({ subject }) => subject));
+    const named = Object.keys(KINDS).filter((subject) => subjects.has(subject)).map((subject) => KINDS[subject]);
+    if (!named.length) return [];
+    if (named.length < subjects.size) named.push("other faults");
+    return [named.length > 1 ? `${named.slice(0, -1).join(", ")} and ${named.at(-1)}` : named[0]];
+  }
+
+  // The times, and among them a pointer to the longest outage.
   *timeAxis() {
     const { time, axis, chart } = this;
     /** @type {(text: string, moment: number) => {text: string, x: number, half: number}} */
@@ -106,8 +119,23 @@ export class Overview {
     yield line([...frame, frame[0]], "accent", 1.5);
 
     const title = high >= time.high ? `The last ${Number((high - low).toPrecision(3))} s` : `${formatTime(low)} to ${formatTime(high)}`;
-    yield label(`${title}, enlarged`, 0, height - 13, "ink", "left", SIZE, true);
-    if (chart.isWide) yield label("Click above to enlarge another time", time.last, height - 13, "quiet", "right");
+    const hint = chart.isWide ? "Click above to enlarge another time" : "";
+    const room = (time.last - chart.measure(hint, SIZE) - TICK_GAP) / BOLD;
+    const texts = [...this.windowSummaries().map((summary) => `${title}, enlarged: ${summary}`), `${title}, enlarged`];
+    yield label(fitting(texts, room, chart.measure), 0, height - 13, "ink", "left", SIZE, true);
+    if (hint) yield label(hint, time.last, height - 13, "quiet", "right");
+  }
+
+  // What happened in the window, the fullest first. The headline is about the whole run.
+  windowSummaries() {
+    const { content, outages, time } = this.chart;
+    if (!content.leaders || time.low < this.time.low) return [];
+
+    const count = `${outages.length || "no"} ${outages.length > 1 ? "outages" : "outage"}`;
+    const bars = this.chart.visible(content.leaders).filter(({ look }) => look === "leads");
+    const leaders = [...new Set(bars.map(({ leader }) => leader))];
+    if (!leaders.length) return [count];
+    return [`${count}, ${leaders.length > 1 ? `${leaders.length} peers led` : `only ${leaders[0]} led`}`, count];
   }
 
   /** @type {(period: {start: number, end: number}, y: number, colour: string) => Shape} */

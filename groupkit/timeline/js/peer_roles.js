@@ -13,7 +13,7 @@ import { firstAfter } from "./drawing.js";
 const MAX_CHANGES = 1000; // For each peer, as MAX_ROLE_CHANGES in roles.py.
 const MAX_SINGLE_ROWS = 9;
 const TOLERATED_TIMEOUTS = 2; // For so many election timeouts, the peers of one row may follow different leaders.
-const ORDINARY_KINDS = new Set(["follows", "waits", "candidate"]);
+export const ORDINARY_KINDS = new Set(["follows", "waits", "candidate"]);
 
 /** @type {Role} The role before the oldest change that the page has. */
 const UNKNOWN = { kind: "unknown", leader: null, term: null, title: "", isCutOff: false };
@@ -80,7 +80,7 @@ export class PeerRoles {
       if (group) group.rows.push(row);
       else groups.push({ story, rows: [row] });
     }
-    return groups.map(({ rows }) => sharedRow(rows)).sort((one, other) => one.names.length - other.names.length || firstLead(one) - firstLead(other));
+    return groups.map(({ rows }) => sharedRow(rows)).sort(compareRows);
   }
 }
 
@@ -98,8 +98,18 @@ function changeRole(spells, time, role) {
 /** @type {(row: PeerRow, time: number) => Role} */
 const roleIn = ({ spells }, time) => spells[firstAfter(spells, time, (/** @type {Spell} */ spell) => spell.start) - 1].role;
 
-/** @type {(row: PeerRow) => number} when it first leads. In this order, the bars of the leaders form a staircase */
-const firstLead = ({ spells }) => spells.find(({ role }) => role.kind === "leads")?.start ?? Number.MAX_VALUE;
+/**
+ * Peers that were cut off together are neighbours. Among them, the bars of the leaders form a staircase.
+ * @type {(one: PeerRow, other: PeerRow) => number}
+ */
+function compareRows(one, other) {
+  /** @type {(test: (role: Role) => boolean) => number} */
+  const byFirst = (test) => {
+    const [own, others] = [one, other].map(({ spells }) => spells.find(({ role }) => test(role))?.start ?? Number.MAX_VALUE);
+    return own - others;
+  };
+  return byFirst((role) => role.isCutOff) || one.names.length - other.names.length || byFirst((role) => role.kind === "leads");
+}
 
 /** @type {(rows: PeerRow[]) => number[]} the times at which a spell begins in any of the rows */
 function momentsOf(rows) {
@@ -177,7 +187,7 @@ export function roleTexts(role) {
   const full = texts.slice(0, 2).map((text) => `cut off, ${text}`);
   if (role.kind === "leads") return [...full, ...texts];
   if (role.kind === "believes") return [...full, ...texts, "cut off"];
-  if (role.kind === "candidate") return ["cut off, asks for votes in vain", ...full, "cut off"];
+  if (role.kind === "candidate") return ["cut off, gets too few votes", ...full, "cut off"];
   return [...full, "cut off"];
 }
 

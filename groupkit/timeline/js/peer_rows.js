@@ -5,7 +5,7 @@
 // opaque, or the grey of an outage would mix with their colours.
 
 import { clamp } from "./drawing.js";
-import { isSameRole, roleTexts } from "./peer_roles.js";
+import { ORDINARY_KINDS, isSameRole, roleTexts } from "./peer_roles.js";
 import { BOLD, SIZE, area, colourOfTerm, fitting, label, line, pill, rectangle, stripes } from "./shapes.js";
 
 /** @import {Chart} from "./chart_layout.js" */
@@ -20,7 +20,10 @@ const THINNEST = 2; // A leader or a fault has at least this width, however shor
 const LEAST_OUTLINED = 6; // A narrower bar has no room for an outline.
 const DIAMOND = 14; // The words of a leader leave room for it.
 const LEAST_LINE = 30; // On each side of the words of a peer that waits.
+const LEAST_WORDED = 48; // A narrower bar has no room for the words "cut off".
 const ALWAYS_SEEN = new Set(["leads", "down", "frozen"]);
+/** @type {Role} It stands for several short spells. */
+const CUT_OFF = { kind: "up", leader: null, term: null, title: "", isCutOff: true };
 
 /** @param {number} count of the rows */
 export const rowHeight = (count) => clamp(Math.floor(ALL_ROWS / count), LEAST_ROW, FULL_ROW);
@@ -65,18 +68,21 @@ export function rowName(names, room, measure) {
 
 /**
  * The spells to draw, the shortest last so that nothing covers them. A break too short to see does not part a bar.
+ * Short spells of a peer that is cut off are one bar, which has room to say so.
  * @type {(chart: Chart, row: PeerRow) => Spell[]}
  */
 function visibleSpells({ time }, { spells }) {
   /** @type {Spell[]} */
   const visible = [];
+  const isShortCutOff = (/** @type {Spell} */ { start, end, role }) => role.isCutOff && ORDINARY_KINDS.has(role.kind) && time.apart(start, end) < LEAST_WORDED;
   for (const spell of spells) {
     const isPresent = spell === spells.at(-1);
     if (time.apart(spell.start, spell.end) < 1 && !ALWAYS_SEEN.has(spell.role.kind) && !isPresent) continue;
 
     const last = visible.at(-1);
-    const resumes = last && time.apart(last.end, spell.start) < THINNEST && isSameRole(last.role, spell.role);
-    if (resumes) last.end = spell.end;
+    const touches = last && time.apart(last.end, spell.start) < THINNEST;
+    if (touches && isSameRole(last.role, spell.role)) last.end = spell.end;
+    else if (touches && isShortCutOff(spell) && (last.role === CUT_OFF || isShortCutOff(last))) Object.assign(last, { end: spell.end, role: CUT_OFF });
     else visible.push({ ...spell });
   }
   return visible.sort((one, other) => other.end - other.start - (one.end - one.start));
@@ -101,12 +107,13 @@ function colourOf({ content }, { leader, term }) {
  * @type {(spell: Spell, row: PeerRow) => string[]}
  */
 function spellTexts({ start, role }, { spells }) {
+  if (role === CUT_OFF) return ["cut off"];
   const before = spells.find(({ end }) => end === start)?.role;
   const hasSteppedDown = before?.kind === "believes" && role.kind === "waits" && role.isCutOff;
   if (hasSteppedDown) return ["cut off, has stepped down", "steps down", "steps\ndown"];
   const texts = roleTexts(role);
   const isLast = spells[spells.length - 1].start === start;
-  if (role.kind === "candidate" && !role.isCutOff && isLast) return ["asks for votes, so far in vain", ...texts];
+  if (role.kind === "candidate" && !role.isCutOff && isLast) return ["asks for votes, has too few", ...texts];
   return role.kind === "believes" ? texts.toSpliced(texts.indexOf("no majority"), 0, "believes\nit leads") : texts;
 }
 

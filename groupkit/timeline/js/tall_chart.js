@@ -2,7 +2,7 @@
 //
 // From the top: an overview if the run is crowded, the lengths of the outages, the body, the lanes, the time axis and a key.
 // The body is the curve (tall_plot.js) or the rows of the peers (peer_rows.js). The dashboard's chart has to fit a given
-// height, but these take the `height` that they need, so each kind of fault has its own lane. A time has the same x in both.
+// height, but these take the `height` that they need, so each fault has its name. A time has the same x in both.
 
 import { layOutKey } from "./chart_key.js";
 import { OLD_LEADER, laneShapes, leaderLane } from "./chart_lanes.js";
@@ -10,8 +10,9 @@ import { AXIS, Chart, GUTTER, MARGIN, SPACE } from "./chart_layout.js";
 import { CommitOverview, LeaderOverview } from "./chart_overview.js";
 import { clamp } from "./drawing.js";
 import { memberLabels, rowHeight, rowShapes, rowSigns } from "./peer_rows.js";
-import { SIZE, Scale, colourOfTerm, durationText, label, line, pill } from "./shapes.js";
-import { asCutLinks, boldLeaderLane, clientLanes, lanesOfFaults, waitsIn, withoutHarmless } from "./tall_lanes.js";
+import { SIZE, Scale, colourOfTerm, durationText, label, line, pill, timeTicks } from "./shapes.js";
+import { lanesOfEvents, lanesOfFaults } from "./tall_faults.js";
+import { boldLeaderLane, clientLanes, waitsIn, withoutHarmless } from "./tall_lanes.js";
 import { TallPlot, hatching } from "./tall_plot.js";
 
 /** @import {Sign} from "./chart_key.js" */
@@ -31,6 +32,7 @@ import { TallPlot, hatching } from "./tall_plot.js";
  * @property {number} width
  * @property {Measure} measure
  * @property {number | null} overviewFrom the first time of the overview, or null for none
+ * @property {boolean} isZoomed
  * @property {Seen} seen
  */
 /** @typedef {{lanes: Map<string, Lane>, signs: Set<string>}} Seen what earlier drawings had. It stays, or the height would jump */
@@ -42,7 +44,8 @@ const LABELS_APART = 8;
 const PLOT = 224;
 const [LANE, LANE_GAP] = [23, 4];
 const SAME_TIME = 1e-5; // Seconds. Pages get rounded times.
-const FAULTS_IN_ROWS = new Set(["down", "frozen", "isolated"]); // The rows of the peers show these.
+const LOOKS = ["leaders", "faults", "stuck", undefined]; // Of the lanes, from the top.
+const FAULTS_IN_ROWS = new Set(["down", "frozen", "isolated"]); // The rows of the peers show these, unless some links work again.
 
 /** @returns {Seen} */
 export const nothingSeen = () => ({ lanes: new Map(), signs: new Set() });
@@ -52,7 +55,7 @@ export class TallChart extends Chart {
    * @param {Setting} setting
    * @param {typeof Overview} OverviewClass
    */
-  constructor({ content, bands, low, high, election, width, measure, overviewFrom, seen }, OverviewClass) {
+  constructor({ content, bands, low, high, election, width, measure, overviewFrom, isZoomed, seen }, OverviewClass) {
     const right = width - (width >= WIDE ? WIDE_MARGIN : MARGIN);
     super(content, bands, new Scale(low, high, GUTTER, Math.max(GUTTER + 40, right)), measure, true, seen.lanes.has(OLD_LEADER));
     this.election = election;
@@ -62,8 +65,8 @@ export class TallChart extends Chart {
     this.outages = this.bands.filter(({ look }) => look === "outage");
     this.waits = waitsIn(this);
     this.waitLanes = clientLanes(this.waits, this.faults, this.time);
-    // A discarded entry has harmed nobody, and a crowded run has many.
-    this.faults = this.faults.filter(({ subject }) => subject !== "discard" || overviewFrom === null).map(asCutLinks);
+    // A discarded entry does no harm, and a crowded run has many.
+    this.marks = content.marks.filter(({ subject }) => subject !== "discard" || overviewFrom === null || isZoomed);
     /** @type {Overview | null} */
     this.overview = overviewFrom === null ? null : new OverviewClass(this, bands, overviewFrom);
     /** @type {Shape[]} */
@@ -72,8 +75,8 @@ export class TallChart extends Chart {
   }
 
   /**
-   * Gives the body and the lanes their places, below the overview. The lanes of leaders come first, and then that
-   * of the clients: these explain the curve.
+   * Gives the body and the lanes their places, below the overview. From the top, the lanes have the leaders, the faults,
+   * and then what followed from these.
    * @type {(bodyHeight: number, lanes: Lane[]) => void}
    */
   stack(bodyHeight, lanes) {
@@ -81,8 +84,7 @@ export class TallChart extends Chart {
     for (const [key, lane] of known) known.set(key, { ...lane, pieces: [] });
     for (const lane of lanes) known.set(lane.key ?? lane.look ?? lane.name, lane);
     const all = [...known.values()];
-    const rank = (/** @type {Lane} */ { look }) => (look === "leaders" ? 0 : look === "stuck" ? 1 : 2);
-    this.lanes = all.toSorted((one, other) => rank(one) - rank(other));
+    this.lanes = all.toSorted((one, other) => LOOKS.indexOf(one.look) - LOOKS.indexOf(other.look));
 
     this.row = LANE;
     this.ceiling = this.overview?.height ?? 0;
@@ -109,6 +111,10 @@ export class TallChart extends Chart {
 
   /** @returns {Generator<Shape, void, any>} An empty lane only keeps its room. */
   *allLanes() {
+    for (const tick of this.overview ? timeTicks(this.time, this.measure) : []) { // Many lanes part the body from the axis.
+      const x = Math.round(this.time.pixel(tick)) + 0.5;
+      yield line([[x, this.bottom], [x, this.axis]], "grid", 1);
+    }
     for (const [place, lane] of this.lanes.entries()) {
       const top = this.bottom + SPACE + place * LANE;
       if (lane.pieces.length) yield* laneShapes(this, lane, top, top + LANE - LANE_GAP);
@@ -147,37 +153,37 @@ export class TallChart extends Chart {
     /** @type {Span[]} */
     const taken = [];
     for (const outage of byImportance) {
-      const isFree = (/** @type {string} */ text) => taken.every((span) => areApart(span, this.spanAbove(outage, text)));
-      const text = this.outageTexts(outage).find(isFree);
-      if (!text) continue;
+      const isFree = (/** @type {string[]} */ lines) => taken.every((span) => areApart(span, this.spanAbove(outage, lines)));
+      const lines = this.outageTexts(outage).find(isFree);
+      if (!lines) continue;
 
-      const [left, right] = this.spanAbove(outage, text);
+      const [left, right] = this.spanAbove(outage, lines);
       taken.push([left, right]);
-      yield label(text, (left + right) / 2, this.top - 13, outage.open ? "red" : "ink");
+      for (const [place, text] of lines.toReversed().entries()) yield label(text, (left + right) / 2, this.top - 12 - place * (SIZE + 1), outage.open ? "red" : "ink");
     }
   }
 
   /**
-   * The labels of an outage, the fullest first. The headline has the cause of a single outage.
-   * @type {(outage: Band) => string[]}
+   * The labels of an outage, the fullest first. Each has one or two lines. The headline has the cause of a single outage.
+   * @type {(outage: Band) => string[][]}
    */
   outageTexts(outage) {
     const { start, end, why, began_earlier: beganEarlier } = outage;
     const length = `${beganEarlier ? "≥ " : ""}${durationText(end - start)}`;
     const term = this.termWithoutLeader(end);
-    const ofTerm = term === null ? "" : `; nobody won term ${term}`;
-    const texts = [`outage ${length}${ofTerm}`, `outage ${length}`, length];
+    const title = `outage ${length}${term === null ? "" : `; term ${term} had no winner`}`;
+    const texts = [[title], [`outage ${length}`], [length]];
 
     const others = this.outages.filter((other) => other !== outage);
-    const withCause = `outage ${length}: ${why}${ofTerm}`;
+    const withCause = [title, why];
     const span = this.spanAbove(outage, withCause);
     const fits = span[1] - span[0] < this.width / 2 && others.every((other) => areApart(span, this.ends(other.start, other.end)));
     return fits && !beganEarlier && (others.length || this.overview) ? [withCause, ...texts] : texts;
   }
 
-  /** @type {(outage: Band, text: string) => Span} */
-  spanAbove({ start, end }, text) {
-    const half = this.measure(text, SIZE) / 2;
+  /** @type {(outage: Band, lines: string[]) => Span} */
+  spanAbove({ start, end }, lines) {
+    const half = Math.max(...lines.map((text) => this.measure(text, SIZE))) / 2;
     const x = clamp((this.time.clipped(start) + this.time.clipped(end)) / 2, this.time.first + half, this.width - half);
     return [x - half, x + half];
   }
@@ -192,10 +198,10 @@ export class CommitChart extends TallChart {
     super(setting, CommitOverview);
     const { commits } = this.content;
 
-    const faults = this.faults.filter(({ look }) => look !== "violation" || !commits); // A violation stands on the curve.
+    const marks = this.marks.filter(({ look }) => look !== "violation" || !commits); // A violation stands on the curve.
     const leaders = this.leaderRows.map((bars) => withoutHarmless(bars, this)).filter((bars) => bars.length);
     const leaderLanes = leaders.map(boldLeaderLane);
-    this.stack(commits ? PLOT : LANE, [...leaderLanes, ...lanesOfFaults(faults, this.time), ...this.waitLanes]);
+    this.stack(commits ? PLOT : LANE, [...leaderLanes, ...lanesOfFaults(this.content.faults, this), ...this.waitLanes, ...lanesOfEvents(marks, this)]);
 
     const plot = commits && new TallPlot(this, commits);
     this.body = plot?.shapes([], true, shownTime) ?? [label("This protocol has no committed index", this.time.first, this.top + LANE / 2, "quiet", "left")];
@@ -203,9 +209,9 @@ export class CommitChart extends TallChart {
 
     const newestColours = leaderLanes[0]?.pieces.slice(-2).map(({ tone: [colour] }) => colour) ?? [colourOfTerm(null)];
     this.addKey([
-      { text: this.content.leaders ? "committed entries (colour: the leader)" : "committed entries", isUsed: Boolean(plot), draw: (box) => stroke(box, newestColours, 2.5) },
-      { text: "entries of a lagging peer", isUsed: Boolean(plot?.drawnLags.length), draw: (box) => stroke(box, ["amber_text"], 1.3) },
-      { text: "no write gets through", isUsed: Boolean(plot && [...plot.standstills()].length), draw: ({ left, right, y }) => hatching(left, y - 6, right, y + 6) },
+      { text: this.content.leaders ? "committed (colour: the leader)" : "committed entries", isUsed: Boolean(plot), draw: (box) => stroke(box, newestColours, 2.5) },
+      { text: "a lagging peer", isUsed: Boolean(plot?.drawnLags.length), draw: (box) => stroke(box, ["amber_text"], 1.3) },
+      { text: "the client gets no write through", isUsed: Boolean(plot && [...plot.standstills()].length), draw: ({ left, right, y }) => hatching(left, y - 6, right, y + 6) },
       { text: "outage: no leader has a majority", isUsed: this.outages.length > 0, draw: ({ left, right, y }) => outageShapes(left, y - 6, right, y + 6, this.outages.every(({ open }) => open)) },
     ]);
   }
@@ -226,9 +232,11 @@ export class LeadershipChart extends TallChart {
     super(setting, LeaderOverview);
     this.rows = rows;
 
-    const faults = this.faults.filter(({ subject }) => !FAULTS_IN_ROWS.has(subject) && subject !== "discard"); // CommitPlot has the entries.
+    const faults = this.content.faults.filter(({ subject, isPartlyHealed }) => !FAULTS_IN_ROWS.has(subject) || isPartlyHealed);
+    const marks = this.marks.filter(({ subject }) => subject !== "discard" || setting.isZoomed); // It is about the logs, not the roles.
     const original = this.leaderRows.filter(([{ look }]) => look === "original").map(leaderLane);
-    this.stack(rows.length * rowHeight(rows.length), [...original, ...lanesOfFaults(faults, this.time), ...this.waitLanes, ...this.lossLanes()]);
+    const lanes = [...original, ...lanesOfFaults(faults, this), ...this.waitLanes, ...lanesOfEvents(marks, this), ...this.lossLanes()];
+    this.stack(rows.length * rowHeight(rows.length), lanes);
     this.addKey(rowSigns(this, rows));
   }
 

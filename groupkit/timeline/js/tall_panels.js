@@ -36,9 +36,15 @@ class TallPanel extends ChartPanel {
     return this.span === null ? super.zoomOutText : "End zoom";
   }
 
-  /** @param {{cause: string, safe: string}} headline There is room to say that failed calls have lost nothing. */
-  lineBelow({ cause, safe }) {
-    return cause && safe ? `${cause} ${safe}.` : cause || safe;
+  /**
+   * There is room to say that failed calls have lost nothing. A crowded run leaves out the cause of its longest outage or
+   * wait: it would seem to describe the window below. A click in the overview leads to it.
+   * @param {{kind: string, cause: string, notes: string, safe: string, lasts: boolean}} headline
+   */
+  lineBelow({ kind, cause, notes, safe, lasts }) {
+    const isElsewhere = this.span !== null && ["outage", "stuck"].includes(kind) && !lasts;
+    const text = isElsewhere ? notes : cause;
+    return text && safe ? `${text} ${safe}.` : text || safe;
   }
 
   stretch(present = this.now) {
@@ -61,7 +67,7 @@ class TallPanel extends ChartPanel {
     const { closeUp, history, meta } = this.store;
     const overviewFrom = this.span === null ? null : history.first;
     const seen = closeUp ? nothingSeen() : this.seen;
-    return { content, bands: this.bandsUntil(content.now), low, high, election: meta.election, width: this.box.clientWidth, measure, overviewFrom, seen };
+    return { content, bands: this.bandsUntil(content.now), low, high, election: meta.election, width: this.box.clientWidth, measure, overviewFrom, isZoomed: Boolean(closeUp), seen };
   }
 
   // The box takes the height of the chart, before the canvas takes that of the box.

@@ -58,12 +58,14 @@ def rows_of(changes: Mapping[str, Sequence[RoleChange]], start: float, end: floa
             groups.append((story, [row]))
 
     shared = [_shared_row(group, start, end) for _, group in groups]
-    return sorted(shared, key=lambda row: (len(row.names), _first_lead(row)))
+    return sorted(shared, key=_place_of)
 
 
-def _first_lead(row: PeerRow) -> float:
-    """Returns when a peer first leads. In this order, the bars of the leaders form a staircase."""
-    return next((spell.start for spell in row.spells if spell.role.kind == "leads"), math.inf)
+def _place_of(row: PeerRow) -> tuple[float, int, float]:
+    """Peers that were cut off together are neighbours. Among them, the bars of the leaders form a staircase."""
+    first_cut_off = next((spell.start for spell in row.spells if spell.role.is_cut_off), math.inf)
+    first_lead = next((spell.start for spell in row.spells if spell.role.kind == "leads"), math.inf)
+    return first_cut_off, len(row.names), first_lead
 
 
 def _spells(changes: Iterable[RoleChange], start: float, end: float) -> list[Spell]:
@@ -140,7 +142,7 @@ def role_texts(role: Role) -> list[str]:
     if role.kind == "believes":
         return [*full, *texts, "cut off"]
     if role.kind == "candidate":
-        return ["cut off, asks for votes in vain", *full, "cut off"]
+        return ["cut off, gets too few votes", *full, "cut off"]
     return [*full, "cut off"]
 
 

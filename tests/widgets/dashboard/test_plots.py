@@ -24,8 +24,9 @@ def new_writer(cluster):
     return FrameWriter(cluster, says=False, messages=False, roles=True, overview=True)
 
 
-def page_of(cluster, start=0, width=800, overview=None, **more):
-    return Page({**new_writer(cluster).full(cluster), "tall": [start, cluster.clock.now, width, overview], **more})
+def page_of(cluster, start=0, width=800, overview=None, is_zoomed=False, **more):
+    tall = [start, cluster.clock.now, width, overview, is_zoomed]
+    return Page({**new_writer(cluster).full(cluster), "tall": tall, **more})
 
 
 def texts_of(shapes):
@@ -154,9 +155,9 @@ def test_peers_with_the_same_story_share_a_row():
             await cluster.clock.advance(10)
 
             page = page_of(cluster)
-            assert [row["names"] for row in page.rows] == [[leader], [dead], [deaf], others[:4], others[4:]]
+            assert [row["names"] for row in page.rows] == [others[:4], [leader], [dead], [deaf], others[4:]]
             assert "4 peers" in still_texts(cluster, "leadership")
-            assert f"{', '.join(others[:4])} cut off from 10 peers" in texts_of(page.leadership)
+            assert f"network split: {', '.join(others[:4])} cut off from 10 peers" in texts_of(page.leadership)
 
     run(main, seed=1)
 
@@ -239,7 +240,8 @@ def test_a_wait_is_cut_where_the_client_calls_another_peer(seed):
     run(main)
 
 
-def test_a_discarded_entry_stands_after_the_fault_whose_end_has_caused_it():
+@pytest.mark.parametrize("overview", [None, 0])
+def test_both_plots_show_a_discarded_entry_in_a_close_up(overview):
     async def main():
         async with Cluster(3, machine=Counter) as cluster:
             await cluster.clock.advance(6)
@@ -250,11 +252,70 @@ def test_a_discarded_entry_stands_after_the_fault_whose_end_has_caused_it():
             cluster.heal()
             await cluster.clock.advance(8)
 
-            heights = {shape["text"]: shape["y"] for shape in page_of(cluster).commit_plot if "text" in shape}
-            assert heights[f"{old} discards 1 entry, never committed"] == heights["Isolated"]
-            assert "Events" not in heights
+            text = f"{old} discards 1 entry, never committed"
+            whole, zoomed = page_of(cluster, overview=overview), page_of(cluster, overview=overview, is_zoomed=True)
+            assert text in texts_of(zoomed.commit_plot) and text in texts_of(zoomed.leadership)
+            assert (text in texts_of(whole.commit_plot)) == (overview is None)
+            assert text not in texts_of(whole.leadership)
 
     run(main, seed=1)
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_each_fault_has_its_name_and_keeps_its_lane_while_the_chart_moves(seed):
+    draw = random.Random(seed)
+
+    async def main():
+        async with Cluster(8, machine=Counter) as cluster:
+            await cluster.clock.advance(20)
+            starts = {}
+            for peer in draw.sample("abcdefgh", 8):
+                starts[peer] = cluster.clock.now
+                cluster.kill(peer)
+                cluster.at(draw.choice([0.2, 1, 4]), "restart", peer)
+                await cluster.clock.advance(draw.uniform(0.8, 1.6))
+            await cluster.clock.advance(20)
+
+            heights = {peer: set() for peer in starts}
+            for low in range(16, 32, 3):
+                shapes = Page({**new_writer(cluster).full(cluster), "tall": [low, low + 20, 800]}).commit_plot
+                check_labels(shapes)
+                for peer in (peer for peer, start in starts.items() if low <= start < low + 16):
+                    (y,) = (shape["y"] for shape in shapes if shape.get("text", "").endswith(f"{peer} down"))
+                    heights[peer].add(y)
+            assert all(len(ys) == 1 for ys in heights.values())
+
+    run(main, seed=seed)
+
+
+def test_too_many_faults_for_their_names_get_a_lane_for_each_kind():
+    async def main():
+        async with Cluster(15, machine=Counter) as cluster:
+            for count, peer in enumerate("abcdef", 1):
+                await cluster.clock.advance(2)
+                cluster.kill(peer)
+                await cluster.clock.advance(1)
+                assert {"Faults", "Down"} & set(texts_of(page_of(cluster).commit_plot)) == {
+                    "Faults" if count <= 5 else "Down"
+                }
+
+    run(main, seed=1)
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_the_title_of_a_window_counts_its_outages(seed):
+    async def main():
+        async with Cluster(5, machine=Counter) as cluster:
+            cluster.random_faults(seed)
+            await cluster.clock.advance(90)
+            outages = cluster.timeline.outages()
+            for start in 40, 60, 75:
+                count = (outages["end"].fillna(90) >= start).sum()
+                texts = texts_of(page_of(cluster, start, overview=0).leadership)
+                (title,) = (text for text in texts if "enlarged" in text)
+                assert f"enlarged: {count or 'no'} outage" in title
+
+    run(main, seed=seed)
 
 
 @pytest.mark.parametrize("check_quorum", [False, True])
@@ -272,7 +333,7 @@ def test_only_a_rival_of_the_new_leader_has_a_lane(check_quorum):
 
 
 @pytest.mark.parametrize("is_split", [False, True])
-def test_an_outage_names_the_term_that_nobody_won(is_split):
+def test_an_outage_names_the_term_without_a_winner(is_split):
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:
             await cluster.clock.advance(4)
@@ -282,7 +343,7 @@ def test_an_outage_names_the_term_that_nobody_won(is_split):
                 cluster.align_timers()
             await cluster.clock.advance(8)
             assert cluster.timeline.leadership()["term"].tolist() == [1, 3 if is_split else 2]
-            assert ("nobody won term 2" in " ".join(texts_of(page_of(cluster).commit_plot))) == is_split
+            assert ("term 2 had no winner" in " ".join(texts_of(page_of(cluster).commit_plot))) == is_split
 
     run(main)
 

@@ -54,8 +54,10 @@ def headline_of(
         headline = _worded(worst, window, is_live)
 
     others = [_worded(other, window, is_live).texts[0] for other in _also_named(found, worst)]
+    notes = sentences(*others, *_notes(found, worst, window))
     return headline._replace(
-        cause=sentences(headline.cause, *others, *_notes(found, worst, window)),
+        cause=sentences(headline.cause, notes),
+        notes=notes,
         protocol=protocol_text(run, found.ending.peers),
         safe=SAFE if found.is_safe else "",
         ending=ending_text(found.ending, window),

@@ -203,7 +203,7 @@ def _caller(wait: Outage) -> str:
 
 
 def _peer_word(wait: Outage) -> str:
-    """Returns "first peer" if the client also called a second one in vain, and else "peer"."""
+    """Returns "first peer" if the client was also stuck at a second one, and else "peer"."""
     return "peer" if wait.moves is not None and len(wait.moves) < 2 else "first peer"
 
 

@@ -26,6 +26,8 @@ class Headline(NamedTuple):
     safe: str = ""  # "No acknowledged write was lost", if that is known.
     ending: str = ""  # Such as "At the end, e leads and all are up".
 
+    notes: str = ""  # The last sentences of the ``cause``, which are not about the worst finding.
+
     @property
     def below(self) -> str:
         """The last line below the headline."""
