@@ -27,6 +27,7 @@ RUNS = pytest.mark.parametrize(
         for kind in KINDS
     ],
 )
+TRIED = r"tried (?:one peer after the other|the peers [^.]* in turn)\. Peer"
 TIME = r"([\d.]+ m?s)"
 HELD, PARTIAL = "(?:stuck or failing|stuck|failing)", "( in this recording)?"
 COUNTS = {word: number for number, word in NUMBERS.items()}
@@ -88,8 +89,8 @@ class Reader:
             (rf"(An|The) (?:outage of|cluster was out of service for) (at least )?{TIME}", self.total),
             (rf"(\w[^.]*) stopped the cluster for {TIME}(?: in all)?", self.stopped),
             (r"(It|The outage|The longest outage) began (when|at the start:|before this recording)([^.]*)", self.began),
-            (r"Its (?:first )?peer (\w) ([^.]*)", self.peer_was),
-            (r"A client (is|was) (?:stuck|failing): its (?:first )?peer (\w) ([^.]*)", self.waited_at),
+            (rf"(?:Its peer|It {TRIED}) (\w) ([^.]*)", self.peer_was),
+            (rf"A client (is|was) (?:stuck|failing): (?:its peer|it {TRIED}) (\w) ([^.]*)", self.waited_at),
             (r"(\d+) commits and ", self.committed),
             (rf"[Nn]o outage(?: from {TIME} to {TIME})?(?:, but )?", self.no_outage),
             (r", despite (.*)", lambda faults: self.had(faults, self.ledger.between(self.start, self.end))),
@@ -159,8 +160,10 @@ class Reader:
         is_partial = self.over[0][0] < self.known_from
         return count == len(self.over) and rounds_to(text, seconds) and bool(at_least) == is_partial
 
-    def stopped(self, culprit, text):
-        for first, last in self.over:
+    def stopped(self, culprits, text):
+        two = re.fullmatch(r"(.+?) and ((?:an?|the|isolating|freezing|losing) .+)", culprits)
+        each = [two[1], two[2][0].upper() + two[2][1:]] if two else [culprits] * len(self.over)
+        for culprit, (first, last) in zip(each, self.over, strict=True):
             before, after = self.ledger.at(first - 1e-9), self.ledger.at(first)
             killed = after.down - before.down
             if "leader" in culprit:
@@ -173,7 +176,7 @@ class Reader:
                 assert killed == set(PLACES.get(culprit.removeprefix("Losing "), names_in(culprit)))
             assert all(look.down <= after.down and look.cut <= after.cut for look in self.ledger.between(first, last))
             assert self.is_idle(first, last)
-        return self.total(culprit.split()[0], None, text)
+        return self.total("Two" if two else culprits.split()[0], None, text)
 
     def failed_together(self, leader, count):
         ((first, _),) = self.over

@@ -11,7 +11,7 @@ import { BOLD, SIZE, Scale, area, durationText, fitting, label, line, pill, rang
 /** @import {TallChart} from "./tall_chart.js" */
 
 const CROWDED_BARS = 60; // A run with more leaderships and faults is crowded.
-const BARS_IN_WINDOW = 10; // A window has at least so many on average.
+const BARS_IN_WINDOW = 7; // A window has at least so many on average.
 const WINDOW_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
 const MAX_OUTAGES = 100; // A page gets only the newest ones (outline.py). The time before them would look healthy.
 /** @type {Record<string, string>} by the subject of a fault */
@@ -58,7 +58,7 @@ export class Overview {
   *shapes() {
     const { time, axis, chart } = this;
     const title = time.low > 0 ? `${this.subject} since ${timeText(Math.round(time.low))} (the start is left out)` : `${this.subject} in the whole run`;
-    const titles = [...this.kindsOfFaults().map((kinds) => `${title}, with ${kinds}`), title];
+    const titles = [...this.kindsOfFaults().map((kinds) => `${title} (the faults were ${kinds})`), title];
     yield label(fitting(titles, chart.width / BOLD, chart.measure) || title, 0, TITLE - 15, "ink", "left", SIZE, true);
     yield* this.window();
 

@@ -230,7 +230,7 @@ export function rowSigns(chart, rows) {
     signOf("candidate", "candidate"),
     signOf("waits", "waits for a leader"),
     signOf("down", "down"),
-    signOf("frozen", "frozen"),
+    signOf("frozen", "frozen: it hangs, but keeps its memory"),
     { text: "cut off from the majority", isUsed: roles.some((role) => role.isCutOff), draw: (box) => barShapes({ kind: "waits", isCutOff: true }, colour, box) },
   ];
 }

@@ -3,7 +3,7 @@
 import { hasValue, plural } from "./drawing.js";
 import { FULL_SPEED } from "./ring_drawing.js";
 import { isBehind, usualOf } from "./ring_labels.js";
-import { storyOf } from "./story.js";
+import { isFocused, storyOf } from "./story.js";
 
 /** @typedef {{text: string, look: "newest" | "late" | "behind"}} Value a peer is "late" while the news is on its way to it */
 /** @typedef {{values: Map<string, Value>, isCounter: boolean, key: string}} Values `key` says what they are, below the ring */
@@ -37,7 +37,8 @@ export function valuesOf(store, cluster) {
   const noun = isCounter ? (store.meta.machine === "Counter" ? "counter" : "value") : "committed index";
   // Entries without a command count as commits, and a command may add more than 1.
   const index = isCounter && !storyOf(store) && textOf(newest) !== String(newest.committed) ? ` (${textOf(newest)} after ${plural(newest.committed, "commit")})` : "";
-  const each = isCounter ? `in each peer: its ${noun}${index}` : `#: ${noun}`;
+  const amber = isFocused(store) && [...values.values()].some(({ look }) => look === "behind") ? " (amber: out of date)" : "";
+  const each = (isCounter ? `in each peer: its ${noun}${index}` : `#: ${noun}`) + amber;
   const why = !store.isLive && store.meta.records.includes("applied") ? " (a recording holds no values)" : "";
   const areAllBehind = values.size > 0 && [...values.values()].every(({ look }) => look === "behind");
   const ofCrowd = areAllBehind && storyOf(store) ? `amber: an old ${noun}; the other peers have ${usual}` : `${noun}: ${usual} in ${values.size ? "the other peers" : "every peer"}`;

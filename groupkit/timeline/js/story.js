@@ -1,6 +1,6 @@
 // What slow motion adds to the ring. `Story` in widgets/groupkit_widgets/dashboard/frames.py explains the keys.
 
-/** @typedef {{parts: string[], labels: Record<string, string>, words: Record<string, string> | null, snapshots: Record<string, number>, reading: boolean}} Story */
+/** @typedef {{parts: string[], counted: string[], labels: Record<string, string>, words: Record<string, string> | null, snapshots: Record<string, number>, reading: boolean}} Story */
 
 /**
  * The story of the time that is shown. There is none while the switch is off, in the past, and after the end.
@@ -9,11 +9,14 @@
 export const storyOf = (store) => (store.viewTime === null && !store.ended ? (store.story ?? null) : null);
 
 /**
- * The peers that the sentence of a scene names. If these are all of them, none would stand out.
+ * The peers that the sentence of a scene names or counts. If these are all of them, none would stand out.
  * @type {(store: any) => Set<string>}
  */
 export function namedPeers(store) {
-  const names = new Set(storyOf(store)?.parts.filter((_, place) => place % 2));
+  const { parts = [], counted = [] } = storyOf(store) ?? {};
+  const named = parts.filter((_, place) => place % 2);
+  const hasExample = named.some((name) => counted.includes(name));
+  const names = new Set(hasExample ? named : [...named, ...counted]);
   return names.size < store.latest.peers.size ? names : new Set();
 }
 

@@ -33,19 +33,20 @@ import { TallPlot, hatching } from "./tall_plot.js";
  * @property {Measure} measure
  * @property {number | null} overviewFrom the first time of the overview, or null for none
  * @property {boolean} isZoomed
+ * @property {boolean} isPaused
  * @property {Seen} seen
  */
 /** @typedef {{lanes: Map<string, Lane>, signs: Set<string>}} Seen what earlier drawings had. It stays, or the height would jump */
 
 const WIDE = 560; // From this width on, there is a margin for the total.
 const WIDE_MARGIN = 74;
-const OUTAGE_LABELS = 36;
+const OUTAGE_LABELS = 42;
 const LABELS_APART = 8;
 const PLOT = 224;
 const [LANE, LANE_GAP] = [23, 4];
 const SAME_TIME = 1e-5; // Seconds. Pages get rounded times.
 const LOOKS = ["leaders", "faults", "stuck", undefined]; // Of the lanes, from the top.
-const FAULTS_IN_ROWS = new Set(["down", "frozen", "isolated"]); // The rows of the peers show these, unless some links work again.
+const FAULTS_IN_ROWS = new Set(["down", "frozen"]); // The rows of the peers name these.
 
 /** @returns {Seen} */
 export const nothingSeen = () => ({ lanes: new Map(), signs: new Set() });
@@ -55,13 +56,14 @@ export class TallChart extends Chart {
    * @param {Setting} setting
    * @param {typeof Overview} OverviewClass
    */
-  constructor({ content, bands, low, high, election, width, measure, overviewFrom, isZoomed, seen }, OverviewClass) {
+  constructor({ content, bands, low, high, election, width, measure, overviewFrom, isZoomed, isPaused, seen }, OverviewClass) {
     const right = width - (width >= WIDE ? WIDE_MARGIN : MARGIN);
     super(content, bands, new Scale(low, high, GUTTER, Math.max(GUTTER + 40, right)), measure, true, seen.lanes.has(OLD_LEADER));
     this.election = election;
     this.width = width;
     this.isWide = width >= WIDE;
     this.seen = seen;
+    this.isPaused = isPaused;
     this.outages = this.bands.filter(({ look }) => look === "outage");
     this.waits = waitsIn(this);
     this.waitLanes = clientLanes(this.waits, this.faults, this.time);
@@ -76,14 +78,14 @@ export class TallChart extends Chart {
 
   /**
    * Gives the body and the lanes their places, below the overview. From the top, the lanes have the leaders, the faults,
-   * and then what followed from these.
+   * and then what followed from these. While the chart moves, an empty lane keeps its place.
    * @type {(bodyHeight: number, lanes: Lane[]) => void}
    */
   stack(bodyHeight, lanes) {
     const known = this.seen.lanes;
     for (const [key, lane] of known) known.set(key, { ...lane, pieces: [] });
     for (const lane of lanes) known.set(lane.key ?? lane.look ?? lane.name, lane);
-    const all = [...known.values()];
+    const all = [...known.values()].filter(({ pieces }) => pieces.length || !this.isPaused);
     this.lanes = all.toSorted((one, other) => LOOKS.indexOf(one.look) - LOOKS.indexOf(other.look));
 
     this.row = LANE;
@@ -100,8 +102,9 @@ export class TallChart extends Chart {
   addKey(signs) {
     for (const { text } of signs.filter(({ isUsed }) => isUsed)) this.seen.signs.add(text);
     const room = { left: this.isWide ? GUTTER : 0, right: this.width, top: this.axis + AXIS + SPACE };
+    const spare = LANE * (this.seen.lanes.size - this.lanes.length);
     this.key = layOutKey(signs.filter(({ isUsed }) => isUsed), room, this.measure).shapes;
-    this.height = layOutKey(signs.filter(({ text }) => this.seen.signs.has(text)), room, this.measure).bottom;
+    this.height = layOutKey(signs.filter(({ text }) => this.seen.signs.has(text)), room, this.measure).bottom + spare;
   }
 
   /** @type {(name: string, y: number) => Shape} in line with the indexes, or with the names of the peers */
@@ -135,16 +138,27 @@ export class TallChart extends Chart {
     yield* this.key;
   }
 
+  /** @type {(time: number) => string | undefined} the leader that wins an election at `time` */
+  winnerAt(time) {
+    const leaders = this.content.leaders ?? [];
+    const next = leaders.find(({ start, look }) => look === "leads" && Math.abs(start - time) < SAME_TIME);
+    const isNew = next?.term && !leaders.some(({ start, term }) => term === next.term && start < next.start);
+    return isNew ? next.leader : undefined;
+  }
+
   /**
-   * The one term that lies between the leader that begins at `time` and all earlier leaders, or null.
-   * @type {(time: number) => number | null}
+   * Names the terms between the leader that begins at `time` and the one before it, or is "" if there are none.
+   * @type {(time: number) => string}
    */
-  termWithoutLeader(time) {
+  termsWithoutLeader(time) {
     const leaders = this.content.leaders ?? [];
     const next = leaders.find(({ start }) => Math.abs(start - time) < SAME_TIME)?.term;
     const earlier = leaders.filter(({ start }) => start < time - SAME_TIME).map(({ term }) => term ?? 0);
-    if (!next || !earlier.length || leaders.some(({ term }) => term === next - 1)) return null;
-    return earlier.includes(next - 2) ? next - 1 : null;
+    if (!next || !earlier.length) return "";
+
+    const [first, last] = [Math.max(...earlier) + 1, next - 1];
+    if (first > last || leaders.some(({ term }) => term !== null && first <= term && term <= last)) return "";
+    return first === last ? `term ${first}` : `terms ${first} ${last > first + 1 ? "to" : "and"} ${last}`;
   }
 
   // Each outage has its length above it, if there is room. One that lasts chooses first, and then the longest.
@@ -170,15 +184,22 @@ export class TallChart extends Chart {
   outageTexts(outage) {
     const { start, end, why, began_earlier: beganEarlier } = outage;
     const length = `${beganEarlier ? "≥ " : ""}${durationText(end - start)}`;
-    const term = this.termWithoutLeader(end);
-    const title = `outage ${length}${term === null ? "" : `; term ${term} had no winner`}`;
-    const texts = [[title], [`outage ${length}`], [length]];
+    const terms = this.termsWithoutLeader(end);
+    const short = `outage ${length}${start < this.time.low ? " in all" : ""}`;
+    const tie = terms && `${terms} had no winner`;
 
     const others = this.outages.filter((other) => other !== outage);
-    const withCause = [title, why];
-    const span = this.spanAbove(outage, withCause);
-    const fits = span[1] - span[0] < this.width / 2 && others.every((other) => areApart(span, this.ends(other.start, other.end)));
-    return fits && !beganEarlier && (others.length || this.overview) ? [withCause, ...texts] : texts;
+    const cause = !beganEarlier && (others.length || this.overview) ? why : "";
+    const winner = this.winnerAt(end);
+    const details = [cause && tie && `${cause}; ${tie}`, cause, tie, winner ? `until peer ${winner} is elected` : ""].filter(Boolean);
+
+    /** @type {(lines: string[]) => boolean} */
+    const fits = (lines) => {
+      const span = this.spanAbove(outage, lines);
+      return span[1] - span[0] < this.width / 2 && others.every((other) => areApart(span, this.ends(other.start, other.end)));
+    };
+    const texts = [...details.map((detail) => [short, detail]), [short]].filter(fits);
+    return start < this.time.low ? texts : [...texts, [length]];
   }
 
   /** @type {(outage: Band, lines: string[]) => Span} */
@@ -200,7 +221,7 @@ export class CommitChart extends TallChart {
 
     const marks = this.marks.filter(({ look }) => look !== "violation" || !commits); // A violation stands on the curve.
     const leaders = this.leaderRows.map((bars) => withoutHarmless(bars, this)).filter((bars) => bars.length);
-    const leaderLanes = leaders.map(boldLeaderLane);
+    const leaderLanes = leaders.map((bars, row) => boldLeaderLane(bars, row, this.time));
     this.stack(commits ? PLOT : LANE, [...leaderLanes, ...lanesOfFaults(this.content.faults, this), ...this.waitLanes, ...lanesOfEvents(marks, this)]);
 
     const plot = commits && new TallPlot(this, commits);
@@ -210,8 +231,8 @@ export class CommitChart extends TallChart {
     const newestColours = leaderLanes[0]?.pieces.slice(-2).map(({ tone: [colour] }) => colour) ?? [colourOfTerm(null)];
     this.addKey([
       { text: this.content.leaders ? "committed (colour: the leader)" : "committed entries", isUsed: Boolean(plot), draw: (box) => stroke(box, newestColours, 2.5) },
-      { text: "a lagging peer", isUsed: Boolean(plot?.drawnLags.length), draw: (box) => stroke(box, ["amber_text"], 1.3) },
-      { text: "the client gets no write through", isUsed: Boolean(plot && [...plot.standstills()].length), draw: ({ left, right, y }) => hatching(left, y - 6, right, y + 6) },
+      { text: "peers that are behind", isUsed: Boolean(plot?.drawnLags.length), draw: (box) => stroke(box, ["amber_text"], 1.3) },
+      { text: "no new write gets through", isUsed: Boolean(plot && [...plot.standstills()].length), draw: ({ left, right, y }) => hatching(left, y - 6, right, y + 6) },
       { text: "outage: no leader has a majority", isUsed: this.outages.length > 0, draw: ({ left, right, y }) => outageShapes(left, y - 6, right, y + 6, this.outages.every(({ open }) => open)) },
     ]);
   }
@@ -232,7 +253,7 @@ export class LeadershipChart extends TallChart {
     super(setting, LeaderOverview);
     this.rows = rows;
 
-    const faults = this.content.faults.filter(({ subject, isPartlyHealed }) => !FAULTS_IN_ROWS.has(subject) || isPartlyHealed);
+    const faults = this.content.faults.filter(({ subject }) => !FAULTS_IN_ROWS.has(subject));
     const marks = this.marks.filter(({ subject }) => subject !== "discard" || setting.isZoomed); // It is about the logs, not the roles.
     const original = this.leaderRows.filter(([{ look }]) => look === "original").map(leaderLane);
     const lanes = [...original, ...lanesOfFaults(faults, this), ...this.waitLanes, ...lanesOfEvents(marks, this), ...this.lossLanes()];

@@ -15,13 +15,13 @@ import { SIZE } from "./shapes.js";
 const TONES = {
   down: ["amber", 0.8, "on_term", "amber_text"],
   frozen: ["amber", 0.3, "ink", "amber_text"],
-  cut: ["slate", 0.12, "amber_text", "amber_text"], // Pale amber would say that a peer is cut off from the majority.
 };
 /** @type {Tone} */
 const OTHER_FAULT = ["amber", 0.22, "amber_text", "amber_text"];
 /** @type {Record<string, string>} what the member of a fault is, by its subject */
 const NOUNS = { down: "peer", frozen: "peer", isolated: "peer", cut: "link" };
 const MOST_LANES = 5;
+const MOST_NAMES = 12; // Of the smaller side of a split.
 const PADDING = 8; // Of a text on a bar.
 const AFTER_TEXT = 21; // From a bar to the next one, in addition to the text between them.
 
@@ -94,8 +94,9 @@ function textsOfFault(bars) {
 
   const name = labels.find((text) => !text.includes("{duration}")) ?? subject;
   if (sides?.length === 2 && !isPartlyHealed) {
-    const [fewer, more] = sides.toSorted((one, other) => one.length - other.length).map((side) => listNames(side, 4));
-    return [`network split: ${fewer} cut off from ${more}`, `${fewer} cut off from ${more}`, `${fewer} cut off`];
+    const [small, large] = sides.toSorted((one, other) => one.length - other.length);
+    const [named, fewer, more] = [listNames(small, MOST_NAMES), listNames(small, 4), listNames(large, 4)];
+    return [`network split: ${named} cut off from ${more}`, `${named} cut off from ${more}`, `${fewer} cut off from ${more}`, `${fewer} cut off`];
   }
   return members.length === 1 && subject in NOUNS ? [`${NOUNS[subject]} ${name}`, name] : [name];
 }

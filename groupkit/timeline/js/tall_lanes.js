@@ -10,6 +10,8 @@ import { durationText } from "./shapes.js";
 /** @typedef {{start: number, end: number, peer: string}} Stay the part of a wait in which the client calls one peer */
 
 const LEAST_STAY = 26; // Pixels. A shorter stay of a client at a peer has no room for words.
+const LEAST_PARTED = 70; // Pixels. A shorter wait has one text, beside it.
+const LEAST_NAMED = 12; // Pixels, of the bar of a leader.
 const LEAST_RIVALRY = 6; // Pixels. For so long an old leader must have run beside a new one.
 
 /**
@@ -38,6 +40,9 @@ export function clientLanes(waits, faults, time) {
     const stays = staysOf(wait);
     const isCrowded = stays.slice(0, -1).some(({ start, end }) => time.apart(start, end) < LEAST_STAY);
     if (!wait.moves || isCrowded) return [{ ...piece, texts: [`${wait.word} for ${piece.texts[0]}`] }];
+    if (stays.length <= 2 && time.apart(wait.start, wait.end) < LEAST_PARTED) {
+      return [{ ...piece, texts: [`${wait.word} at peer ${wait.peer} for ${piece.texts[0]}`, `${wait.word} for ${piece.texts[0]}`] }];
+    }
     return stays.filter(({ start, end }) => start <= time.high && end >= time.low).map((stay) => pieceOfStay(stay, wait, piece, faults, time));
   };
   const name = waits.every(({ noun }) => noun === "call") ? "Call" : "Client";
@@ -85,16 +90,18 @@ export function withoutHarmless(bars, { faults, bands, time }) {
 
 /**
  * A lane of leaders with the colours and the words that they have in Leadership.
- * @type {(bars: Bar[], row: number) => Lane}
+ * @type {(bars: Bar[], row: number, time: Scale) => Lane}
  */
-export function boldLeaderLane(bars, row) {
+export function boldLeaderLane(bars, row, time) {
   const { name, pieces } = leaderLane(bars, row);
   for (const [place, { look, leader, term, lasts }] of bars.entries()) {
     const piece = pieces[place];
     const [colour] = piece.tone;
     if (look === "leads") {
-      piece.tone = [colour, 1, "paper"];
-      if (term) piece.texts.unshift(`${leader} leads term ${term}`);
+      const isNarrow = time.apart(Math.max(piece.start, time.low), piece.end) < LEAST_NAMED; // Then its name stands beside it.
+      piece.tone = [colour, 1, "paper", isNarrow ? colour : undefined];
+      if (isNarrow) piece.texts = [leader];
+      else if (term) piece.texts = [`${leader} leads term ${term}`, `${leader} leads`, leader];
     } else if (look === "minority") {
       piece.tone = [colour, 0.15, colour, colour];
       // A text may stand beside a short bar. Its duration keeps it from seeming to describe the time there.

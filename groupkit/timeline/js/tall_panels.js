@@ -37,14 +37,15 @@ class TallPanel extends ChartPanel {
   }
 
   /**
-   * There is room to say that failed calls have lost nothing. A crowded run leaves out the cause of its longest outage or
-   * wait: it would seem to describe the window below. A click in the overview leads to it.
-   * @param {{kind: string, cause: string, notes: string, safe: string, lasts: boolean}} headline
+   * There is room to say that failed calls have lost nothing, and how many peers there are. A crowded run leaves out the
+   * cause of its longest outage or wait: it would seem to describe the window below. A click in the overview leads to it.
+   * @param {{kind: string, protocol: string, cause: string, notes: string, safe: string, lasts: boolean}} headline
    */
-  lineBelow({ kind, cause, notes, safe, lasts }) {
+  lineBelow({ kind, protocol, cause, notes, safe, lasts }) {
     const isElsewhere = this.span !== null && ["outage", "stuck"].includes(kind) && !lasts;
     const text = isElsewhere ? notes : cause;
-    return text && safe ? `${text} ${safe}.` : text || safe;
+    const parts = [text, safe && `${safe}.`, protocol && `(${protocol.replace(/, (\d+) /, ",\u00a0$1\u00a0")})`];
+    return parts.filter(Boolean).join(" ").replace(/(\d) (m?s)\b/g, "$1\u00a0$2"); // No line begins with a unit.
   }
 
   stretch(present = this.now) {
@@ -64,10 +65,10 @@ class TallPanel extends ChartPanel {
 
   /** @type {(content: Content, low: number, high: number, measure: Measure) => Setting} */
   setting(content, low, high, measure) {
-    const { closeUp, history, meta } = this.store;
+    const { closeUp, history, meta, rate } = this.store;
     const overviewFrom = this.span === null ? null : history.first;
     const seen = closeUp ? nothingSeen() : this.seen;
-    return { content, bands: this.bandsUntil(content.now), low, high, election: meta.election, width: this.box.clientWidth, measure, overviewFrom, isZoomed: Boolean(closeUp), seen };
+    return { content, bands: this.bandsUntil(content.now), low, high, election: meta.election, width: this.box.clientWidth, measure, overviewFrom, isZoomed: Boolean(closeUp), isPaused: !rate, seen };
   }
 
   // The box takes the height of the chart, before the canvas takes that of the box.

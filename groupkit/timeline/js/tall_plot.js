@@ -155,7 +155,7 @@ export class TallPlot extends Plot {
    */
   isClutter(lag, count) {
     if (this.index.apart(0, this.sizeOf(lag)) < LEAST_DEPTH) return true;
-    if (count <= FEW_LAGS) return false;
+    if (count <= FEW_LAGS && !this.isCrowded) return false;
 
     const [left, bottom] = this.point(lag.first, lag.indexes[0]);
     const [right, top] = this.point(endOf(lag), this.own[endOf(lag)]);

@@ -127,6 +127,7 @@ class Truth:
             "The leader @ is cut off from @": lambda one, who: one in self.leaders and self.exactly(who, deaf),
             "(?:No heartbeats come|Nobody leads), so the election timers run down": lambda: not self.leaders,
             "(?:No heartbeats get through, so|Where no heartbeats arrive,) .* runs? down": lambda: deaf,
+            "Meanwhile no heartbeats reach @, so .* runs? down": lambda who: self.exactly(who, deaf),
             "The network has healed": lambda: not self.cut and any(verb == "heal" for _, verb in faults),
             "@ restarted": lambda who: each(who, lambda one: (one, "restart") in faults),
             "@ (?:is|are) no longer frozen": lambda who: each(who, lambda one: (one, "thaw") in faults),
@@ -158,7 +159,7 @@ class Truth:
         stood = {(peer, term) for peer, role, term, _ in self.rows("state", recently) if role == "candidate"}
         votes = [row for row in self.rows("vote", recently) if row[2:4] == rounds.get(row[1], ())[:2]]
         refusals = {(voter, candidate, why[0]) for voter, candidate, _, _, granted, why in votes if not granted}
-        reasons = {"behind its own": "log_behind", "no candidate": "leader_alive", "used it": "voted"}
+        reasons = {"behind its own": "log_behind", "no candidate": "leader_alive", "it already": "voted"}
         reasons |= {"is over": "old_term"}
         rule = f"(?:[:,] .*({'|'.join(reasons)}))?"
         committed = max((index for _, index in self.rows("committed")), default=0)
@@ -169,6 +170,11 @@ class Truth:
         def refusers(candidate, text):
             return {voter for voter, to, why in refusals if to == candidate and why == reasons.get(text, why)}
 
+        def got(candidate, number):
+            term = peers[candidate]["term"]
+            granted = {row[0] for row in self.rows("vote") if row[1:5] == (candidate, term, False, True)}
+            return len(granted | {candidate}) >= int(number)
+
         def has_stood(name):
             return name in rounds or name in dict(stood)
 
@@ -176,9 +182,11 @@ class Truth:
             "The timer of @ ran out": lambda one: rounds[one][2] in ("leader_silent", "no_leader", "no_winner"),
             "@ won the pre-vote": lambda one: rounds[one][2] == "pre_vote_won",
             "You told @ to skip its timer": lambda one: (one, "timeout_now", ()) in self.rows("fault"),
-            "Before it starts a new term, it asks if it could win: a pre-vote": lambda: rounds[it][1],
+            "First it holds a trial, the pre-vote: .*": lambda: rounds[it][1],
             "Several timers ran out almost together": lambda: len(rounds) > 1,
-            "Each peer first asks .* a pre-vote": lambda: sum(is_pre for _, is_pre, _ in rounds.values()) > 1,
+            "Each peer first holds a trial, the pre-vote: .*": lambda: (
+                sum(is_pre for _, is_pre, _ in rounds.values()) > 1
+            ),
             r"It stands for election in term (\d+), and asks for votes": lambda term: (it, int(term)) in stood,
             r"It stands for election in term (\d+), although it has missed committed entries": (
                 lambda term: (it, int(term)) in stood and peers[it]["log"][1] < committed
@@ -191,8 +199,8 @@ class Truth:
             ),
             "Other peers answer @": lambda who: any(self.sent(src, dst) for src in peers for dst, _ in stood),
             "The answers travel back": lambda: votes,
-            "With a majority, it (wins|may stand for election)": lambda aim: rounds[it][1] == (aim != "wins"),
-            "Whoever gets a majority (wins|may stand for election)": (
+            "If a majority says yes, it (wins|starts the real election)": lambda aim: rounds[it][1] == (aim != "wins"),
+            "Whoever gets a majority (wins|starts the real election)": (
                 lambda aim: any(is_pre == (aim != "wins") for _, is_pre, _ in rounds.values())
             ),
             "The answers on the way are yes": lambda: any(count(one) > 1 and not refusers(one, None) for one in rounds),
@@ -220,6 +228,7 @@ class Truth:
                 lambda who: each(who, lambda one: has_stood(one) and one not in self.leaders)
             ),
             "@ has won the election(?:, and sends its first (?:heartbeats|messages))?": self.leaders.__contains__,
+            r"It needed only (\d+) of (\d+) votes?": lambda has, of: self.is_majority(has, of) and got(it, has),
             "The election is over": lambda: self.leader,
         }
 
@@ -286,9 +295,15 @@ class Truth:
         def was_never_committed(one):
             return all(index <= agreed[one] for peer, index in before if peer == one)
 
+        def is_stale(one):
+            return surplus[one] and surplus[one][0][0] < peers[leader]["term"] and was_never_committed(one)
+
+        def after_snapshot(one):
+            return model[max(sent.index for sent in self.sent(leader, one, "snapshot")) :]
+
         commits = self.rows("committed")
         before = commits[: len(commits) - len(self.rows("committed", self.since))]
-        checks = f"The leader {leader} checks (?:the log of @|their logs)"
+        checks = f"The leader {leader} checks (?:(?:the log of|their logs, such as that of) @|their logs)"
         asked = {(sent.prev_index, sent.prev_term) for one in peers for sent in self.sent(leader, one, "append")}
         return {
             f"The logs differ: @ (?:has|have) (.+) where the leader {leader} has (.+)": of_each(
@@ -312,9 +327,15 @@ class Truth:
                 lambda who, index, term: (int(index), int(term)) in asked and (not who or self.sent(leader, who))
             ),
             rf"{checks}: “Does your log match mine\?”": (lambda _: (0, 0) in asked),
-            r"@ answers? no: (?:its|their) entry (\d+) is from another term": lambda who, at: (
-                answered(who, False) and each(who, lambda one: old[one][int(at) - 1][0] != model[int(at) - 1][0])
+            r"@ answers? no: (?:its|their) entry (\d+) is from term (\d+)": lambda who, at, term: (
+                answered(who, False)
+                and each(who, lambda one: int(term) == old[one][int(at) - 1][0] != model[int(at) - 1][0])
             ),
+            "The leader of that term could not commit it": lambda: each(it, is_stale),
+            "Out of reach, @ still (?:has|have) (.+)": of_each(
+                lambda one, own: not self.hears(one) and describes(own, logs[one][agreed[one] :])
+            ),
+            f"That is not committed, and the new leader {leader} lacks it": lambda: each(it, is_stale),
             r"@ answers? no: (?:its|their) logs? (?:ends? at entry (\d+)|(?:is|are) empty)": (
                 lambda who, at: answered(who, False) and each(who, lambda one: len(old[one]) == int(at or 0))
             ),
@@ -337,12 +358,15 @@ class Truth:
             f"@ now (?:has|have) the log of {leader}": of_each(is_level),
             r"The same steps repair the other (\d+) logs": lambda count: sum(map(bool, missing.values())) >= int(count),
             "The same steps repair the logs? of @": of_each(lambda one: missing[one]),
-            rf"{leader} has replaced entries 1 to (\d+) with a snapshot, which holds only their result": (
+            rf"{leader} no longer has entries 1 to (\d+), only their result: a snapshot": (
                 lambda at: any(sent.index == int(at) for one in peers for sent in self.sent(leader, one, "snapshot"))
             ),
             "So it sends that to @": of_each(lambda one: self.sent(leader, one, "snapshot")),
             "@ took the state from the snapshot": of_each(dict(self.rows("applied", self.since)).__contains__),
-            "Newer entries come next": lambda: any(not is_level(one) for one in peers),
+            "Still missing: (.+)": lambda text: each(it, lambda one: describes(text, model[len(logs[one]) :])),
+            f"@ got a snapshot(?: and then (.+))?, and caught up with the leader {leader}": of_each(
+                lambda one, text: is_level(one) and describes(text or "nothing", after_snapshot(one))
+            ),
             "@ replaced (.+) with (.+)": of_each(
                 lambda one, own, new: is_level(one) and describes(own, surplus[one]) and describes(new, missing[one])
             ),
@@ -355,8 +379,8 @@ class Truth:
             "@ learned what is committed, and applied its whole committed log": of_each(
                 lambda one: peers[one]["committed"] == len(old[one])
             ),
-            f"@ caught up with the leader {leader}(, with the help of a snapshot)?": of_each(
-                lambda one, how: is_level(one) and bool(how) == bool(self.sent(leader, one, "snapshot"))
+            f"@ caught up with the leader {leader}": of_each(
+                lambda one: is_level(one) and not self.sent(leader, one, "snapshot")
             ),
             "No entry was missing": lambda: each(it, lambda one: not missing[one]),
             r"The counter reached (\d+)": (lambda value: each(it, lambda one: peers[one]["machine"] == (("", value),))),

@@ -235,7 +235,8 @@ def test_a_wait_is_cut_where_the_client_calls_another_peer(seed):
                 told = [text for text in texts_of(shapes) if text.startswith(("stuck at", "then it"))]
                 assert [re.search(r"peer (\w)", text)[1] for text in sorted(told)] == ["a", "b", "c"]
             assert "Old leader" not in texts_of(page.commit_plot), "the lane of the fault has a frozen leader"
-            assert "first peer a " in headline_of(Recording(cluster.recorder), is_live=True).cause
+            cause = headline_of(Recording(cluster.recorder), is_live=True).cause
+            assert "tried the peers a, b and c in turn. Peer a " in cause
 
     run(main)
 
@@ -419,3 +420,26 @@ def test_each_chart_that_leaves_out_the_start_says_so():
                     assert any("leaves out" in text for text in still_texts(cluster, part)) == is_cut
 
     run(main, seed=1)
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_the_headline_names_the_culprits_of_two_outages_in_their_order(seed):
+    async def main():
+        async with Cluster(5, machine=Counter) as cluster:
+            faults = {
+                "a leader crash": cluster.kill,
+                "isolating the leader": cluster.isolate,
+                "freezing the leader": cluster.freeze,
+                "a network split": lambda leader: cut_off(cluster, {leader, "a" if leader != "a" else "b"}),
+            }
+            first, second = random.Random(seed).sample(list(faults), 2)
+            for name in first, second:
+                await cluster.clock.advance(8)
+                faults[name](cluster.leader())
+                await cluster.clock.advance(8)
+                cluster.recover()
+
+            headline = headline_of(Recording(cluster.recorder), is_live=True)
+            assert headline.texts[0].startswith(f"{first.capitalize()} and {second} stopped the cluster for ")
+
+    run(main, seed=seed)

@@ -84,7 +84,7 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
         heal,
         "healed. The logs differ|entry 2, of term 2|d and e answer no|from a: +8|call failed",
     ),
-    "stuck write": (RAFT, stuck_write, "no majority|added +3|Only d and e|only 2 have it|cut off from a, b and c"),
+    "stuck write": (RAFT, stuck_write, "no majority|added +3|Only d and e|only 2 have it|heartbeats reach a, b and c"),
     "restart": (RAFT, restart, "began at 0|entry 3|ends at entry 1|d: +2 and +5|reached 8"),
     "nothing missed": (RAFT, lambda cluster: restart(cluster, ()), "began at 0|is committed|reached 1"),
     "snapshot": (SNAPSHOTS, lambda cluster: restart(cluster, (2, 3, 4, 5)), "at 0|checks|no:|sends that|took|15"),

@@ -66,10 +66,11 @@ def _story(network: Network, view: JsonObject, caption: str) -> Story | None:
         return None
 
     snapshots = {name: peer["base"] for name, peer in view["peers"].items() if peer.get("base")}
-    story = Story(parts=[caption], labels={}, words=None, snapshots=snapshots, reading=False)
+    story = Story(parts=[caption], counted=[], labels={}, words=None, snapshots=snapshots, reading=False)
     sentence = slow_motion.sentence()
     if sentence is not None and sentence.text == caption:  # Otherwise the caption explains a pause.
         story["parts"] = sentence.parts
+        story["counted"] = list(sentence.counted)
         story["labels"] = dict(sentence.labels)
 
     scene = slow_motion.scene

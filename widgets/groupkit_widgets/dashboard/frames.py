@@ -17,6 +17,7 @@ class Story(TypedDict):
     """What slow motion adds to the picture."""
 
     parts: list[str]  # The caption in pieces. The second one, the fourth one and so on are names of peers.
+    counted: list[str]  # The peers that the caption is about, if they are too many to name.
     labels: dict[str, str]  # A few words to stand beside a peer, by its name.
     words: dict[str, str] | None  # The words of the scene's messages, by their numbers. With None, the page chooses.
     snapshots: dict[str, int]  # For each peer that has a snapshot, the last index that it stands for.

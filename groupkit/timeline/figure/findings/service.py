@@ -93,6 +93,7 @@ class PastOutages(NamedTuple):
     culprit: Culprit | None  # Only if the service was missing.
     held_up: HeldUp | None  # Only if a wait goes on, or is clearly longer than the longest outage.
     cost: float
+    two_culprits: Sequence[Culprit] = ()  # In their order, if there are two outages with different ones.
 
     @property
     def explains_wait(self) -> bool:
@@ -113,7 +114,7 @@ class Stuck(NamedTuple):
     still_held_up: HeldUp | None  # The clients that still wait, if the longest wait is over.
     faults: Sequence[Bar]  # Those that overlap the longest wait.
     is_without_outage: bool  # The protocol can have outages, and the window has none.
-    shared_outage: PastOutages | None  # An outage with the same culprit as the longest wait.
+    shared_outage: PastOutages | None  # An outage with the same culprit as the longest wait, or two with culprits.
     cost: float
 
 
@@ -161,13 +162,16 @@ def past_outages(window: Window, waits: Waits) -> PastOutages | None:
         cost = cost_of_outages(_ended_outages(window), window.start, window.end)
 
     missing = _missing(run, totals)
+    culprit = _culprit(run, totals) if missing is Missing.SERVICE else None
+    may_have_two = missing is Missing.SERVICE and culprit is None and totals.number == 2
     return PastOutages(
         totals,
         longest=totals.longest,
         missing=missing,
-        culprit=_culprit(run, totals) if missing is Missing.SERVICE else None,
+        culprit=culprit,
         held_up=_held_up_beyond(window, totals.longest, waits),
         cost=cost,
+        two_culprits=_two_culprits(window) if may_have_two else (),
     )
 
 
@@ -184,7 +188,7 @@ def stuck(window: Window, waits: Waits, past: PastOutages | None, lasting: Lasti
         still_held_up=still_held_up,
         faults=waits.faults,
         is_without_outage=needs_leader(window.run) and past is None and lasting is None,
-        shared_outage=past if past and past.explains_wait else None,
+        shared_outage=past if past and (past.explains_wait or (past.two_culprits and past.held_up)) else None,
         cost=waits.cost,
     )
 
@@ -261,6 +265,16 @@ def _culprit(run: Recording, outages: Totals) -> Culprit | None:
     if verb in LEADER_FAULTS and all(trigger.leader for trigger in triggers):
         return Culprit(LEADER_FAULTS[verb])
     return None
+
+
+def _two_culprits(window: Window) -> Sequence[Culprit]:
+    """Returns the culprit of each of the two outages of a window, or none if one has no certain cause."""
+    outages = [outage for outage in _ended_outages(window) if not outage.is_harmless]
+    culprits = [_culprit(window.run, Totals().with_one(outage)) for outage in outages]
+    match culprits:
+        case [Culprit() as first, Culprit() as second] if first != second:
+            return first, second
+    return ()
 
 
 def _single_crash(run: Recording, crash: Trigger) -> Culprit:

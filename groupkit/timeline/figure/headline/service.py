@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from groupkit.timeline.analysis.outage_causes import named_peers, with_large_sides_counted
+from groupkit.timeline.analysis.outage_causes import listed, named_peers, with_large_sides_counted
 from groupkit.timeline.analysis.outages import Outage, Totals
 from groupkit.timeline.figure.findings.service import (
     Calm,
@@ -81,7 +81,7 @@ def past_outages(found: PastOutages, is_live: bool) -> Headline:
         cause = sentences(cause, f"{PEER_OF_LONGEST} {wait.brief}")
     elif _is_due_to_own_peer(wait):
         verb = "is" if wait.open else "was"
-        cause = sentences(cause, f"A {_caller(wait)} {verb} {client_word(wait)}: its {_peer_word(wait)} {wait.brief}")
+        cause = sentences(cause, f"A {_caller(wait)} {verb} {client_word(wait)}: {_peer_text(wait)} {wait.brief}")
     return Headline("outage", _distinct(*texts, short), cause, moment=found.longest.start)
 
 
@@ -93,6 +93,9 @@ def _outages_in_full(found: PastOutages) -> str:
         return f"No leader had a majority for {length}"
     if found.culprit:
         return f"{_culprit_text(found.culprit, found.totals.number)} stopped the cluster for {length}"
+    if found.two_culprits:
+        first, second = (_culprit_text(culprit, 1) for culprit in found.two_culprits)
+        return f"{first} and {second[0].lower()}{second[1:]} stopped the cluster for {length}"
     if found.totals.number == 1:
         return f"The cluster was out of service for {length}"
     return _outages_in_short(found.totals)
@@ -106,6 +109,8 @@ def _outages_in_short(totals: Totals) -> str:
 
 def _outages_cause(found: PastOutages) -> str:
     is_single = found.totals.number == 1
+    if found.two_culprits:
+        return ""
     if found.culprit is None:
         subject = "The outage" if is_single else "The longest outage"
         return _beginning(subject, found.longest)
@@ -150,11 +155,11 @@ def stuck(found: Stuck, is_live: bool) -> Headline:
 
     if found.shared_outage:  # Its longest wording has both the outage and the wait.
         both = past_outages(found.shared_outage, is_live)
-        texts.insert(0, both.texts[0])
+        texts[:0] = both.texts[: 2 if found.shared_outage.two_culprits else 1]
         cause = both.cause
     elif _is_due_to_own_peer(wait):
-        whose = PEER_OF_LONGEST if found.held_up.are_several else f"Its {_peer_word(wait)}"
-        cause = f"{whose} {with_large_sides_counted(wait.why, wait.splits)}"
+        whose = PEER_OF_LONGEST if found.held_up.are_several else _peer_text(wait)
+        cause = f"{whose[0].upper()}{whose[1:]} {with_large_sides_counted(wait.why, wait.splits)}"
     else:
         cause = coincidence_text(found.faults)
 
@@ -202,9 +207,15 @@ def _caller(wait: Outage) -> str:
     return "client" if wait.client else "caller"
 
 
-def _peer_word(wait: Outage) -> str:
-    """Returns "first peer" if the client was also stuck at a second one, and else "peer"."""
-    return "peer" if wait.moves is not None and len(wait.moves) < 2 else "first peer"
+def _peer_text(wait: Outage) -> str:
+    """Returns the words before the name of the first peer that a client has called, such as "its peer"."""
+    if wait.moves is None:
+        return "it tried one peer after the other. Peer"
+    if len(wait.moves) < 2:  # One move may have ended the wait.
+        return "its peer"
+
+    tried = _distinct(wait.peer, *(peer for _, peer in wait.moves))
+    return f"it tried the peers {listed(tried)} in turn. Peer"
 
 
 def _is_due_to_own_peer(wait: Outage) -> bool:

@@ -71,7 +71,7 @@ class Director:
 
     def follow(self, rows: Sequence[Row]) -> None:
         """Goes on to the present. ``rows`` were recorded since the last call."""
-        had_scene = self._scene is not None
+        had_scene, had_write = self._scene is not None, isinstance(self._scene, Write)
         for row in _without_calls_of_clients(rows):
             self._take(row)
 
@@ -84,7 +84,8 @@ class Director:
         # This method runs after every event, so it looks for a countdown only if there can be a new reason for one.
         peers_have_changed = any(row[KIND] in ("state", "fault") for row in rows)
         if self._scene is None and (had_scene or peers_have_changed):
-            self._scene = Countdown.begin(self._facts, self._elections)
+            goes_on = had_write and not peers_have_changed
+            self._scene = Countdown.begin(self._facts, self._elections, follows_write=goes_on)
 
     def _take(self, row: Row) -> None:
         if self._scene is not None:
@@ -224,7 +225,7 @@ class Director:
                 self._tell(ending.sentence)
 
         if isinstance(scene, Countdown):
-            self._elections.exhaust()  # No peer has stood for election, so another countdown would be in vain, too.
+            self._elections.exhaust()  # No peer has stood for election, so none would after another countdown.
         elif isinstance(scene, Election) and not self._facts.lacks_leader():
             self._elections.exhaust()  # The leader stays, and the next attempt would end in the same way.
         elif isinstance(scene, Victory) and ending is None:

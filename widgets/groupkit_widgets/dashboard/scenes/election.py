@@ -20,10 +20,11 @@ from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majorit
 
 VOTE_FLIGHTS = 6  # An election is shown for at most so long.
 
+PRE_VOTE = "a trial, the pre-vote: “Would you vote for me?”"
 REFUSALS = {  # The recorded reason for a refused vote, and the rule behind it.
     "log_behind": "a peer refuses a candidate whose log is behind its own",
     "leader_alive": "a peer that has just heard from a leader supports no candidate",
-    "voted": "a peer has one vote in a term, and these have used it",
+    "voted": "a peer has one vote in a term, and has given it already",
     "old_term": "a peer does not vote in a term that is over",
 }
 
@@ -141,8 +142,8 @@ class Election(Scene):
         has_rivals = len(self._candidates) > 1
         if not self._first.round.is_vote:
             if has_rivals:
-                return "Several timers ran out almost together. Each peer first asks if it could win: a pre-vote."
-            return f"The timer of {who} ran out. Before it starts a new term, it asks if it could win: a pre-vote."
+                return f"Several timers ran out almost together. Each peer first holds {PRE_VOTE}"
+            return f"The timer of {who} ran out. First it holds {PRE_VOTE}"
 
         if not self.facts.is_raft:
             return f"{who} {by_number(self._candidates, 'stands', 'stand')} for election{self._in_term}."
@@ -177,10 +178,10 @@ class Election(Scene):
         if is_unanimous and len(answered) > 1 and not self._first.round.is_vote:
             return "The answers on the way are yes. A pre-vote is no promise, so a peer may say yes to all."
 
-        aim = "wins" if self._first.round.is_vote else "may stand for election"
+        aim = "wins" if self._first.round.is_vote else "starts the real election"
         if len(answered) > 1:
             return f"The answers travel back. Whoever gets a majority {aim}."
-        return f"The answers travel to {named(*answered)}. With a majority, it {aim}."
+        return f"The answers travel to {named(*answered)}. If a majority says yes, it {aim}."
 
     def _rule_of_refusals(self) -> str:
         """Returns a colon and the rule if all refusals have the same reason, or else ""."""

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
 from groupkit.timeline.analysis.state import PeerLog
 from groupkit.timeline.short_texts import command_text
 from groupkit_widgets.dashboard.scenes.facts import Facts
-from groupkit_widgets.dashboard.scenes.words import entries_text
+from groupkit_widgets.dashboard.scenes.words import entries_text, term_at
 
 
 @dataclass(frozen=True)
@@ -22,6 +22,7 @@ class LogGap:
     missing: range  # The indexes of the leader's entries after that.
     surplus_text: str  # It is worded now, since these entries will be gone.
     missing_text: str
+    surplus_term: int | None  # That of the first surplus entry.
     looks_alike: bool  # The commands look the same on both sides, so the texts name their terms.
     was_committed: bool  # One of the peers has committed a surplus entry, which safe Raft never does.
 
@@ -45,9 +46,22 @@ def widest_gap(facts: Facts, leader: str, *, up_to: int, restarted: Collection[s
         has_forgotten = name in restarted and peers[name].committed < peers[leader].committed
         if index < max(up_to, peers[name].log.last) or has_forgotten or facts.claims_to_lead(name):
             agreed[name] = index
+    return _worst_gap(facts, leader, agreed)
+
+
+def gap_out_of_reach(facts: Facts, leader: str) -> LogGap | None:
+    """Returns the gap of running peers that have surplus entries, and that the leader's messages do not reach."""
+    peers = facts.peers
+    deaf = [name for name in facts.running() if name != leader and not facts.hears_leader(name)]
+    agreed = {name: agreed_index(peers[name].log, peers[leader].log) for name in deaf}
+    return _worst_gap(facts, leader, {name: index for name, index in agreed.items() if index < peers[name].log.last})
+
+
+def _worst_gap(facts: Facts, leader: str, agreed: Mapping[str, int]) -> LogGap | None:
     if not agreed:
         return None
 
+    peers = facts.peers
     # A conflict comes first, and then the shortest log. One sentence can speak only of peers whose logs are equal.
     worst = max(agreed, key=lambda name: (peers[name].log.last - agreed[name], -agreed[name]))
     alike = tuple(name for name in agreed if _are_equal(peers[name].log, peers[worst].log))
@@ -66,6 +80,7 @@ def _gap(facts: Facts, leader: str, peers: tuple[str, ...], agreed: int) -> LogG
         missing=missing,
         surplus_text=entries_text(own, surplus, with_terms=looks_alike),
         missing_text=entries_text(model, missing, with_terms=looks_alike),
+        surplus_term=term_at(own, agreed + 1),
         looks_alike=looks_alike,
         was_committed=any(facts.peers[name].reached > agreed for name in peers),
     )

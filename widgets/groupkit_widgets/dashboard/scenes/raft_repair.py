@@ -6,7 +6,7 @@ an empty entry, which conflicts with the surplus ones.
 
 Several peers are repaired side by side, but the leader may reach one of them a whole message later. So the steps name
 only the *early* peers, and follow the slowest of them. The others get one sentence at the end. Until then, their
-messages have no words. If the early peers are too many to name, the steps follow all peers.
+messages have no words. If the peers are too many to name, the steps follow one of them as an example.
 """
 
 from __future__ import annotations
@@ -93,7 +93,7 @@ class RaftRepair(Repair):
 
     @property
     def _step(self) -> _Step:
-        return min(self._steps[name] for name in self._told)
+        return min(self._steps[name] for name in self._followed)
 
     def pace_of_step(self) -> float:
         is_round_trip = self._waits_for_commit() or self._step == _Step.INSTALLED
@@ -115,31 +115,41 @@ class RaftRepair(Repair):
             return f"The leader {leader} sends {self.who} its term, and how much of the log is committed."
         if self._waits_for_commit():
             return f"The logs agree again. Next, {self.who} must learn from {leader} what is committed."
-        if self._are_early_peers_repaired():
-            late = set(gap.peers) - self._early
-            done = f"{named(*self._early)} now {by_number(self._early, 'has', 'have')} the log of {leader}."
+        if self._are_only_late_peers_left():
+            late = set(gap.peers).difference(self._followed)
+            done = f"{named(*self._followed)} now {by_number(self._followed, 'has', 'have')} the log of {leader}."
             others = _logs_of(late) if len(late) <= MOST_NAMES else f"the other {len(late)} logs"
             return f"{done} The same steps repair {others}."
-        return self._step_of_early_peers()
+        return self._step_of_followed_peers()
 
     @property
-    def _told(self) -> Collection[str]:
-        """The peers that the steps name. A count of the early ones would seem to contradict that of all."""
-        return self._early if len(self._early) <= MOST_NAMES else self.gap.peers
+    def _followed(self) -> Collection[str]:
+        """The peers that the steps name."""
+        return [self._example()] if self._is_crowd() else self._early
 
-    def _are_early_peers_repaired(self) -> bool:
-        return all(self.is_repaired(name) for name in self._told)
+    def _is_crowd(self) -> bool:
+        return len(self.gap.peers) > MOST_NAMES
 
-    def _step_of_early_peers(self) -> str:
-        gap, leader, peers = self.gap, self.leader, self._told
-        early, its = named(*peers), by_number(peers, "its", "their")
-        answer = f"{early} {by_number(peers, 'answers', 'answer')}"
+    def _example(self) -> str:
+        return next(iter(self.exchange.values())).dst
+
+    def _are_only_late_peers_left(self) -> bool:
+        return all(self.is_repaired(name) for name in self._early)
+
+    def _step_of_followed_peers(self) -> str:
+        gap, leader, peers = self.gap, self.leader, self._followed
+        who, its = named(*peers), by_number(peers, "its", "their")
+        answer = f"{who} {by_number(peers, 'answers', 'answer')}"
         match self._step:
+            case _Step.CHECK if self._is_crowd():
+                return f"The leader {leader} checks their logs, such as that of {who}: {self._question()}"
             case _Step.CHECK:
                 logs = by_number(gap.peers, _logs_of(gap.peers), "their logs")  # Who is early is not known yet.
                 return f"The leader {leader} checks {logs}: {self._question()}"
             case _Step.REFUSAL if gap.surplus:
-                return f"{answer} no: {its} entry {gap.agreed + 1} is from another term."
+                term = f"term {gap.surplus_term}" if gap.surplus_term else "another term"
+                origin = " The leader of that term could not commit it." if self._is_surplus_uncommitted() else ""
+                return f"{answer} no: {its} entry {gap.agreed + 1} is from {term}.{origin}"
             case _Step.REFUSAL if gap.agreed:
                 return f"{answer} no: {its} {by_number(peers, 'log ends', 'logs end')} at entry {gap.agreed}."
             case _Step.REFUSAL:
@@ -149,9 +159,11 @@ class RaftRepair(Repair):
             case _Step.ENTRIES:
                 return self._about_entries()
             case _Step.SNAPSHOT:
-                return f"{leader} has replaced {self._in_snapshot()}. So it sends that to {early}."
+                kept = f"entries 1 to {self._snapshot_index()}, only their result: a snapshot"
+                return f"{leader} no longer has {kept}. So it sends that to {who}."
             case _Step.INSTALLED:
-                return f"{early} took the state from the snapshot.{self._about_counter(peers)} Newer entries come next."
+                rest = f"Still missing: {self._after_snapshot() or 'newer entries'}"
+                return f"{who} took the state from the snapshot.{self._about_counter(peers)} {rest}."
 
     def _question(self) -> str:
         for mail in self.exchange.values():
@@ -159,9 +171,13 @@ class RaftRepair(Repair):
                 return f"“Do you have my entry {mail.content.prev_index}, of term {mail.content.prev_term}?”"
         return "“Does your log match mine?”"
 
-    def _in_snapshot(self) -> str:
-        index = max(mail.content.index for mail in self.exchange.values() if isinstance(mail.content, Snapshot))
-        return f"entries 1 to {index} with a snapshot, which holds only their result"
+    def _snapshot_index(self) -> int:
+        return max(mail.content.index for mail in self.exchange.values() if isinstance(mail.content, Snapshot))
+
+    def _after_snapshot(self) -> str:
+        """Returns the entries that a peer lacks after the snapshot, in words, or "" if there are none."""
+        indexes = range(self._snapshot_index() + 1, self.goal + 1)
+        return self.new_entries(indexes) if indexes else ""
 
     def _about_entries(self) -> str:
         gap, leader, entries = self.gap, self.leader, self.new_entries()
@@ -169,7 +185,7 @@ class RaftRepair(Repair):
             rule = "A follower drops an entry only for another one"
             return f"{rule}. So {leader} adds {entries}, to replace {gap.surplus_text}."
 
-        they_get = f"{named(*self._told)} {by_number(self._early, 'gets', 'get')}"
+        they_get = f"{named(*self._followed)} {by_number(self._followed, 'gets', 'get')}"
         if not gap.agreed:
             return f"The logs had no entry in common, so {they_get} the whole log of {leader}: {entries}."
         return f"The logs agree up to entry {gap.agreed}, so {they_get} the rest from {leader}: {entries}."
@@ -182,10 +198,11 @@ class RaftRepair(Repair):
         return False
 
     def message_words(self) -> dict[int, str]:
-        if self.is_being_read():
+        if self.is_being_read() or not self.exchange:
             return {}
 
-        told = self.gap.peers if self._are_early_peers_repaired() or self._waits_for_commit() else self._told
+        is_about_all = self._are_only_late_peers_left() or self._waits_for_commit()
+        told = self.gap.peers if is_about_all else self._followed
         words = {}
         for number, mail in self.exchange.items():
             words[number] = self._word_of(mail) if mail.src in told or mail.dst in told else ""
@@ -220,13 +237,14 @@ class RaftRepair(Repair):
     def outcome(self) -> Sentence:
         gap, who = self.gap, self.who
         counter = self._about_counter(gap.peers)
-        if gap.is_written_twice and self._failed_calls and self._fate_of_surplus():
+        if gap.is_written_twice and self._failed_calls and self._is_surplus_uncommitted():
             dropped = f"{who} dropped the uncommitted {gap.surplus_text}, so {self._calls_text()} failed."
             return Sentence(f"{dropped} Only {self.new_entries()} counts.", self._labels())
         if gap.surplus:
             return Sentence(super().outcome().marked + self._fate_of_surplus(), self._labels())
         if min(self._steps.values()) == _Step.INSTALLED:
-            return Sentence(f"{who} caught up with the leader {self.leader}, with the help of a snapshot.{counter}")
+            got = " and then ".join(filter(None, ["a snapshot", self._after_snapshot()]))
+            return Sentence(f"{who} got {got}, and caught up with the leader {self.leader}.{counter}")
         if self.cause.restarted.issuperset(gap.peers):
             got = f"got {gap.missing_text}" if gap.missing else "learned what is committed"
             return Sentence(f"{who} {got}, and applied its whole committed log.{counter}")
@@ -236,10 +254,13 @@ class RaftRepair(Repair):
         counter = self.facts.counter_of(peers)
         return "" if counter is None else f" The counter reached {counter}."
 
+    def _is_surplus_uncommitted(self) -> bool:
+        return not self.gap.was_committed and not self.facts.network.violations  # Disks can lose committed entries.
+
     def _fate_of_surplus(self) -> str:
         gap = self.gap
-        if gap.was_committed or self.facts.network.violations:
-            return ""  # Disks that lose data can cost committed entries.
+        if not self._is_surplus_uncommitted():
+            return ""
 
         never = f" The old {by_number(gap.surplus, 'entry was', 'entries were')} never committed"
         if not self._failed_calls:

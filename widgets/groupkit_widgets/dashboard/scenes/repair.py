@@ -10,12 +10,13 @@ and the reasons of groupkit's Raft.
 from __future__ import annotations
 
 import math
+from dataclasses import replace
 
 from groupkit_widgets.dashboard.scenes.comeback import Comeback
 from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
 from groupkit_widgets.dashboard.scenes.log_gap import LogGap, agree_at
 from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, Ending, Scene
-from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, entries_text, named
+from groupkit_widgets.dashboard.scenes.words import MOST_NAMES, Sentence, by_number, entries_text, named
 
 
 class Repair(Scene):
@@ -73,10 +74,13 @@ class Repair(Scene):
 
     def sentence(self) -> Sentence:
         if self.exchange and not self.is_being_read():
-            return self.step()
+            return self._with_counted_peers(self.step())
         if any(self._has_taken_entries(name) for name in self.gap.peers):
             return Sentence(self.cause.text)  # A thawed peer reads its old messages at once, so the difference is old.
-        return self._opening
+        return self._with_counted_peers(self._opening)
+
+    def _with_counted_peers(self, sentence: Sentence) -> Sentence:
+        return replace(sentence, counted=self.gap.peers) if len(self.gap.peers) > MOST_NAMES else sentence
 
     def step(self) -> Sentence:
         """Returns what is going on while the messages of the repair travel."""
@@ -126,7 +130,8 @@ class Repair(Scene):
 
     def ending(self) -> Ending | None:
         if self._is_done():
-            return Ending(self.outcome(), holds_clock=False)  # No scene follows a repair, so the sentence stays.
+            # No scene follows a repair, so the sentence stays.
+            return Ending(self._with_counted_peers(self.outcome()), holds_clock=False)
 
         peers = self.facts.peers
         model = peers[self.gap.leader].log

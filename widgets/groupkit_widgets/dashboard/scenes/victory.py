@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+from groupkit.timeline.analysis.majority import voter_sets
 from groupkit.timeline.protocols import kind_of
+from groupkit.timeline.sentences import counted
 from groupkit_widgets.dashboard.scenes.facts import Facts
+from groupkit_widgets.dashboard.scenes.log_gap import gap_out_of_reach
 from groupkit_widgets.dashboard.scenes.scene import Ending, Scene
-from groupkit_widgets.dashboard.scenes.words import Sentence, named
+from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, named
 
 VICTORY_FLIGHTS = 1.1
 
 
 class Victory(Scene):
-    """The winner of an election announces itself. If a former leader has missed that, the ending says so."""
+    """The winner of an election announces itself. The ending says what peers out of its reach still hold."""
 
     kind = "won"
 
@@ -20,15 +23,22 @@ class Victory(Scene):
         self._winner = winner
 
     def sentence(self) -> Sentence:
-        won = f"{named(self._winner)} has won the election"
-        kinds = {kind_of(mail.content) for mail in self.facts.mail(self.start) if mail.src == self._winner}
-        if not kinds:
-            return Sentence(f"{won}.")
-
+        facts, winner = self.facts, self._winner
+        kinds = {kind_of(mail.content) for mail in facts.mail(self.start) if mail.src == winner}
         first = "heartbeats" if "heartbeat" in kinds else "messages"
-        return Sentence(f"{won}, and sends its first {first}.")
+        sends = f", and sends its first {first}" if kinds else ""
+        text = f"{named(winner)} has won the election{sends}."
+        if not facts.knows_reasons or len(voter_sets(facts.state, winner, facts.meta)) > 1:
+            return Sentence(text)
+
+        voters = facts.reach(winner).voters
+        votes = f"{voters // 2 + 1} of {counted(voters, 'vote')}"
+        return Sentence(f"{text} It needed only {votes}.", {winner: "has a majority"})
 
     def ending(self) -> Ending | None:
+        return self._about_former_leader() or self._about_entries_out_of_reach()
+
+    def _about_former_leader(self) -> Ending | None:
         facts = self.facts
         term = facts.term_of(self._winner)
         former = [name for name in facts.peers if facts.claims_to_lead(name) and facts.term_of(name) < term]
@@ -40,3 +50,17 @@ class Victory(Scene):
         new_leader = f"{named(self._winner)} leads term {term}"
         old_leader = f"{named(old)} {why}still acts as the leader of term {facts.term_of(old)}"
         return Ending(Sentence(f"Two leaders: {new_leader}. {old_leader}."), holds_clock=True)
+
+    def _about_entries_out_of_reach(self) -> Ending | None:
+        """Says what has become of a write on the small side of a partition."""
+        facts = self.facts
+        if not facts.knows_reasons or facts.network.violations or facts.leaders() != [self._winner]:
+            return None
+
+        gap = gap_out_of_reach(facts, self._winner)
+        if gap is None or gap.was_committed:
+            return None
+
+        who, have = named(*gap.peers), by_number(gap.peers, "has", "have")
+        lacks = f"That is not committed, and the new leader {named(self._winner)} lacks it"
+        return Ending(Sentence(f"Out of reach, {who} still {have} {gap.surplus_text}. {lacks}."), holds_clock=True)

@@ -25,10 +25,14 @@ _MARK = "\0"
 
 @dataclass(frozen=True)
 class Sentence:
-    """What slow motion says. ``labels`` has a few words to stand beside some peers, such as "a stepped down"."""
+    """What slow motion says. ``labels`` has a few words to stand beside some peers, such as "a stepped down".
+
+    ``counted`` has the peers that it is about, if they are too many to name.
+    """
 
     marked: str
     labels: Mapping[str, str] = field(default_factory=dict)
+    counted: tuple[str, ...] = ()
 
     @property
     def parts(self) -> list[str]:

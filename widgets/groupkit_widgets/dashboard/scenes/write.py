@@ -156,6 +156,7 @@ class Write(Scene):
             return None  # The commit is only late.
 
         leader = named(entry.leader)
+        labels = {name: f"has {self._text}" for name in holders}
         if not facts.knows_reasons:
             text = f"{self._text} got into {len(holders)} of {len(facts.peers)} logs, and {leader} did not commit it."
         elif len(holders) == reach.connected:
@@ -163,7 +164,7 @@ class Write(Scene):
             text = f"{_cannot_commit(entry.leader, self._text, reach)} {have} it. So the client gets no result."
         else:  # Answers get lost, or a peer without a vote has the entry.
             text = f"{_cannot_commit(entry.leader, self._text, reach)} can confirm it."
-        return Ending(Sentence(text), holds_clock=True)
+        return Ending(Sentence(text, labels), holds_clock=True)
 
     def _holders(self, entry: WrittenEntry) -> list[str]:
         return [name for name in self.facts.peers if self._holds(name, entry)]
