@@ -27,7 +27,7 @@ RUNS = pytest.mark.parametrize(
         for kind in KINDS
     ],
 )
-TRIED = r"tried (?:one peer after the other|the peers [^.]* in turn)\. Peer"
+TRIED = "tried several peers, and its first peer"
 TIME = r"([\d.]+ m?s)"
 HELD, PARTIAL = "(?:stuck or failing|stuck|failing)", "( in this recording)?"
 COUNTS = {word: number for number, word in NUMBERS.items()}
@@ -91,6 +91,7 @@ class Reader:
             (r"(It|The outage|The longest outage) began (when|at the start:|before this recording)([^.]*)", self.began),
             (rf"(?:Its peer|It {TRIED}) (\w) ([^.]*)", self.peer_was),
             (rf"A client (is|was) (?:stuck|failing): (?:its peer|it {TRIED}) (\w) ([^.]*)", self.waited_at),
+            (r"(?:A client \w+ \w+: i|I)t tried the peers ([^.]*), on the smaller side of a split", self.were_cut_off),
             (r"(\d+) commits and ", self.committed),
             (rf"[Nn]o outage(?: from {TIME} to {TIME})?(?:, but )?", self.no_outage),
             (r", despite (.*)", lambda faults: self.had(faults, self.ledger.between(self.start, self.end))),
@@ -200,6 +201,15 @@ class Reader:
 
     def waited_at(self, tense, name, what):
         return any((last == math.inf) == (tense == "is") for _, last in self.waits) and self.peer_was(name, what)
+
+    def were_cut_off(self, peers):
+        def is_minority(look):
+            names = self.ledger.names
+            return all(
+                2 * sum((name, other) not in look.cut for other in names) < len(names) for name in names_in(peers)
+            )
+
+        return any(is_minority(look) for first, last in self.waits for look in self.ledger.between(first, last))
 
     def peer_was(self, name, what):
         looks = [

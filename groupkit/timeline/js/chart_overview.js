@@ -16,9 +16,10 @@ const WINDOW_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
 const MAX_OUTAGES = 100; // A page gets only the newest ones (outline.py). The time before them would look healthy.
 /** @type {Record<string, string>} by the subject of a fault */
 const KINDS = { down: "crashes", frozen: "freezes", isolated: "isolations", split: "network splits", cut: "cut links" };
+export const SAME_TIME = 1e-5; // Seconds. Pages get rounded times.
 const TICK_GAP = 18;
 const MAX_LEADER_ROWS = 9; // More leaders share one row.
-const [TITLE, ROW, CURVE, AXIS, WINDOW_TITLE] = [36, 15, 60, 20, 28];
+const [TITLE, ROW, CURVE, AXIS, WINDOW_TITLE] = [50, 15, 60, 20, 28];
 
 /**
  * The seconds that the chart shows of a run with so many bars, or null if it can show all.
@@ -59,7 +60,8 @@ export class Overview {
     const { time, axis, chart } = this;
     const title = time.low > 0 ? `${this.subject} since ${timeText(Math.round(time.low))} (the start is left out)` : `${this.subject} in the whole run`;
     const titles = [...this.kindsOfFaults().map((kinds) => `${title} (the faults were ${kinds})`), title];
-    yield label(fitting(titles, chart.width / BOLD, chart.measure) || title, 0, TITLE - 15, "ink", "left", SIZE, true);
+    yield label(fitting(titles, chart.width / BOLD, chart.measure) || title, 0, TITLE - 30, "ink", "left", SIZE, true);
+    yield label(fitting(this.outageSummaries(), chart.width, chart.measure), 0, TITLE - 15, "soft", "left");
     yield* this.window();
 
     const y = axis - ROW / 2 - 1;
@@ -75,6 +77,27 @@ export class Overview {
     }
 
     yield* this.timeAxis();
+  }
+
+  // What the outages that are over have in common, the fullest first. The window has only a few of them.
+  outageSummaries() {
+    const ended = this.outages.filter(({ open }) => !open);
+    if (ended.length < 2 || this.time.low > 0) return []; // The counts would differ from that of the headline.
+
+    const lengths = ended.map(({ start, end }) => end - start).sort((a, b) => a - b);
+    const half = `Half of the outages were over within ${durationText(lengths[(lengths.length - 1) >> 1])}.`;
+    const elections = ended.filter((outage) => this.hasNewTermAfter(outage)).length;
+    if (!elections) return [half];
+    const others = elections < ended.length ? `; after the other ${ended.length - elections}, the same leader went on` : "";
+    return [`${half} ${elections} ended with an election${others}.`, half];
+  }
+
+  /** @param {Band} outage */
+  hasNewTermAfter({ start, end }) {
+    const leaders = this.chart.content.leaders ?? [];
+    const before = leaders.findLast((bar) => bar.look === "leads" && bar.start < start);
+    const after = leaders.find((bar) => bar.look === "leads" && bar.end > end + SAME_TIME);
+    return before?.term !== after?.term;
   }
 
   // The kinds of faults in the overview, in words, if it has any.

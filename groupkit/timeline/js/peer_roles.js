@@ -202,7 +202,7 @@ function activityTexts({ kind, leader, term, title }) {
     case "follows":
       return title ? [`${title}, follows ${leader}`, title] : [`follows ${leader}`];
     case "waits":
-      return leader === null ? [title || "no leader"] : [`waits for ${leader}`];
+      return leader === null ? [title || "no leader"] : [`waits for peer ${leader}`, `waits for ${leader}`];
     case "candidate":
       return ["stands for election", "candidate"];
     case "absent":

@@ -7,10 +7,10 @@
 import { layOutKey } from "./chart_key.js";
 import { OLD_LEADER, laneShapes, leaderLane } from "./chart_lanes.js";
 import { AXIS, Chart, GUTTER, MARGIN, SPACE } from "./chart_layout.js";
-import { CommitOverview, LeaderOverview } from "./chart_overview.js";
+import { CommitOverview, LeaderOverview, SAME_TIME } from "./chart_overview.js";
 import { clamp } from "./drawing.js";
 import { memberLabels, rowHeight, rowShapes, rowSigns } from "./peer_rows.js";
-import { SIZE, Scale, colourOfTerm, durationText, label, line, pill, timeTicks } from "./shapes.js";
+import { SIZE, Scale, colourOfTerm, durationText, fitting, label, line, pill, timeTicks } from "./shapes.js";
 import { lanesOfEvents, lanesOfFaults } from "./tall_faults.js";
 import { boldLeaderLane, clientLanes, waitsIn, withoutHarmless } from "./tall_lanes.js";
 import { TallPlot, hatching } from "./tall_plot.js";
@@ -44,7 +44,6 @@ const OUTAGE_LABELS = 42;
 const LABELS_APART = 8;
 const PLOT = 224;
 const [LANE, LANE_GAP] = [23, 4];
-const SAME_TIME = 1e-5; // Seconds. Pages get rounded times.
 const LOOKS = ["leaders", "faults", "stuck", undefined]; // Of the lanes, from the top.
 const FAULTS_IN_ROWS = new Set(["down", "frozen"]); // The rows of the peers name these.
 
@@ -66,9 +65,9 @@ export class TallChart extends Chart {
     this.isPaused = isPaused;
     this.outages = this.bands.filter(({ look }) => look === "outage");
     this.waits = waitsIn(this);
-    this.waitLanes = clientLanes(this.waits, this.faults, this.time);
-    // A discarded entry does no harm, and a crowded run has many.
-    this.marks = content.marks.filter(({ subject }) => subject !== "discard" || overviewFrom === null || isZoomed);
+    this.waitLanes = clientLanes(this.waits, this);
+    this.isCrowded = overviewFrom !== null && !isZoomed; // Then it leaves out details.
+    this.marks = content.marks.filter(({ subject }) => subject !== "discard" || !this.isCrowded);
     /** @type {Overview | null} */
     this.overview = overviewFrom === null ? null : new OverviewClass(this, bands, overviewFrom);
     /** @type {Shape[]} */
@@ -237,9 +236,25 @@ export class CommitChart extends TallChart {
     ]);
   }
 
+  // The time before the first leader is no outage, so it has no band to explain it.
+  *firstElection() {
+    const { time, content: { leaders, first } } = this;
+    const start = leaders?.find(({ look }) => look === "leads")?.start;
+    if (start === undefined || first > 0 || time.low > 0 || this.outages.some((outage) => outage.start < start)) return;
+
+    const width = time.clipped(start) - time.first;
+    const text = fitting(["no leader yet", "none yet"], width - 4, this.measure);
+    if (!text || this.lanes[0]?.look !== "leaders") return;
+
+    const top = this.bottom + SPACE;
+    yield pill(time.first, top, time.first + width - 1, top + LANE - LANE_GAP, "paper");
+    yield label(text, time.first + width / 2, top + (LANE - LANE_GAP) / 2, "quiet");
+  }
+
   *shapes() {
     yield* this.tints; // They lie behind the outages, so that each outage is one whole band.
     yield* super.shapes();
+    yield* this.firstElection();
     yield* this.body;
   }
 }

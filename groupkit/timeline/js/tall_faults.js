@@ -15,6 +15,7 @@ import { SIZE } from "./shapes.js";
 const TONES = {
   down: ["amber", 0.8, "on_term", "amber_text"],
   frozen: ["amber", 0.3, "ink", "amber_text"],
+  cut: ["accent", 0.2, "ink", "ink"], // Pale amber would say that a peer is cut off from the majority.
 };
 /** @type {Tone} */
 const OTHER_FAULT = ["amber", 0.22, "amber_text", "amber_text"];
@@ -89,7 +90,7 @@ function textsOfFault(bars) {
   const [{ subject, labels, members, sides, isPartlyHealed }] = bars;
   if (bars.some((bar) => bar.isPartlyHealed !== isPartlyHealed)) {
     const who = listNames(members, 3);
-    return [`${who} isolated, at times only from some peers`, `${who} isolated, at times partly`, `${who} (partly) isolated`];
+    return [`${who} isolated, at times only from some peers`, `${who} fully or partly isolated`];
   }
 
   const name = labels.find((text) => !text.includes("{duration}")) ?? subject;

@@ -11,6 +11,7 @@ import { durationText } from "./shapes.js";
 
 const LEAST_STAY = 26; // Pixels. A shorter stay of a client at a peer has no room for words.
 const LEAST_PARTED = 70; // Pixels. A shorter wait has one text, beside it.
+const MOST_OF_WAIT = 0.9;
 const LEAST_NAMED = 12; // Pixels, of the bar of a leader.
 const LEAST_RIVALRY = 6; // Pixels. For so long an old leader must have run beside a new one.
 
@@ -29,9 +30,9 @@ export function waitsIn(chart) {
 
 /**
  * The lane of these waits, if there are any. One that stands alone says at which peers the client has tried.
- * @type {(waits: Band[], faults: Bar[], time: Scale) => Lane[]}
+ * @type {(waits: Band[], chart: Chart) => Lane[]}
  */
-export function clientLanes(waits, faults, time) {
+export function clientLanes(waits, { faults, time, content }) {
   /** @type {(piece: Piece) => Piece[]} */
   const inDetail = (piece) => {
     const [wait, ...others] = waits.filter(({ start, end }) => start < piece.end && piece.start < end);
@@ -39,14 +40,26 @@ export function clientLanes(waits, faults, time) {
 
     const stays = staysOf(wait);
     const isCrowded = stays.slice(0, -1).some(({ start, end }) => time.apart(start, end) < LEAST_STAY);
-    if (!wait.moves || isCrowded) return [{ ...piece, texts: [`${wait.word} for ${piece.texts[0]}`] }];
-    if (stays.length <= 2 && time.apart(wait.start, wait.end) < LEAST_PARTED) {
-      return [{ ...piece, texts: [`${wait.word} at peer ${wait.peer} for ${piece.texts[0]}`, `${wait.word} for ${piece.texts[0]}`] }];
-    }
+    const isShort = stays.length <= 2 && time.apart(wait.start, wait.end) < LEAST_PARTED;
+    if (!wait.moves || isCrowded || isShort) return [{ ...piece, texts: textsOfWait(wait, stays, content.leaders ?? []) }];
     return stays.filter(({ start, end }) => start <= time.high && end >= time.low).map((stay) => pieceOfStay(stay, wait, piece, faults, time));
   };
   const name = waits.every(({ noun }) => noun === "call") ? "Call" : "Client";
   return harmLanes(waits, time).map((lane) => ({ ...lane, name, pieces: lane.pieces.flatMap(inDetail) }));
+}
+
+/** @type {(wait: Band, stays: Stay[], leaders: Bar[]) => string[]} for a wait that is one piece, the fullest first */
+function textsOfWait({ start, end, open, word, moves }, stays, leaders) {
+  const length = durationText(end - start);
+  const plain = word === "failing" ? `its calls fail for ${length}` : `stuck for ${length}`;
+  if (!moves) return [plain];
+
+  const [first, last] = [stays[0], stays[stays.length - 1]];
+  const staysAtFirst = stays.length <= 2 && first.end - first.start >= MOST_OF_WAIT * (end - start);
+  if (staysAtFirst) return [`${word} at peer ${first.peer} for ${length}`, plain];
+
+  const hasFoundLeader = !open && leaders.some((bar) => bar.look === "leads" && bar.leader === last.peer && bar.start <= last.start && end <= bar.end);
+  return hasFoundLeader ? [`${plain}, until it finds the leader ${last.peer}`, plain] : [plain];
 }
 
 /** @type {(wait: Band) => Stay[]} */

@@ -14,6 +14,7 @@ import { BOLD, SIZE, Scale, area, dot, label, line, range, rectangle } from "./s
 
 // Pixels
 const HATCHING = 5;
+const LINE = 12.5;
 const TICKS_APART = 30;
 const TOTAL_SIZE = 17;
 const SAME_HEIGHT = 3; // Two lags that are so close are one line,
@@ -45,7 +46,7 @@ export class TallPlot extends Plot {
     this.hasMargin = chart.isWide;
     this.election = chart.election;
     this.waits = chart.waits;
-    this.isCrowded = chart.overview !== null;
+    this.isCrowded = chart.isCrowded;
   }
 
   // The axis and the grid, which leaves a gap for each label.
@@ -123,14 +124,18 @@ export class TallPlot extends Plot {
   }
 
   /**
-   * Says that it is the client's turn: in one line, in two, or else in short. No word of a leader stands in an outage.
+   * Says that it is the client's turn, and why, as far as there is room. No word of a leader stands in an outage.
    * @type {(standstill: Standstill) => Shape[]}
    */
-  standstillLabel({ wait: { noun, word }, left, right, y }) {
+  standstillLabel({ wait: { noun, word, is_on_smaller_side: isOnSmallerSide }, left, right, y }) {
     const { content, measure } = this.chart;
     const [x, width] = [(left + right) / 2, right - left];
     const [clause, short] = [`${noun} is ${word}`, `${noun} ${word}`];
     const sentence = content.leaders ? `the leader is ready, but the ${clause}` : `the ${clause}`;
+    const withReason = [[sentence, "on the smaller side of the split"], [`the ${clause}`, "on the smaller side", "of the split"]];
+    const lines = withReason.find((some) => isOnSmallerSide && some.every((text) => measure(text, SIZE) < width));
+    const stacked = (lines ?? []).map((text, place, all) => this.place([text], [[x, y - 11 - LINE * (all.length - 1 - place), "center"]], "soft"));
+    if (stacked.length && stacked.every((shapes) => shapes.length)) return stacked.flat();
     if (measure(sentence, SIZE) < width) return this.place([sentence, short], [[x, y - 11, "center"], [x, y + 12, "center"]], "soft");
 
     if (!this.hasMargin) return this.place([short], [[left + 3, y - 11, "left"]], "soft"); // Without room, the lane has to do.
@@ -139,7 +144,7 @@ export class TallPlot extends Plot {
     if (!lower.length) return this.place([short], [[left + 3, y + 12, "left"]], "soft");
     const [[start]] = this.boxes.slice(-1);
     const isAfterOutage = start >= left - OUTAGE_OVERLAP;
-    return [...lower, ...(content.leaders && isAfterOutage ? this.place(["leader ready,"], [[start, y - 23.5, "left"]], "soft") : [])];
+    return [...lower, ...(content.leaders && isAfterOutage ? this.place(["leader ready,"], [[start, y - 11 - LINE, "left"]], "soft") : [])];
   }
 
   /** @type {(lag: Lag) => boolean} A healthy follower is one entry behind, too, until the next message of its leader. */
@@ -156,6 +161,7 @@ export class TallPlot extends Plot {
   isClutter(lag, count) {
     if (this.index.apart(0, this.sizeOf(lag)) < LEAST_DEPTH) return true;
     if (count <= FEW_LAGS && !this.isCrowded) return false;
+    if (this.isCrowded && (this.drawnLags.length >= FEW_LAGS || lag.first === 0)) return true; // The cause of the latter is out of view.
 
     const [left, bottom] = this.point(lag.first, lag.indexes[0]);
     const [right, top] = this.point(endOf(lag), this.own[endOf(lag)]);

@@ -159,7 +159,7 @@ def _activity_texts(role: Role) -> list[str]:
         case "follows":
             return [f"{title}, follows {leader}", title] if title else [f"follows {leader}"]
         case "waits":
-            return [title or "no leader"] if leader is None else [f"waits for {leader}"]
+            return [title or "no leader"] if leader is None else [f"waits for peer {leader}", f"waits for {leader}"]
         case "candidate":
             return ["stands for election", "candidate"]
         case "absent":

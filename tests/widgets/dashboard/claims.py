@@ -228,7 +228,7 @@ class Truth:
                 lambda who: each(who, lambda one: has_stood(one) and one not in self.leaders)
             ),
             "@ has won the election(?:, and sends its first (?:heartbeats|messages))?": self.leaders.__contains__,
-            r"It needed only (\d+) of (\d+) votes?": lambda has, of: self.is_majority(has, of) and got(it, has),
+            r"A majority is (\d+) of (\d+) votes?": lambda has, of: self.is_majority(has, of) and got(it, has),
             "The election is over": lambda: self.leader,
         }
 

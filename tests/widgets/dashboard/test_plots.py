@@ -206,7 +206,7 @@ def test_a_level_curve_after_an_outage_has_its_reason(seed):
             answered = min(call.ret for call in cluster.history() if call.ret and call.ret > served_again)
             assert answered - served_again > 1
             texts = texts_of(page_of(cluster).commit_plot)
-            assert {"the leader is ready, but the client is stuck", "client stuck"} & set(texts)
+            assert {"the leader is ready, but the client is stuck", "client stuck", "the client is stuck"} & set(texts)
             assert any(text.startswith("stuck at peer a") for text in texts)
 
             shapes = page_of(cluster).commit_plot
@@ -236,7 +236,7 @@ def test_a_wait_is_cut_where_the_client_calls_another_peer(seed):
                 assert [re.search(r"peer (\w)", text)[1] for text in sorted(told)] == ["a", "b", "c"]
             assert "Old leader" not in texts_of(page.commit_plot), "the lane of the fault has a frozen leader"
             cause = headline_of(Recording(cluster.recorder), is_live=True).cause
-            assert "tried the peers a, b and c in turn. Peer a " in cause
+            assert "tried several peers, and its first peer a was frozen" in cause
 
     run(main)
 
@@ -307,9 +307,14 @@ def test_too_many_faults_for_their_names_get_a_lane_for_each_kind():
 def test_the_title_of_a_window_counts_its_outages(seed):
     async def main():
         async with Cluster(5, machine=Counter) as cluster:
+            await cluster.clock.advance(5)
             cluster.random_faults(seed)
-            await cluster.clock.advance(90)
+            await cluster.clock.advance(85)
             outages = cluster.timeline.outages()
+            terms = cluster.timeline.leadership()["term"].nunique()
+            summary = " ".join(texts_of(page_of(cluster, 60, overview=0).leadership))
+            assert f" {terms - 1} ended with an election" in summary
+
             for start in 40, 60, 75:
                 count = (outages["end"].fillna(90) >= start).sum()
                 texts = texts_of(page_of(cluster, start, overview=0).leadership)
@@ -443,3 +448,21 @@ def test_the_headline_names_the_culprits_of_two_outages_in_their_order(seed):
             assert headline.texts[0].startswith(f"{first.capitalize()} and {second} stopped the cluster for ")
 
     run(main, seed=seed)
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_client_on_the_smaller_side_of_a_split_is_explained(seed):
+    async def main():
+        async with Cluster(7, machine=Counter, seed=seed) as cluster:
+            cluster.client(every=0.2)
+            await cluster.clock.advance(8)
+            cut_off(cluster, {"a", "b", cluster.leader()} - {"c"})
+            await cluster.clock.advance(12)
+
+            calls = cluster.timeline.commands()
+            assert calls[calls["outcome"] != "committed"]["origin"].tolist() == ["a", "b"]
+            cause = headline_of(Recording(cluster.recorder), is_live=True).cause
+            assert "tried the peers a and b, on the smaller side of a split" in cause
+            assert "on the smaller side" in " ".join(texts_of(page_of(cluster, start=10).commit_plot))
+
+    run(main)

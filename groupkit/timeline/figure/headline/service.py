@@ -18,7 +18,7 @@ from groupkit.timeline.figure.findings.service import (
 )
 from groupkit.timeline.figure.findings.slowdowns import Slowdown
 from groupkit.timeline.figure.findings.window import Window, duration_of
-from groupkit.timeline.figure.harm import client_word
+from groupkit.timeline.figure.harm import client_word, is_on_smaller_side, stuck_peers
 from groupkit.timeline.figure.headline.faults import Noun, coincidence_text, detailed_text, kinds_text, preposition_for
 from groupkit.timeline.figure.headline.text import Headline, edge_text, elapsed_text, sentences
 from groupkit.timeline.figure.shapes import length_text, moment_text
@@ -81,7 +81,7 @@ def past_outages(found: PastOutages, is_live: bool) -> Headline:
         cause = sentences(cause, f"{PEER_OF_LONGEST} {wait.brief}")
     elif _is_due_to_own_peer(wait):
         verb = "is" if wait.open else "was"
-        cause = sentences(cause, f"A {_caller(wait)} {verb} {client_word(wait)}: {_peer_text(wait)} {wait.brief}")
+        cause = sentences(cause, f"A {_caller(wait)} {verb} {client_word(wait)}: {_about_peers(wait, wait.brief)}")
     return Headline("outage", _distinct(*texts, short), cause, moment=found.longest.start)
 
 
@@ -158,8 +158,9 @@ def stuck(found: Stuck, is_live: bool) -> Headline:
         texts[:0] = both.texts[: 2 if found.shared_outage.two_culprits else 1]
         cause = both.cause
     elif _is_due_to_own_peer(wait):
-        whose = PEER_OF_LONGEST if found.held_up.are_several else _peer_text(wait)
-        cause = f"{whose[0].upper()}{whose[1:]} {with_large_sides_counted(wait.why, wait.splits)}"
+        trouble = with_large_sides_counted(wait.why, wait.splits)
+        clause = f"{PEER_OF_LONGEST} {trouble}" if found.held_up.are_several else _about_peers(wait, trouble)
+        cause = clause[0].upper() + clause[1:]
     else:
         cause = coincidence_text(found.faults)
 
@@ -207,15 +208,14 @@ def _caller(wait: Outage) -> str:
     return "client" if wait.client else "caller"
 
 
-def _peer_text(wait: Outage) -> str:
-    """Returns the words before the name of the first peer that a client has called, such as "its peer"."""
-    if wait.moves is None:
-        return "it tried one peer after the other. Peer"
-    if len(wait.moves) < 2:  # One move may have ended the wait.
-        return "its peer"
-
-    tried = _distinct(wait.peer, *(peer for _, peer in wait.moves))
-    return f"it tried the peers {listed(tried)} in turn. Peer"
+def _about_peers(wait: Outage, trouble: str) -> str:
+    """Returns a clause such as "its peer a was down". ``trouble`` begins with the name of the first peer."""
+    peers = stuck_peers(wait)
+    if peers == [wait.peer]:
+        return f"its peer {trouble}"
+    if len(peers) > 1 and is_on_smaller_side(wait):
+        return f"it tried the peers {listed(peers)}, on the smaller side of a split"
+    return f"it tried several peers, and its first peer {trouble}"
 
 
 def _is_due_to_own_peer(wait: Outage) -> bool:

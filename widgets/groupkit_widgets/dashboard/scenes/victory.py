@@ -33,7 +33,7 @@ class Victory(Scene):
 
         voters = facts.reach(winner).voters
         votes = f"{voters // 2 + 1} of {counted(voters, 'vote')}"
-        return Sentence(f"{text} It needed only {votes}.", {winner: "has a majority"})
+        return Sentence(f"{text} A majority is {votes}.", {winner: "has a majority"})
 
     def ending(self) -> Ending | None:
         return self._about_former_leader() or self._about_entries_out_of_reach()
