@@ -62,5 +62,5 @@ def test_the_health_line_drops_the_parts_that_do_not_fit(notebook):
     nb.page.evaluate("() => localStorage.clear()")
     nb.run_cell(0)
     wait_attribute(nb, ".gk-health", "data-level", "hurt")
-    nb.wait_text(".gk-warning", "one more failure stops the group$")
+    nb.wait_text(".gk-warning", "one more failure can stop the group$")
     assert nb.locator(".gk-health p").evaluate("e => e.scrollWidth <= e.clientWidth && e.clientHeight < 30")

@@ -36,7 +36,7 @@ async def test_deafen_the_leader():
     assert "a no longer receives messages" in set(run.events()["text"])
     page = Page(whole_run(run))
     assert {(link["src"], link["dst"]) for link in page.links if link["cut"]} == {("b", "a"), ("c", "a")}
-    assert page.health["level"] == "hurt" and page.health["rests"][0].endswith("one more failure stops the group")
+    assert page.health["level"] == "hurt" and page.health["rests"][0].endswith("one more failure can stop the group")
     (bar,) = content_of(run, 0, run.end).faults
     assert [bar.start] == run.outages().start.tolist()
     assert ">a deafened since 2 s" in still(run, ring=True) and "the leader a was deafened" in still(run)

@@ -5,6 +5,7 @@ import { ownIndexes } from "./chart_plot.js";
 import { clamp, formatTime } from "./drawing.js";
 import { rowName } from "./peer_rows.js";
 import { BOLD, SIZE, Scale, area, durationText, fitting, label, line, pill, range, rectangle, timeText, timeTicks } from "./shapes.js";
+import { SAME_TIME } from "./tall_outages.js";
 
 /** @import {Band} from "./chart_layout.js" */
 /** @import {Point, Shape} from "./shapes.js" */
@@ -16,7 +17,6 @@ const WINDOW_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
 const MAX_OUTAGES = 100; // A page gets only the newest ones (outline.py). The time before them would look healthy.
 /** @type {Record<string, string>} by the subject of a fault */
 const KINDS = { down: "crashes", frozen: "freezes", isolated: "isolations", split: "network splits", cut: "cut links" };
-export const SAME_TIME = 1e-5; // Seconds. Pages get rounded times.
 const TICK_GAP = 18;
 const MAX_LEADER_ROWS = 9; // More leaders share one row.
 const [TITLE, ROW, CURVE, AXIS, WINDOW_TITLE] = [50, 15, 60, 20, 28];

@@ -1,23 +1,24 @@
 // The layouts of the widgets CommitPlot and Leadership. Lengths are pixels.
 //
 // From the top: an overview if the run is crowded, the lengths of the outages, the body, the lanes, the time axis and a key.
-// The body is the curve (tall_plot.js) or the rows of the peers (peer_rows.js). The dashboard's chart has to fit a given
-// height, but these take the `height` that they need, so each fault has its name. A time has the same x in both.
+// The body is the curve (tall_plot.js) or the rows of the peers (peer_rows.js). tall_faults.js and tall_lanes.js have the
+// lanes. The dashboard's chart has to fit a given height, but these take the `height` that they need. A time has the same
+// x in both.
 
 import { layOutKey } from "./chart_key.js";
 import { OLD_LEADER, laneShapes, leaderLane } from "./chart_lanes.js";
 import { AXIS, Chart, GUTTER, MARGIN, SPACE } from "./chart_layout.js";
-import { CommitOverview, LeaderOverview, SAME_TIME } from "./chart_overview.js";
-import { clamp } from "./drawing.js";
+import { CommitOverview, LeaderOverview } from "./chart_overview.js";
 import { memberLabels, rowHeight, rowShapes, rowSigns } from "./peer_rows.js";
-import { SIZE, Scale, colourOfTerm, durationText, fitting, label, line, pill, timeTicks } from "./shapes.js";
+import { SIZE, Scale, colourOfTerm, fitting, label, line, pill, timeTicks } from "./shapes.js";
 import { lanesOfEvents, lanesOfFaults } from "./tall_faults.js";
 import { boldLeaderLane, clientLanes, waitsIn, withoutHarmless } from "./tall_lanes.js";
+import { outageLabels, outageShapes } from "./tall_outages.js";
 import { TallPlot, hatching } from "./tall_plot.js";
 
 /** @import {Sign} from "./chart_key.js" */
 /** @import {Lane, Piece} from "./chart_lanes.js" */
-/** @import {Band, Content, Span} from "./chart_layout.js" */
+/** @import {Band, Content} from "./chart_layout.js" */
 /** @import {Overview} from "./chart_overview.js" */
 /** @import {Box} from "./peer_rows.js" */
 /** @import {PeerRow} from "./peer_roles.js" */
@@ -41,7 +42,6 @@ import { TallPlot, hatching } from "./tall_plot.js";
 const WIDE = 560; // From this width on, there is a margin for the total.
 const WIDE_MARGIN = 74;
 const OUTAGE_LABELS = 42;
-const LABELS_APART = 8;
 const PLOT = 224;
 const [LANE, LANE_GAP] = [23, 4];
 const LOOKS = ["leaders", "faults", "stuck", undefined]; // Of the lanes, from the top.
@@ -131,81 +131,10 @@ export class TallChart extends Chart {
       const [left, right] = this.ends(start, end).map(Math.round);
       yield* outageShapes(left, this.top - 4, right, this.bottom, open);
     }
-    yield* this.outageLabels();
+    yield* outageLabels(this);
     yield* this.allLanes();
     yield* this.timeAxis();
     yield* this.key;
-  }
-
-  /** @type {(time: number) => string | undefined} the leader that wins an election at `time` */
-  winnerAt(time) {
-    const leaders = this.content.leaders ?? [];
-    const next = leaders.find(({ start, look }) => look === "leads" && Math.abs(start - time) < SAME_TIME);
-    const isNew = next?.term && !leaders.some(({ start, term }) => term === next.term && start < next.start);
-    return isNew ? next.leader : undefined;
-  }
-
-  /**
-   * Names the terms between the leader that begins at `time` and the one before it, or is "" if there are none.
-   * @type {(time: number) => string}
-   */
-  termsWithoutLeader(time) {
-    const leaders = this.content.leaders ?? [];
-    const next = leaders.find(({ start }) => Math.abs(start - time) < SAME_TIME)?.term;
-    const earlier = leaders.filter(({ start }) => start < time - SAME_TIME).map(({ term }) => term ?? 0);
-    if (!next || !earlier.length) return "";
-
-    const [first, last] = [Math.max(...earlier) + 1, next - 1];
-    if (first > last || leaders.some(({ term }) => term !== null && first <= term && term <= last)) return "";
-    return first === last ? `term ${first}` : `terms ${first} ${last > first + 1 ? "to" : "and"} ${last}`;
-  }
-
-  // Each outage has its length above it, if there is room. One that lasts chooses first, and then the longest.
-  *outageLabels() {
-    const byImportance = this.outages.toSorted((one, other) => Number(other.open) - Number(one.open) || other.end - other.start - (one.end - one.start));
-    /** @type {Span[]} */
-    const taken = [];
-    for (const outage of byImportance) {
-      const isFree = (/** @type {string[]} */ lines) => taken.every((span) => areApart(span, this.spanAbove(outage, lines)));
-      const lines = this.outageTexts(outage).find(isFree);
-      if (!lines) continue;
-
-      const [left, right] = this.spanAbove(outage, lines);
-      taken.push([left, right]);
-      for (const [place, text] of lines.toReversed().entries()) yield label(text, (left + right) / 2, this.top - 12 - place * (SIZE + 1), outage.open ? "red" : "ink");
-    }
-  }
-
-  /**
-   * The labels of an outage, the fullest first. Each has one or two lines. The headline has the cause of a single outage.
-   * @type {(outage: Band) => string[][]}
-   */
-  outageTexts(outage) {
-    const { start, end, why, began_earlier: beganEarlier } = outage;
-    const length = `${beganEarlier ? "≥ " : ""}${durationText(end - start)}`;
-    const terms = this.termsWithoutLeader(end);
-    const short = `outage ${length}${start < this.time.low ? " in all" : ""}`;
-    const tie = terms && `${terms} had no winner`;
-
-    const others = this.outages.filter((other) => other !== outage);
-    const cause = !beganEarlier && (others.length || this.overview) ? why : "";
-    const winner = this.winnerAt(end);
-    const details = [cause && tie && `${cause}; ${tie}`, cause, tie, winner ? `until peer ${winner} is elected` : ""].filter(Boolean);
-
-    /** @type {(lines: string[]) => boolean} */
-    const fits = (lines) => {
-      const span = this.spanAbove(outage, lines);
-      return span[1] - span[0] < this.width / 2 && others.every((other) => areApart(span, this.ends(other.start, other.end)));
-    };
-    const texts = [...details.map((detail) => [short, detail]), [short]].filter(fits);
-    return start < this.time.low ? texts : [...texts, [length]];
-  }
-
-  /** @type {(outage: Band, lines: string[]) => Span} */
-  spanAbove({ start, end }, lines) {
-    const half = Math.max(...lines.map((text) => this.measure(text, SIZE))) / 2;
-    const x = clamp((this.time.clipped(start) + this.time.clipped(end)) / 2, this.time.first + half, this.width - half);
-    return [x - half, x + half];
   }
 }
 
@@ -299,15 +228,4 @@ export class LeadershipChart extends TallChart {
 function stroke({ left, right, y }, colours, width) {
   const length = (right - left) / colours.length;
   return colours.map((colour, place) => line([[left + place * length, y], [left + (place + 1) * length, y]], colour, width));
-}
-
-/** @type {(left: number, top: number, right: number, bottom: number, lasts: boolean) => Shape[]} an opaque band with a dark cap */
-function outageShapes(left, top, right, bottom, lasts) {
-  const colour = lasts ? "red" : "band";
-  return [pill(left, top, right, bottom, "paper", 1, 0), pill(left, top, right, bottom, colour, 0.1, 0), pill(left, top, right, top + 3, colour, 0.9, 0)];
-}
-
-/** @type {(one: Span, other: Span) => boolean} */
-function areApart([left, right], [otherLeft, otherRight]) {
-  return right + LABELS_APART <= otherLeft || otherRight + LABELS_APART <= left;
 }

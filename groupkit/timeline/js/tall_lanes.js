@@ -11,7 +11,7 @@ import { durationText } from "./shapes.js";
 
 const LEAST_STAY = 26; // Pixels. A shorter stay of a client at a peer has no room for words.
 const LEAST_PARTED = 70; // Pixels. A shorter wait has one text, beside it.
-const MOST_OF_WAIT = 0.9;
+const MOST_OF_WAIT = 0.9; // With this share, one peer gets the blame for a whole wait.
 const LEAST_NAMED = 12; // Pixels, of the bar of a leader.
 const LEAST_RIVALRY = 6; // Pixels. For so long an old leader must have run beside a new one.
 

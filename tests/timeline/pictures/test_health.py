@@ -14,7 +14,7 @@ from groupkit_widgets.dashboard import updates
 from tests.page import Page
 from tests.timeline.conftest import Story
 
-LIMIT = "one more failure stops the group"
+LIMIT = "one more failure can stop the group"
 
 
 def line(cluster):

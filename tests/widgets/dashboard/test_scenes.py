@@ -4,6 +4,7 @@ import asyncio
 import math
 import random
 import re
+from itertools import groupby
 
 import pytest
 
@@ -208,7 +209,42 @@ async def to_the_end(audience):
     while slow:
         more, slow = await audience.watch(3)
         sentences += more
-    return sentences
+    return [sentence for sentence, _ in groupby(sentences)]
+
+
+def test_a_victory_says_what_has_become_of_the_stuck_write():
+    async def main(_):
+        sentences = await to_the_end(await audience_of(stuck_write))
+        (place,) = (place for place, sentence in enumerate(sentences) if "has won the election" in sentence)
+        assert sentences[place].endswith("A majority is 3 of 5 votes.")
+        assert sentences[place + 1].startswith("Out of reach, d and e still have +3. That is not committed")
+
+    in_wall_time(main)
+
+
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize("seed", range(6))
+def test_the_repair_of_a_crowd_follows_one_peer(seed):
+    async def main(_):
+        audience = Audience(11, seed, **RAFT)
+        cluster = await audience.begin()
+        await write_all(cluster, 1)
+        old = cluster.leader()
+        minority = {old, *followers(cluster)[:4]}
+        cluster.partition(minority)
+        add(cluster, 3, old)
+        await cluster.clock.advance(12)
+        await write_all(cluster, 8)
+        cluster.heal()
+
+        opening, check, refusal, entries, *_, ending = await to_the_end(audience)
+        example = re.search(r"such as that of (\w):", check)[1]
+        assert example in minority and refusal.startswith(f"{example} answers no") and f"so {example} gets" in entries
+        assert "5 peers have +3" in opening and ending.startswith("5 peers replaced +3")
+        assert set(slow_motion_of(cluster).sentence().counted) == minority
+        await cluster.close()
+
+    in_wall_time(main)
 
 
 @pytest.mark.slow

@@ -58,7 +58,7 @@ def headline_of(
     return headline._replace(
         cause=sentences(headline.cause, notes),
         notes=notes,
-        protocol=protocol_text(run, found.ending.peers, is_live=is_live),
+        protocol=protocol_text(run, found.ending.peers),
         safe=SAFE if found.is_safe else "",
         ending=ending_text(found.ending, window),
     )

@@ -17,11 +17,9 @@ SAFE: Final = "No acknowledged write was lost"
 MAX_LISTED_RULES: Final = 2  # If more rules of Raft are switched off, they are only counted.
 
 
-def protocol_text(run: Recording, peers: int, *, is_live: bool = False) -> str:
+def protocol_text(run: Recording, peers: int) -> str:
     """Returns a text such as "Raft with bonded quorum, 5 peers"."""
     name = _protocol_name(run)
-    if is_live and run.meta.get("protocol") == "Raft":  # It may behave differently from groupkit's own.
-        name = "a Node class named Raft"
     size = counted(peers, "peer")
     return f"{name}, {size}" if name else size
 

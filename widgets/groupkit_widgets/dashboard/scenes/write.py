@@ -156,7 +156,7 @@ class Write(Scene):
             return None  # The commit is only late.
 
         leader = named(entry.leader)
-        labels = {name: f"has {self._text}" for name in holders}
+        labels = dict.fromkeys(holders, f"has {self._text}")
         if not facts.knows_reasons:
             text = f"{self._text} got into {len(holders)} of {len(facts.peers)} logs, and {leader} did not commit it."
         elif len(holders) == reach.connected:
