@@ -67,7 +67,7 @@ function detailsOf({ outages, overview, content }, { end, why, began_earlier: be
   const isElected = next?.term && !leaders.some(({ start, term }) => term === next.term && start < next.start);
   const terms = isElected ? termsWithoutLeader(leaders, next) : "";
   const tie = terms && `${terms} had no winner`;
-  return [cause && tie && `${cause}; ${tie}`, cause, tie, isElected ? `until peer ${next.leader} is elected` : ""].filter(Boolean);
+  return [cause && tie && `${cause}; ${tie}`, tie, cause, isElected ? `until peer ${next.leader} is elected` : ""].filter(Boolean);
 }
 
 /**

@@ -71,6 +71,8 @@ class Truth:
         self.logs = {name: [] for name in self.peers}
         self.old_logs, self.since = dict(self.logs), 0  # at the last fault or victory
         for row in cluster.recorder.rows:
+            if row[1] == "fault" and row[3:] == ("restart", ("wipe",)):
+                self.logs[row[2]] = []
             match row:
                 case (time, "fault", *_) | (time, "state", _, "leader", _, _):
                     self.old_logs, self.since = dict(self.logs), time
@@ -130,6 +132,9 @@ class Truth:
             "Meanwhile no heartbeats reach @, so .* runs? down": lambda who: self.exactly(who, deaf),
             "The network has healed": lambda: not self.cut and any(verb == "heal" for _, verb in faults),
             "@ restarted": lambda who: each(who, lambda one: (one, "restart") in faults),
+            "@ restarted with (?:an empty disk|empty disks)": lambda who: each(
+                who, lambda one: (one, "restart", ("wipe",)) in self.rows("fault", self.since - 0.01)
+            ),
             "@ (?:is|are) no longer frozen": lambda who: each(who, lambda one: (one, "thaw") in faults),
             "(?:The counter was only in memory, so it|So the counter) began at 0": (
                 lambda: each(it, lambda one: peers[one]["machine"] == (("", "0"),))
@@ -382,7 +387,6 @@ class Truth:
             f"@ caught up with the leader {leader}": of_each(
                 lambda one: is_level(one) and not self.sent(leader, one, "snapshot")
             ),
-            "No entry was missing": lambda: each(it, lambda one: not missing[one]),
             r"The counter reached (\d+)": (lambda value: each(it, lambda one: peers[one]["machine"] == (("", value),))),
             rf"After [\d.]+ s, the logs? of @ still differed from that of {leader}": of_each(
                 lambda one: logs[one] != model

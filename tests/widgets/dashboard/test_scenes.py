@@ -49,10 +49,10 @@ async def heal(cluster, old=3, new=(8,)):
     cluster.heal()
 
 
-async def restart(cluster, missed=(2, 5)):
+async def restart(cluster, missed=(2, 5), wipe=False):
     cluster.kill("a")
     await write_all(cluster, *missed)
-    cluster.restart("a")
+    cluster.restart("a", wipe=wipe)
 
 
 async def stale_candidate(cluster):
@@ -87,6 +87,11 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
     ),
     "stuck write": (RAFT, stuck_write, "no majority|added +3|Only d and e|only 2 have it|heartbeats reach a, b and c"),
     "restart": (RAFT, restart, "began at 0|entry 3|ends at entry 1|d: +2 and +5|reached 8"),
+    "wiped": (
+        RAFT,
+        lambda cluster: restart(cluster, wipe=True),
+        "an empty disk|checks|log is empty|whole log|reached 8",
+    ),
     "nothing missed": (RAFT, lambda cluster: restart(cluster, ()), "began at 0|is committed|reached 1"),
     "snapshot": (SNAPSHOTS, lambda cluster: restart(cluster, (2, 3, 4, 5)), "at 0|checks|no:|sends that|took|15"),
     "nothing written": (

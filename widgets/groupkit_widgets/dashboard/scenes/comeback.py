@@ -21,17 +21,23 @@ def comeback_since(facts: Facts, time: float) -> Comeback | None:
     """Returns the comeback in the rows from ``time`` on. One click on *Recover* can record several such rows."""
     running = facts.running()
     restarted: set[str] = set()
+    wiped: set[str] = set()
     thawed: set[str] = set()
     has_healed = False
     for row in facts.rows_since(time):
         match row:
-            case (_, "fault", peer, "restart", _) if peer in running:
+            case (_, "fault", peer, "restart", arguments) if peer in running:
                 restarted.add(peer)
+                if "wipe" in arguments:
+                    wiped.add(peer)
             case (_, "fault", peer, "thaw", _) if peer in running:
                 thawed.add(peer)
             case (_, "fault", _, "heal", _):
                 has_healed = True
 
+    if restarted and wiped == restarted:
+        disks = by_number(wiped, "an empty disk", "empty disks")
+        return Comeback(f"{named(*wiped)} restarted with {disks}.", frozenset(wiped))
     if restarted:
         return Comeback(f"{named(*restarted)} restarted.{_what_is_lost(facts, restarted)}", frozenset(restarted))
     if thawed:

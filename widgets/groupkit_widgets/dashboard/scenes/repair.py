@@ -150,7 +150,7 @@ class Repair(Scene):
             return Sentence(f"{self.who} replaced {self.gap.surplus_text} with {self.new_entries()}.")
         if self.gap.missing:
             return Sentence(f"{self.who} got {self.new_entries()}, and caught up with the leader {self.leader}.")
-        return Sentence(f"{self.who} caught up with the leader {self.leader}. No entry was missing.")
+        return Sentence(f"{self.who} caught up with the leader {self.leader}.")
 
     def new_entries(self, indexes: range | None = None) -> str:
         """Returns entries of the leader in words: by default, all that the peers have to get."""
