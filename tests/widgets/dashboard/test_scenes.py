@@ -217,6 +217,21 @@ async def to_the_end(audience):
     return [sentence for sentence, _ in groupby(sentences)]
 
 
+def test_a_stuck_write_does_not_hide_a_repair_after_the_election():
+    async def act(cluster):
+        cluster.cut("d", "a")
+        await write_all(cluster, 2)
+        slow_motion_of(cluster).end_series_of_writes()
+        await stuck_write(cluster)
+
+    async def main(_):
+        sentences = await to_the_end(await audience_of(act))
+        (place,) = (place for place, sentence in enumerate(sentences) if "has won the election" in sentence)
+        assert "The election is over. a lacks +2" in sentences[place + 1], sentences
+
+    in_wall_time(main)
+
+
 def test_a_victory_says_what_has_become_of_the_stuck_write():
     async def main(_):
         sentences = await to_the_end(await audience_of(stuck_write))

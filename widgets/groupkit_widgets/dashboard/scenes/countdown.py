@@ -39,7 +39,7 @@ class Countdown(Scene):
 
     def __init__(self, facts: Facts, first: _Timer, follows_write: bool) -> None:
         super().__init__(facts, facts.now, LAST_HEARTBEAT_FLIGHTS)
-        self._follows_write = follows_write  # That scene has told the cause.
+        self._follows_write = follows_write  # The sentences of that write already have the cause.
         self.deadline += first.longest_timeout
         # A timer that has nearly run out is not stretched over the whole countdown: it would seem to stand still.
         self._virtual_seconds = max(first.due - facts.now, first.longest_timeout / 2)

@@ -218,6 +218,11 @@ class Director:
     def _finish(self, scene: Scene) -> None:
         self._scene = None
         self._last_words = self._interrupted = None
+        if isinstance(scene, Victory) and scene.about_former_leader() is None:
+            self._scene = self._repair(Comeback("The election is over."), since=scene.start, only_committed=True)
+            if self._scene is not None:
+                return  # The ending would cover the first sentences of the repair.
+
         ending = scene.ending()
         if ending is not None:
             self._last_words = ending.sentence
@@ -228,8 +233,6 @@ class Director:
             self._elections.exhaust()  # No peer has stood for election, so none would after another countdown.
         elif isinstance(scene, Election) and not self._facts.lacks_leader():
             self._elections.exhaust()  # The leader stays, and the next attempt would end in the same way.
-        elif isinstance(scene, Victory) and ending is None:
-            self._scene = self._repair(Comeback("The election is over."), since=scene.start, only_committed=True)
 
     def _tell(self, sentence: Sentence) -> None:
         if self._facts.has_random_faults:

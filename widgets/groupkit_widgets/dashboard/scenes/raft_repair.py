@@ -202,10 +202,10 @@ class RaftRepair(Repair):
             return {}
 
         is_about_all = self._are_only_late_peers_left() or self._waits_for_commit()
-        told = self.gap.peers if is_about_all else self._followed
+        worded = self.gap.peers if is_about_all else self._followed
         words = {}
         for number, mail in self.exchange.items():
-            words[number] = self._word_of(mail) if mail.src in told or mail.dst in told else ""
+            words[number] = self._word_of(mail) if mail.src in worded or mail.dst in worded else ""
         return words
 
     def _word_of(self, mail: Mail) -> str:

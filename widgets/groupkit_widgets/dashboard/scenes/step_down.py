@@ -1,7 +1,7 @@
 """``StepDowns``: finds the moment at which a leader steps down, and says why.
 
 To step down takes no time, so it is a ``Notice`` within another scene: the countdown after a partition, or the repair
-after a heal. That scene has told the cause.
+after a heal. The sentences of that scene already have the cause.
 """
 
 from __future__ import annotations

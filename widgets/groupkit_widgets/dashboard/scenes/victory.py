@@ -36,9 +36,10 @@ class Victory(Scene):
         return Sentence(f"{text} A majority is {votes}.", {winner: "has a majority"})
 
     def ending(self) -> Ending | None:
-        return self._about_former_leader() or self._about_entries_out_of_reach()
+        return self.about_former_leader() or self._about_entries_out_of_reach()
 
-    def _about_former_leader(self) -> Ending | None:
+    def about_former_leader(self) -> Ending | None:
+        """Says that there are two leaders, if the one before the winner has not stepped down."""
         facts = self.facts
         term = facts.term_of(self._winner)
         former = [name for name in facts.peers if facts.claims_to_lead(name) and facts.term_of(name) < term]
