@@ -34,6 +34,7 @@ import { Scale } from "$JS/shapes.js";
 import { isOdd, sidesOf } from "$JS/state.js";
 import { Store } from "$JS/store.js";
 import { CommitChart, LeadershipChart, nothingSeen } from "$JS/tall_chart.js";
+import { CommitSummary, LeadershipSummary } from "$JS/tall_summary.js";
 const at = (store, time, read) => {
   store.viewTime = time;
   const found = read(store);
@@ -62,9 +63,11 @@ const tallOf = (store, [low, high, width, overviewFrom = null, isZoomed = false]
   const setting = { content, bands, low, high, election, width, measure, overviewFrom, isZoomed };
   const rows = store.history.roles.rows(low, high, election);
   for (const spell of rows.flatMap(({ spells }) => spells)) spell.texts = roleTexts(spell.role);
+  const shapesOf = (Summary) => [...new Summary({ ...setting, seen: nothingSeen() }).shapes()];
   return {
     rows, commit_plot: [...new CommitChart({ ...setting, seen: nothingSeen() }, Infinity).shapes()],
-    leadership: [...new LeadershipChart({ ...setting, seen: nothingSeen() }, rows).shapes()],
+    leadership: [...new LeadershipChart({ ...setting, seen: nothingSeen() }, rows, Boolean(store.meta.timeouts)).shapes()],
+    summaries: overviewFrom === low ? [CommitSummary, LeadershipSummary].map(shapesOf) : [],
   };
 };
 const logsOf = ({ peers }, [struck, widths, focus]) => {

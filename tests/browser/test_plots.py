@@ -40,16 +40,21 @@ def test_all_of_a_crowded_run_can_be_reached(notebook, widget):
     )
     nb.run_all()
     chart = nb.locator(CHART)
-    wait_attribute(nb, CHART, "data-window", "290.000 300.000")
+    wait_attribute(nb, CHART, "data-window", "0.000 300.000")  # the summary
 
-    chart.click(position={"x": 90, "y": 50})  # in the overview
+    chart.click(position={"x": 90, "y": 100})
     wait_attribute(nb, CHART, "data-window", "0.000 10.000")
     expect(chart).to_have_attribute("aria-valuenow", re.compile(r"^\d\.\d$"), timeout=30_000)
+    chart.click(position={"x": 200, "y": 50})  # in the overview
+    expect(chart).to_have_attribute("data-window", re.compile(r"^[1-9]0\.000 "), timeout=30_000)
     chart.press("End")
-    wait_attribute(nb, CHART, "data-window", "290.000 300.000")
+    wait_attribute(nb, CHART, "data-window", "0.000 300.000")
 
+    nb.click("watch the last 10 s")
+    wait_attribute(nb, CHART, "data-window", "290.000 300.000")
+    expect(nb.locator(".gk-summary-hint")).to_be_hidden()
     for _ in range(5):
         chart.press("-")
     wait_attribute(nb, CHART, "data-window", "0.000 300.000")
     nb.click("End zoom")
-    wait_attribute(nb, CHART, "data-window", "290.000 300.000")
+    expect(nb.locator(".gk-summary-hint")).to_be_visible()

@@ -89,9 +89,9 @@ class Reader:
             (rf"(An|The) (?:outage of|cluster was out of service for) (at least )?{TIME}", self.total),
             (rf"(\w[^.]*) stopped the cluster for {TIME}(?: in all)?", self.stopped),
             (r"(It|The outage|The longest outage) began (when|at the start:|before this recording)([^.]*)", self.began),
-            (rf"(?:Its peer|It {TRIED}) (\w) ([^.]*)", self.peer_was),
-            (rf"A client (is|was) (?:stuck|failing): (?:its peer|it {TRIED}) (\w) ([^.]*)", self.waited_at),
-            (r"(?:A client \w+ \w+: i|I)t tried the peers ([^.]*), on the smaller side of a split", self.were_cut_off),
+            (rf"(?:Its peer|(?:It|The client) {TRIED}) (\w) ([^.]*)", self.peer_was),
+            (r"The client (is|was) (?:stuck|failing) because its peer (\w) ([^.]*)", self.waited_at),
+            (r"(?:The client|It) tried the peers ([^.]*), on the smaller side of a split", self.were_cut_off),
             (r"(\d+) commits and ", self.committed),
             (rf"[Nn]o outage(?: from {TIME} to {TIME})?(?:, but )?", self.no_outage),
             (r", despite (.*)", lambda faults: self.had(faults, self.ledger.between(self.start, self.end))),
@@ -321,7 +321,7 @@ def check(ledger, kind, timeline, start, end):
         reader.read(text)
     reader.read(cause)
     reader.read_ending(headline.ending)
-    assert headline.protocol == f"Raft, {len(ledger.names)} peers"
+    assert headline.protocol == f"{'Custom ' * (kind == 'nodes')}Raft, {len(ledger.names)} peers"
     out = reader.out_seconds(start, end)
     assert bool(re.search(r"calls? failed\.", headline.cause)) == bool(reader.failed)
     if headline.kind == "outage":  # the largest harm
@@ -462,7 +462,7 @@ async def test_a_client_at_a_leader_without_a_majority_has_its_whole_wait():
         cluster.heal()
         await cluster.clock.advance(2)
     assert re.fullmatch(
-        r"A network split stopped the cluster for \S+ s, 2 of 2 clients for up to (14\.[7-9]|15\S*) s",
+        r"A network split stopped the cluster for \S+ s; 2 of 2 clients were stuck for up to (14\.[7-9]|15\S*) s",
         headline_of(cluster.timeline).texts[0],
     )
     whys = [why.split(" while ")[0] for why in cluster.timeline.outages(clients=True).why]

@@ -223,9 +223,9 @@ async def test_an_open_outage_heads_the_figure_once_it_is_longer_than_the_earlie
         headline = headline_of(cluster.timeline)
         assert "stopped the cluster for 2" in headline.texts[0]
         assert headline.cause == "The cluster has been out of service for 500 ms so far."
-        assert "for under 1 s so far" in headline_of(cluster.timeline, is_live=True).cause
+        assert headline_of(cluster.timeline, is_live=True).cause == "The current outage has lasted under 1 s so far."
         await cluster.clock.advance(1.4)
-        assert "for about 2 s so far" in str(headline_of(cluster.timeline, is_live=True))
+        assert "about 2 s so far" in str(headline_of(cluster.timeline, is_live=True))
         await cluster.clock.advance(16.87)
         assert headline_of(cluster.timeline).texts[0] == "The cluster has been out of service for 18.8 s so far"
         assert headline_of(cluster.timeline, is_live=True).texts[0].endswith("for 18 s so far")
@@ -265,7 +265,9 @@ async def test_the_wait_of_a_client_of_a_users_raft_is_named_and_its_first_searc
         cluster.isolate(cluster.leader())
         await cluster.clock.advance(2)
     longest = cluster.timeline.outages(clients=True).duration.max()
-    assert headline_of(cluster.timeline).texts[0].endswith(f", one client for {longest:.1f} s")
+    in_full, shorter, *_ = headline_of(cluster.timeline).texts
+    assert re.search(rf"; a client was (stuck|failing) for {longest:.1f} s$", in_full)
+    assert shorter.endswith(f", one client for {longest:.1f} s")
 
 
 @virtual

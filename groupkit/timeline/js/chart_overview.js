@@ -1,25 +1,23 @@
-// The overview above a tall chart. Hundreds of faults in one chart are a blur. So the chart of such a *crowded* run shows
-// only a window of time, and the overview shows the run in small, with a frame around that window. Lengths are pixels.
+// The overview above a tall chart. Hundreds of faults in one chart are a blur. So such a *crowded* run has a summary
+// (tall_summary.js). If the user enlarges a window of time, the overview shows the run in small, with a frame around that
+// window. Lengths are pixels.
 
 import { ownIndexes } from "./chart_plot.js";
 import { clamp, formatTime } from "./drawing.js";
 import { rowName } from "./peer_rows.js";
 import { BOLD, SIZE, Scale, area, durationText, fitting, label, line, pill, range, rectangle, timeText, timeTicks } from "./shapes.js";
-import { SAME_TIME } from "./tall_outages.js";
 
-/** @import {Band} from "./chart_layout.js" */
+/** @import {Band, Bar, Commits} from "./chart_layout.js" */
 /** @import {Point, Shape} from "./shapes.js" */
 /** @import {TallChart} from "./tall_chart.js" */
 
 const CROWDED_BARS = 60; // A run with more leaderships and faults is crowded.
 const BARS_IN_WINDOW = 7; // A window has at least so many on average.
 const WINDOW_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
-const MAX_OUTAGES = 100; // A page gets only the newest ones (outline.py). The time before them would look healthy.
-/** @type {Record<string, string>} by the subject of a fault */
-const KINDS = { down: "crashes", frozen: "freezes", isolated: "isolations", split: "network splits", cut: "cut links" };
+const MAX_BANDS = 100; // Of each look, a page gets only the newest ones (outline.py).
 const TICK_GAP = 18;
 const MAX_LEADER_ROWS = 9; // More leaders share one row.
-const [TITLE, ROW, CURVE, AXIS, WINDOW_TITLE] = [50, 15, 60, 20, 28];
+const [TITLE, ROW, CURVE, AXIS, WINDOW_TITLE] = [30, 15, 60, 20, 28];
 
 /**
  * The seconds that the chart shows of a run with so many bars, or null if it can show all.
@@ -30,6 +28,24 @@ export function windowSpan(bars, seconds) {
   return WINDOW_SECONDS.find((span) => span >= (seconds * BARS_IN_WINDOW) / bars && span < seconds) ?? null;
 }
 
+/**
+ * The first time of an overview or a summary. Before it, bands may be missing, so the run would look healthy.
+ * @type {(bands: Band[], first: number) => number}
+ */
+export function overviewStart(bands, first) {
+  const kinds = ["outage", "stuck"].map((look) => bands.filter((band) => band.look === look));
+  return Math.max(first, ...kinds.filter((some) => some.length >= MAX_BANDS).map(([{ start }]) => start));
+}
+
+/** @type {(commits: Commits, time: Scale) => number[]} the committed index of the group, for each pixel */
+export const curveOf = (commits, time) => ownIndexes(commits, range(0, time.last - time.first + 1).map((column) => time.low + column * time.unit));
+
+/** @type {(leaderships: Bar[]) => string[][]} the names in each row of the peers that have led */
+export function leadersOf(leaderships) {
+  const leaders = [...new Set(leaderships.map(({ leader }) => leader))].sort();
+  return leaders.length > MAX_LEADER_ROWS ? [leaders] : leaders.map((name) => [name]);
+}
+
 export class Overview {
   subject = "";
   bodyHeight = 0; // A subclass draws the body, between the title and the row of the outages.
@@ -37,14 +53,12 @@ export class Overview {
   /**
    * @param {TallChart} chart
    * @param {Band[]} bands of the whole run
-   * @param {number} first the earliest time that the page has
+   * @param {number} start
    */
-  constructor(chart, bands, first) {
+  constructor(chart, bands, start) {
     this.chart = chart;
-    const outages = bands.filter(({ look }) => look === "outage");
-    const start = outages.length < MAX_OUTAGES ? first : Math.max(first, outages[0].start);
     this.time = new Scale(start, chart.content.now, chart.time.first, chart.time.last);
-    this.outages = outages.filter(({ end }) => end >= start);
+    this.outages = bands.filter(({ look, end }) => look === "outage" && end >= start);
   }
 
   get axis() {
@@ -59,16 +73,12 @@ export class Overview {
   *shapes() {
     const { time, axis, chart } = this;
     const title = time.low > 0 ? `${this.subject} since ${timeText(Math.round(time.low))} (the start is left out)` : `${this.subject} in the whole run`;
-    const titles = [...this.kindsOfFaults().map((kinds) => `${title} (the faults were ${kinds})`), title];
-    yield label(fitting(titles, chart.width / BOLD, chart.measure) || title, 0, TITLE - 30, "ink", "left", SIZE, true);
-    yield label(fitting(this.outageSummaries(), chart.width, chart.measure), 0, TITLE - 15, "soft", "left");
+    yield label(title, 0, TITLE - 15, "ink", "left", SIZE, true);
     yield* this.window();
 
     const y = axis - ROW / 2 - 1;
     yield label("Outages", time.first - 10, y, "quiet", "right");
     for (const outage of this.outages) yield this.bar(outage, y, outage.open ? "red" : "band");
-    yield* this.share(this.outages, y, "");
-    if (chart.isWide) yield label("of the time", time.last + 9, y + 13, "quiet", "left");
 
     const violations = chart.content.marks.filter(({ look }) => look === "violation").map(({ start }) => start);
     const losses = (chart.content.commits?.falls ?? []).map(([moment]) => moment);
@@ -77,37 +87,6 @@ export class Overview {
     }
 
     yield* this.timeAxis();
-  }
-
-  // What the outages that are over have in common, the fullest first. The window has only a few of them.
-  outageSummaries() {
-    const ended = this.outages.filter(({ open }) => !open);
-    if (ended.length < 2 || this.time.low > 0) return []; // The counts would differ from that of the headline.
-
-    const lengths = ended.map(({ start, end }) => end - start).sort((a, b) => a - b);
-    const half = `Half of the outages were over within ${durationText(lengths[(lengths.length - 1) >> 1])}.`;
-    const elections = ended.filter((outage) => this.hasNewTermAfter(outage)).length;
-    if (!elections) return [half];
-    const others = elections < ended.length ? `; after the other ${ended.length - elections}, the same leader went on` : "";
-    return [`${half} ${elections} ended with an election${others}.`, half];
-  }
-
-  /** @param {Band} outage */
-  hasNewTermAfter({ start, end }) {
-    const leaders = this.chart.content.leaders ?? [];
-    const before = leaders.findLast((bar) => bar.look === "leads" && bar.start < start);
-    const after = leaders.find((bar) => bar.look === "leads" && bar.end > end + SAME_TIME);
-    return before?.term !== after?.term;
-  }
-
-  // The kinds of faults in the overview, in words, if it has any.
-  kindsOfFaults() {
-    const faults = this.chart.content.faults.filter(({ end }) => end >= this.time.low);
-    const subjects = new Set(faults.map(({ subject }) => subject));
-    const named = Object.keys(KINDS).filter((subject) => subjects.has(subject)).map((subject) => KINDS[subject]);
-    if (!named.length) return [];
-    if (named.length < subjects.size) named.push("other faults");
-    return [named.length > 1 ? `${named.slice(0, -1).join(", ")} and ${named.at(-1)}` : named[0]];
   }
 
   // The times, and among them a pointer to the longest outage.
@@ -166,17 +145,6 @@ export class Overview {
     const left = this.time.clipped(start);
     return pill(left, y - 4.5, Math.max(left + 1, this.time.clipped(end)), y + 4.5, colour, 1, 0);
   }
-
-  /**
-   * Says in the margin which part of the time these periods take.
-   * @type {(periods: {start: number, end: number}[], y: number, prefix: string) => Shape[]}
-   */
-  share(periods, y, prefix) {
-    const { low, high, last } = this.time;
-    if (!this.chart.isWide) return [];
-    const seconds = periods.reduce((sum, { start, end }) => sum + end - Math.max(start, low), 0);
-    return [label(`${prefix}${Math.round((100 * seconds) / (high - low))} %`, last + 9, y, "soft", "left")];
-  }
 }
 
 // Its body is the committed index.
@@ -190,8 +158,7 @@ export class CommitOverview extends Overview {
     const { commits } = this.chart.content;
     if (!commits) return;
 
-    const times = range(0, time.last - time.first + 1).map((column) => time.low + column * time.unit);
-    const indexes = ownIndexes(commits, times);
+    const indexes = curveOf(commits, time);
     const [least, most] = [Math.min(...indexes), Math.max(...indexes)];
     const index = new Scale(least, Math.max(most, least + 1), TITLE + CURVE - 3, TITLE + 2);
     /** @type {Point[]} */
@@ -206,8 +173,7 @@ export class CommitOverview extends Overview {
 export class LeaderOverview extends Overview {
   subject = "Leaders";
   leaderships = (this.chart.content.leaders ?? []).filter(({ look, end }) => look === "leads" && end >= this.time.low);
-  leaders = [...new Set(this.leaderships.map(({ leader }) => leader))].sort();
-  rows = this.leaders.length > MAX_LEADER_ROWS ? [this.leaders] : this.leaders.map((name) => [name]);
+  rows = leadersOf(this.leaderships);
   bodyHeight = ROW * this.rows.length;
 
   *shapes() {
@@ -219,7 +185,6 @@ export class LeaderOverview extends Overview {
       yield label(rowName(names, time.first - 12, chart.measure), time.first - 10, y, "soft", "right");
       yield line([[time.first, y], [time.last, y]], "grid", 1);
       for (const bar of bars) yield this.bar(bar, y, "accent");
-      if (names.length === 1) yield* this.share(bars, y, "led ");
     }
   }
 }

@@ -68,7 +68,7 @@ export class HealthLine {
     const phrases = shownPhrases(store);
     const { health: { leaders }, peers } = store.cluster();
     setData(this.element, { level });
-    setText(this.head, present);
+    this.writeHead(present, leaders);
     setData(this.head, { leader: leaders[0] });
     // A single leader is good news also while something else is broken, unless the chart has an outage.
     const serves = leaders.length === 1 && !lastingBands(store).some(({ look }) => look === "outage");
@@ -79,6 +79,16 @@ export class HealthLine {
     // `obstacle` says why no election or commit is possible now, or is "". It applies only while the present is shown,
     // which is when `viewTime` is null.
     setAttribute(this.text, "title", (store.viewTime === null && store.obstacle) || healthText(store));
+  }
+
+  /**
+   * The name of a single leader has its own element. Without a mark, the name "a" reads as an article.
+   * @type {(present: string, leaders: string[]) => void}
+   */
+  writeHead(present, [name, ...others]) {
+    if (this.head.textContent === present) return;
+    const beginsWithName = name && !others.length && present.startsWith(`${name} `);
+    this.head.replaceChildren(...(beginsWithName ? [h("span", { class: "gk-name" }, name), present.slice(name.length)] : [present]));
   }
 
   /** @param {Phrase[]} phrases */
@@ -113,7 +123,7 @@ function appendSettings(line, settings, rows) {
 function fillWith(element, line, phrases, byImportance, fewest) {
   for (let count = phrases.length; ; count--) {
     const kept = phrases.filter((phrase) => byImportance.indexOf(phrase) < count);
-    element.replaceChildren(...kept.map(([text, kind], place) => h("span", { "data-kind": kind }, place < count - 1 ? `${text}, ` : text)));
+    element.replaceChildren(...kept.map(([text, kind], place) => h("span", { "data-kind": kind }, place < count - 1 ? `${text}${kind === "warning" ? ";" : ","} ` : text)));
     const isOneRow = line.scrollHeight < 1.5 * parseFloat(getComputedStyle(line).lineHeight);
     if (count <= fewest || (isOneRow && line.scrollWidth <= line.clientWidth)) return count;
   }

@@ -6,12 +6,13 @@
 
 import { clamp } from "./drawing.js";
 import { ORDINARY_KINDS, isSameRole, roleTexts } from "./peer_roles.js";
-import { BOLD, SIZE, area, colourOfTerm, fitting, label, line, pill, rectangle, stripes } from "./shapes.js";
+import { BOLD, SIZE, area, colourOfTerm, fitting, label, line, pill, plainPatch, rectangle, stripes } from "./shapes.js";
 
 /** @import {Chart} from "./chart_layout.js" */
 /** @import {Sign} from "./chart_key.js" */
 /** @import {PeerRow, Role, Spell} from "./peer_roles.js" */
 /** @import {Measure, Point, Shape} from "./shapes.js" */
+/** @import {LeadershipChart} from "./tall_chart.js" */
 /** @typedef {{left: number, right: number, y: number, half: number}} Box `y` is its middle, and `half` half its height */
 
 const [LEAST_ROW, FULL_ROW] = [18, 32];
@@ -19,42 +20,60 @@ const ALL_ROWS = 320; // Rows get thinner when together they would be higher tha
 const THINNEST = 2; // A leader or a fault has at least this width, however short it was.
 const LEAST_OUTLINED = 6; // A narrower bar has no room for an outline.
 const DIAMOND = 14; // The words of a leader leave room for it.
-const LEAST_LINE = 30; // On each side of the words of a peer that waits.
+const LEAST_LINE = 8; // On each side of the words of a peer that waits.
 const LEAST_WORDED = 48; // A narrower bar has no room for the words "cut off".
 const ALWAYS_SEEN = new Set(["leads", "down", "frozen"]);
-/** @type {Role} It stands for several short spells. */
+/** @type {Role} It stands for several spells. */
 const CUT_OFF = { kind: "up", leader: null, term: null, title: "", isCutOff: true };
 
 /** @param {number} count of the rows */
 export const rowHeight = (count) => clamp(Math.floor(ALL_ROWS / count), LEAST_ROW, FULL_ROW);
 
-/** @type {(chart: Chart, rows: PeerRow[]) => Iterable<Shape>} */
+/** @param {number} count of the rows */
+const halfOfBar = (count) => Math.min(12, Math.floor(rowHeight(count) / 2) - 2);
+
+/** @type {(chart: LeadershipChart, rows: PeerRow[]) => Iterable<Shape>} */
 export function* rowShapes(chart, rows) {
   const height = rowHeight(rows.length);
-  const half = Math.min(12, Math.floor(height / 2) - 2);
+  const half = halfOfBar(rows.length);
   for (const [place, row] of rows.entries()) {
     const y = Math.round(chart.top + height * (place + 0.5));
-    yield label(rowName(row.names, chart.time.first - 12, chart.measure), chart.time.first - 10, y, "ink", "right", SIZE + 1, true);
-    for (const spell of visibleSpells(chart, row)) yield* spellShapes(chart, spell, spellTexts(spell, row), y, half);
+    yield* nameShapes(chart, row, y, height, place > 0 && place === rows.length - 1);
+    for (const spell of visibleSpells(chart, row)) yield* spellShapes(chart, spell, textOn(chart, spell, row, half), y, half);
     for (const { start, role } of victoriesIn(row)) yield* diamond(chart.time.pixel(start), y, Math.min(7, 0.7 * half), colourOf(chart, role));
   }
 }
 
 /**
- * Names the peers of each row that only counts them, in two lines in the margin. The tooltip has those that do not fit.
- * @type {(chart: Chart, rows: PeerRow[], margin: number) => Iterable<Shape>}
+ * If rows are shared, those of the peers that were cut off come first. Brackets in the margin count the peers of both parts.
+ * @type {(chart: Chart, rows: PeerRow[]) => Iterable<Shape>}
  */
-export function* memberLabels({ time, top, measure }, rows, margin) {
-  const height = rowHeight(rows.length);
-  if (height < 2 * SIZE) return;
-  for (const [place, { names }] of rows.entries()) {
-    if (names.length < 2 || rowName(names, time.first - 12, measure) === names.join(", ")) continue;
-    const [x, y] = [time.last + 6, top + height * (place + 0.5)];
-    const half = Math.ceil(names.length / 2);
-    const lines = [`${names.slice(0, half).join(", ")},`, names.slice(half).join(", ")];
-    if (lines.every((text) => measure(text, SIZE) <= margin - 6)) yield* [label(lines[0], x, y - 6, "quiet", "left"), label(lines[1], x, y + 6, "quiet", "left")];
-    else if (place === rows.length - 1 && place > 0) yield label("all others", x, y, "quiet", "left");
+export function* sideBrackets({ time, top }, rows) {
+  const boundary = rows.findIndex(({ spells }) => !spells.some(({ role }) => role.isCutOff));
+  if (boundary < 1 || rows.every(({ names }) => names.length === 1)) return;
+
+  const [x, height] = [Math.round(time.last) + 8.5, rowHeight(rows.length)];
+  for (const [first, end] of [[0, boundary], [boundary, rows.length]]) {
+    const [upper, lower] = [top + height * first + 4, top + height * end - 4];
+    const count = rows.slice(first, end).flatMap(({ names }) => names).length;
+    const [colour, ...lines] = first ? ["quiet", "the", `other ${count}`] : ["amber_text", count > 1 ? `${count} were` : "1 was", "cut off"];
+    yield line([[x - 4, upper], [x, upper], [x, lower], [x - 4, lower]], colour, 1);
+    for (const [place, text] of lines.entries()) yield label(text, x + 5, (upper + lower) / 2 + 12 * place - 6, colour, "left");
   }
+}
+
+/**
+ * The name of a row. If it only counts its peers, a second line names them, as far as there is room. The tooltip has all.
+ * @type {(chart: Chart, row: PeerRow, y: number, height: number, isLast: boolean) => Shape[]}
+ */
+function nameShapes({ time, measure }, { names }, y, height, isLast) {
+  const [x, room] = [time.first - 10, time.first - 12];
+  const name = rowName(names, room, measure);
+  const isCounted = names.length > 1 && name !== names.join(", ");
+  const lists = [names.join(", "), names.join(","), isLast ? "all others" : ""];
+  const members = isCounted && height >= 2 * SIZE ? fitting(lists, x, measure, SIZE - 1) : "";
+  if (!members) return [label(name, x, y, "ink", "right", SIZE + 1, true)];
+  return [label(name, x, y - 6, "ink", "right", SIZE + 1, true), label(members, x, y + 7, "quiet", "right", SIZE - 1)];
 }
 
 /** @type {(names: string[], room: number, measure: Measure) => string} */
@@ -68,21 +87,24 @@ export function rowName(names, room, measure) {
 
 /**
  * The spells to draw, the shortest last so that nothing covers them. A break too short to see does not part a bar.
- * Short spells of a peer that is cut off are one bar, which has room to say so.
- * @type {(chart: Chart, row: PeerRow) => Spell[]}
+ * Short spells of a peer that is cut off are one bar, which has room to say so. If the chart `joinsCutOff`, long ones are, too.
+ * @type {(chart: LeadershipChart, row: PeerRow) => Spell[]}
  */
-function visibleSpells({ time }, { spells }) {
+function visibleSpells({ time, joinsCutOff }, { spells }) {
   /** @type {Spell[]} */
   const visible = [];
-  const isShortCutOff = (/** @type {Spell} */ { start, end, role }) => role.isCutOff && ORDINARY_KINDS.has(role.kind) && time.apart(start, end) < LEAST_WORDED;
-  for (const spell of spells) {
-    const isPresent = spell === spells.at(-1);
-    if (time.apart(spell.start, spell.end) < 1 && !ALWAYS_SEEN.has(spell.role.kind) && !isPresent) continue;
+  /** @type {(spell: Spell) => boolean} */
+  const canBeSeen = (spell) => time.apart(spell.start, spell.end) >= 1 || ALWAYS_SEEN.has(spell.role.kind) || spell === spells.at(-1);
+  /** @type {(spell: Spell) => boolean} */
+  const canBeJoined = ({ start, end, role }) => role.isCutOff && ORDINARY_KINDS.has(role.kind) && (joinsCutOff || time.apart(start, end) < LEAST_WORDED);
+  /** @type {(last: Spell, next: Spell) => boolean} */
+  const areOneCutOff = (last, next) => (last.role === CUT_OFF || canBeJoined(last)) && canBeJoined(next);
 
+  for (const spell of spells.filter(canBeSeen)) {
     const last = visible.at(-1);
     const touches = last && time.apart(last.end, spell.start) < THINNEST;
     if (touches && isSameRole(last.role, spell.role)) last.end = spell.end;
-    else if (touches && isShortCutOff(spell) && (last.role === CUT_OFF || isShortCutOff(last))) Object.assign(last, { end: spell.end, role: CUT_OFF });
+    else if (touches && areOneCutOff(last, spell)) Object.assign(last, { end: spell.end, role: CUT_OFF });
     else visible.push({ ...spell });
   }
   return visible.sort((one, other) => other.end - other.start - (one.end - one.start));
@@ -96,6 +118,14 @@ function victoriesIn({ spells }) {
   return spells.filter(({ role }, place) => ["leads", "believes"].includes(role.kind) && spells[place - 1]?.role.kind === "candidate");
 }
 
+/**
+ * The spells that begin when a leader that is cut off gives up.
+ * @param {PeerRow} row
+ */
+function stepsDownIn({ spells }) {
+  return spells.filter(({ role }, place) => role.kind === "waits" && role.isCutOff && spells[place - 1]?.role.kind === "believes");
+}
+
 /** @type {(chart: Chart, role: Role) => string} Rival leaders of one term differ in colour. */
 function colourOf({ content }, { leader, term }) {
   const bar = content.leaders?.findLast((one) => one.leader === leader && one.term === term);
@@ -103,36 +133,66 @@ function colourOf({ content }, { leader, term }) {
 }
 
 /**
- * The words on a bar, the fullest first. A leader that is cut off soon steps down, so both bars get words in two lines.
- * @type {(spell: Spell, row: PeerRow) => string[]}
+ * The words on a bar, the fullest first. They are those of the role, and some more for wide and for narrow bars.
+ * @type {(spell: Spell, row: PeerRow, chart: LeadershipChart) => string[]}
  */
-function spellTexts({ start, role }, { spells }) {
-  if (role === CUT_OFF) return ["cut off"];
-  const before = spells.find(({ end }) => end === start)?.role;
-  const hasSteppedDown = before?.kind === "believes" && role.kind === "waits" && role.isCutOff;
-  if (hasSteppedDown) return ["cut off, has stepped down", "steps down", "steps\ndown"];
+function spellTexts({ start, end, role }, row, chart) {
+  if (role === CUT_OFF) return ["cut off from the majority", "cut off"];
+  if (stepsDownIn(row).some((spell) => spell.start === start)) return ["cut off, has stepped down", "stepped down", "stepped\ndown", "cut off"];
+
   const texts = roleTexts(role);
-  const isLast = spells[spells.length - 1].start === start;
-  if (role.kind === "candidate" && !role.isCutOff && isLast) return ["asks for votes, has too few", ...texts];
-  return role.kind === "believes" ? texts.toSpliced(texts.indexOf("no majority"), 0, "believes\nit leads") : texts;
+  const isLast = row.spells[row.spells.length - 1].start === start;
+  switch (role.kind) {
+    case "leads":
+      return role.term && !role.title ? texts.toSpliced(-1, 0, `leads\nterm ${role.term}`) : texts;
+    case "believes":
+      return [`${texts[0]}, but has no majority`, ...texts.toSpliced(texts.indexOf("no majority"), 0, "believes\nit leads")];
+    case "candidate":
+      if (role.isCutOff) return [texts[0], "cut off,\ncannot win", "cannot\nwin"];
+      return isLast ? ["asks for votes, has too few", ...texts] : texts;
+    case "follows":
+      return role.isCutOff || role.title ? texts : [...texts, `follows\n${role.leader}`];
+    case "waits":
+      if (role.isCutOff || role.leader === null) return texts;
+      return timesOutAt(chart, row, end) ? [`${texts[0]}, and times out`, "times out", "times\nout"] : [...texts, "waits"];
+    default:
+      return texts;
+  }
 }
 
-/** @type {(chart: Chart, spell: Spell, texts: string[], y: number, half: number) => Iterable<Shape>} */
-function* spellShapes(chart, { start, end, role }, texts, y, half) {
+/**
+ * Whether a candidacy begins at this moment that can be seen, as a bar or as a victory.
+ * @type {(chart: LeadershipChart, row: PeerRow, moment: number) => boolean}
+ */
+function timesOutAt({ knowsTimers, time }, row, moment) {
+  const candidacy = row.spells.find(({ start, role }) => start === moment && role.kind === "candidate");
+  if (!knowsTimers || !candidacy) return false;
+  return time.apart(moment, candidacy.end) >= LEAST_OUTLINED || victoriesIn(row).some(({ start }) => start === candidacy.end);
+}
+
+/** @type {(chart: LeadershipChart, spell: Spell, row: PeerRow, half: number) => string} the fullest words that fit on its bar, or "" */
+function textOn(chart, spell, row, half) {
+  const { kind, isCutOff } = spell.role;
+  const [left, right] = chart.ends(spell.start, spell.end).map(Math.round);
+  const padding = kind === "waits" && !isCutOff ? 2 * LEAST_LINE : 6;
+  const room = kind === "leads" ? (right - left - DIAMOND) / BOLD : right - left - padding;
+  return spellTexts(spell, row, chart).find((one) => fits(one.split("\n"), room, half, chart.measure)) ?? "";
+}
+
+/** @type {(chart: Chart, spell: Spell, text: string, y: number, half: number) => Iterable<Shape>} */
+function* spellShapes(chart, { start, end, role }, text, y, half) {
   const [left, right] = chart.ends(start, end).map(Math.round);
   const colour = colourOf(chart, role);
   const leads = role.kind === "leads";
   const isOnlyALine = role.kind === "waits" && !role.isCutOff;
-  const padding = isOnlyALine ? 2 * LEAST_LINE : 6;
-  const room = leads ? (right - left - DIAMOND) / BOLD : right - left - padding;
-  const text = texts.find((one) => fits(one.split("\n"), room, half, chart.measure)) ?? "";
   if (isOnlyALine && right - left < LEAST_OUTLINED) return; // It would look like dirt.
 
+  const lines = text ? text.split("\n") : [];
   const gap = right - left > LEAST_OUTLINED && !isOnlyALine ? 1 : 0;
-  if (isOnlyALine && text) yield* lineAround({ left, right, y, half }, chart.measure(text, SIZE));
+  if (isOnlyALine && text) yield* lineAround({ left, right, y, half }, Math.max(...lines.map((one) => chart.measure(one, SIZE))));
   else yield* barShapes(role, colour, { left, right: right - gap, y, half });
 
-  const lines = text ? text.split("\n") : [];
+  if (text && role.kind === "frozen") yield* plainPatch((left + right) / 2, y, chart.measure(text, SIZE));
   for (const [place, one] of lines.entries()) {
     const middle = y + SIZE * (place - (lines.length - 1) / 2);
     yield label(one, (left + right) / 2, middle, inkOf(role, colour), "center", sizeFor(lines), leads);
@@ -212,25 +272,27 @@ function diamond(x, y, radius, colour) {
 
 /**
  * The signs of the key below the rows, for bars that are too narrow for their words.
- * @type {(chart: Chart, rows: PeerRow[]) => Sign[]}
+ * @type {(chart: LeadershipChart, rows: PeerRow[]) => Sign[]}
  */
 export function rowSigns(chart, rows) {
   const { time } = chart;
   const isSeen = (/** @type {Spell} */ { start, end, role }) => ALWAYS_SEEN.has(role.kind) || time.apart(start, end) >= LEAST_OUTLINED;
   const roles = rows.flatMap(({ spells }) => spells.filter(isSeen)).map(({ role }) => role);
+  const bareSpells = rows.flatMap((row) => visibleSpells(chart, row).filter((spell) => isSeen(spell) && !textOn(chart, spell, row, halfOfBar(rows.length))));
+  const bareRoles = bareSpells.map(({ role }) => role);
   const colour = colourOfTerm(null);
-  /** @type {(kind: string, text: string) => Sign} */
-  const signOf = (kind, text) => {
-    const role = roles.findLast((one) => one.kind === kind);
+  /** @type {(kind: string, text: string, among?: Role[]) => Sign} */
+  const signOf = (kind, text, among = bareRoles) => {
+    const role = among.findLast((one) => one.kind === kind);
     return { text, isUsed: Boolean(role), draw: (box) => barShapes({ kind }, role ? colourOf(chart, role) : colour, box) };
   };
   return [
     { text: "wins an election", isUsed: rows.some((row) => victoriesIn(row).length), draw: ({ right, y }) => diamond(right - 6, y, 5, colour) },
-    signOf("believes", "still believes it leads"),
+    signOf("believes", "still believes it leads", roles),
     signOf("candidate", "candidate"),
     signOf("waits", "waits for a leader"),
     signOf("down", "down"),
-    signOf("frozen", "frozen: it hangs, but keeps its memory"),
-    { text: "cut off from the majority", isUsed: roles.some((role) => role.isCutOff), draw: (box) => barShapes({ kind: "waits", isCutOff: true }, colour, box) },
+    signOf("frozen", "frozen: it hangs, but keeps its memory", roles),
+    { text: "cut off from the majority", isUsed: bareRoles.some(({ kind, isCutOff }) => isCutOff && ORDINARY_KINDS.has(kind)), draw: (box) => barShapes({ kind: "waits", isCutOff: true }, colour, box) },
   ];
 }

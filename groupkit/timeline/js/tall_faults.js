@@ -22,28 +22,28 @@ const OTHER_FAULT = ["amber", 0.22, "amber_text", "amber_text"];
 /** @type {Record<string, string>} what the member of a fault is, by its subject */
 const NOUNS = { down: "peer", frozen: "peer", isolated: "peer", cut: "link" };
 const MOST_LANES = 5;
-const MOST_NAMES = 12; // Of the smaller side of a split.
+const MOST_NAMES = 4; // Of a side of a split. More are counted.
 const PADDING = 8; // Of a text on a bar.
 const AFTER_TEXT = 21; // From a bar to the next one, in addition to the text between them.
 
 /**
  * The lanes of the faults that the chart has room for. `faults` also has those before its first time.
- * @type {(faults: Bar[], chart: Chart) => Lane[]}
+ * @type {(faults: Bar[], chart: Chart, name: string) => Lane[]}
  */
-export function lanesOfFaults(faults, chart) {
-  const lanes = namedBars(faults, chart) ?? faultLanes(chart.visible(faults), chart.time, Infinity);
+export function lanesOfFaults(faults, chart, name) {
+  const lanes = namedBars(faults, chart, name) ?? faultLanes(chart.visible(faults), chart.time, Infinity);
   return lanes.map((lane, place) => ({ ...lane, look: "faults", key: `faults ${place}`, pieces: lane.pieces.map(coloured) }));
 }
 
 /** @type {(marks: Bar[], chart: Chart) => Lane[]} the lane of discards, joins, violations and the like, if there are any */
 export const lanesOfEvents = (marks, chart) => faultLanes(chart.visible(marks), chart.time, Infinity);
 
-/** @type {(faults: Bar[], chart: Chart) => Lane[] | null} null if they need too many lanes */
-function namedBars(faults, chart) {
+/** @type {(faults: Bar[], chart: Chart, name: string) => Lane[] | null} null if they need too many lanes */
+function namedBars(faults, chart, name) {
   const { time } = chart;
   /** @type {{pieces: Piece[], freeFrom: number}[]} */
   const rows = [];
-  for (const piece of piecesOf(faults).filter(({ start }) => start <= time.high)) {
+  for (const piece of piecesOf(faults, chart.content.leaders ?? []).filter(({ start }) => start <= time.high)) {
     let row = rows.find(({ freeFrom }) => freeFrom <= piece.start);
     if (!row) rows.push((row = { pieces: [], freeFrom: 0 }));
     row.freeFrom = endWithText(piece, chart);
@@ -53,14 +53,14 @@ function namedBars(faults, chart) {
 
   const used = rows.slice(0, rows.findLastIndex(({ pieces }) => pieces.length) + 1);
   const first = used.find(({ pieces }) => pieces.length);
-  return used.map((row) => ({ name: row === first ? "Faults" : "", pieces: row.pieces, hasRoomForTexts: true }));
+  return used.map((row) => ({ name: row === first ? name : "", pieces: row.pieces, hasRoomForTexts: true }));
 }
 
 /**
  * A piece for each fault, by its start. An isolation has a further bar whenever some of its links are healed or cut again.
- * @type {(faults: Bar[]) => Piece[]}
+ * @type {(faults: Bar[], leaders: Bar[]) => Piece[]}
  */
-function piecesOf(faults) {
+function piecesOf(faults, leaders) {
   /** @type {Bar[][]} */
   const chains = [];
   /** @type {Map<string, Bar[]>} */
@@ -75,7 +75,7 @@ function piecesOf(faults) {
       newest.set(key, chains[chains.length - 1]);
     }
   }
-  return chains.map((bars) => ({ ...faultPiece(bars[0].start, bars[bars.length - 1].end, bars, false), texts: textsOfFault(bars) }));
+  return chains.map((bars) => ({ ...faultPiece(bars[0].start, bars[bars.length - 1].end, bars, false), texts: textsOfFault(bars, leaders) }));
 }
 
 /** @type {(piece: Piece, chart: Chart) => number} the time up to which a piece takes its lane */
@@ -85,21 +85,28 @@ function endWithText({ start, end, texts, lasts }, { time, measure }) {
   return width + PADDING <= time.apart(start, end) ? end : end + (width + AFTER_TEXT) * time.unit;
 }
 
-/** @type {(bars: Bar[]) => string[]} the fullest first. Each says what happened, and to whom */
-function textsOfFault(bars) {
-  const [{ subject, labels, members, sides, isPartlyHealed }] = bars;
+/** @type {(bars: Bar[], leaders: Bar[]) => string[]} the fullest first. Each says what happened, and to whom */
+function textsOfFault(bars, leaders) {
+  const [{ start, subject, labels, members, sides, isPartlyHealed }] = bars;
   if (bars.some((bar) => bar.isPartlyHealed !== isPartlyHealed)) {
     const who = listNames(members, 3);
     return [`${who} isolated, at times only from some peers`, `${who} fully or partly isolated`];
   }
 
   const name = labels.find((text) => !text.includes("{duration}")) ?? subject;
-  if (sides?.length === 2 && !isPartlyHealed) {
-    const [small, large] = sides.toSorted((one, other) => one.length - other.length);
-    const [named, fewer, more] = [listNames(small, MOST_NAMES), listNames(small, 4), listNames(large, 4)];
-    return [`network split: ${named} cut off from ${more}`, `${named} cut off from ${more}`, `${fewer} cut off from ${more}`, `${fewer} cut off`];
-  }
+  const leader = leaders.find((bar) => bar.look === "leads" && bar.start < start && start <= bar.end)?.leader;
+  if (sides?.length === 2 && !isPartlyHealed) return textsOfSplit(sides, leader);
   return members.length === 1 && subject in NOUNS ? [`${NOUNS[subject]} ${name}`, name] : [name];
+}
+
+/** @type {(sides: string[][], leader: string | undefined) => string[]} `leader`: of the time when the split began */
+function textsOfSplit(sides, leader) {
+  const [small, large] = sides.toSorted((one, other) => one.length - other.length);
+  const [fewer, more] = [listNames(small, MOST_NAMES), large.length > MOST_NAMES ? `the other ${large.length}` : large.join(", ")];
+  const hidesLeader = leader !== undefined && small.includes(leader) && small.length > MOST_NAMES;
+  const who = hidesLeader ? `leader ${leader} and ${small.length - 1} peers` : fewer;
+  const texts = [`network split: ${who} cut off from ${more}`, `split: ${who} cut off from ${more}`, `split: ${who} cut off`];
+  return [...texts, ...new Set([`${who} cut off`, `${fewer} cut off`])];
 }
 
 /** @type {(piece: Piece) => Piece} */

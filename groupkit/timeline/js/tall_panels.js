@@ -1,11 +1,13 @@
 // The panels of the widgets CommitPlot and Leadership. They take the headline, zooming and rewinding from chart.js,
-// and their shapes from tall_chart.js. Of a crowded run they show a window of time, below an overview (chart_overview.js).
+// and their shapes from tall_chart.js. Of a crowded run they show a summary (tall_summary.js), until the user picks a time.
+// Then they show a window of time, below an overview (chart_overview.js).
 
-import { ChartPanel, timeAt } from "./chart.js";
-import { windowSpan } from "./chart_overview.js";
-import { formatTime, listNames, pointIn, setAttribute } from "./drawing.js";
+import { ChartPanel, linkButton, timeAt } from "./chart.js";
+import { overviewStart, windowSpan } from "./chart_overview.js";
+import { formatTime, h, listNames, pointIn, setAttribute, setText } from "./drawing.js";
 import { roleTexts } from "./peer_roles.js";
 import { CommitChart, LeadershipChart, TallChart, nothingSeen } from "./tall_chart.js";
+import { CommitSummary, LeadershipSummary } from "./tall_summary.js";
 
 /** @import {Chart, Content} from "./chart_layout.js" */
 /** @import {Measure} from "./shapes.js" */
@@ -24,6 +26,22 @@ class TallPanel extends ChartPanel {
   constructor(store, requestDraw) {
     super(store, requestDraw);
     this.element.classList.add("gk-tall");
+    this.watchButton = linkButton("", "watch", () => this.show({ span: this.span ?? 0, end: null }));
+    this.hint = this.element.appendChild(h("div", { class: "gk-summary-hint" }, "Click on a time to enlarge it, or ", this.watchButton));
+  }
+
+  // Whether the protocol has what the summary of this panel shows.
+  get canSumUp() {
+    return true;
+  }
+
+  get isSummary() {
+    return this.span !== null && !this.store.closeUp && this.store.viewTime === null && this.canSumUp;
+  }
+
+  // The first time of the summary, and of the overview.
+  get overviewFrom() {
+    return overviewStart(this.store.history.bands, this.store.history.first);
   }
 
   // The seconds in the window of a crowded run, or null.
@@ -38,7 +56,7 @@ class TallPanel extends ChartPanel {
 
   /**
    * There is room to say that failed calls have lost nothing, and how many peers there are. A crowded run leaves out the
-   * cause of its longest outage or wait: it would seem to describe the window below. A click in the overview leads to it.
+   * cause of its longest outage or wait: it would seem to describe the window below. The summary has it at its place.
    * @param {{kind: string, protocol: string, cause: string, notes: string, safe: string, lasts: boolean}} headline
    */
   lineBelow({ kind, protocol, cause, notes, safe, lasts }) {
@@ -51,6 +69,7 @@ class TallPanel extends ChartPanel {
   stretch(present = this.now) {
     const { store, span, shownTime } = this;
     if (store.closeUp || span === null) return super.stretch(present);
+    if (this.isSummary) return [this.overviewFrom, present];
     if (shownTime >= present - span) return [present - span, present];
 
     // Earlier windows begin at round times, so they stand still while the handle moves within them.
@@ -65,14 +84,16 @@ class TallPanel extends ChartPanel {
 
   /** @type {(content: Content, low: number, high: number, measure: Measure) => Setting} */
   setting(content, low, high, measure) {
-    const { closeUp, history, meta, rate } = this.store;
-    const overviewFrom = this.span === null ? null : history.first;
-    const seen = closeUp ? nothingSeen() : this.seen;
+    const { closeUp, meta, rate } = this.store;
+    const overviewFrom = this.span === null ? null : this.overviewFrom;
+    const seen = closeUp || this.isSummary ? nothingSeen() : this.seen;
     return { content, bands: this.bandsUntil(content.now), low, high, election: meta.election, width: this.box.clientWidth, measure, overviewFrom, isZoomed: Boolean(closeUp), isPaused: !rate, seen };
   }
 
   // The box takes the height of the chart, before the canvas takes that of the box.
   begin() {
+    this.hint.hidden = !this.isSummary;
+    setText(this.watchButton, this.isSummary ? `watch the last ${this.span} s` : "");
     if (this.chart instanceof TallChart) setAttribute(this.box, "style", `height:${this.chart.height}px`);
     return super.begin();
   }
@@ -82,8 +103,9 @@ class TallPanel extends ChartPanel {
     return [...chart.shapes()];
   }
 
-  /** @type {(x: number, y: number) => number | null} the time at this point of the overview, or null outside it */
+  /** @type {(x: number, y: number) => number | null} the time at this point of the summary or the overview, or null outside them */
   overviewTime(x, y) {
+    if (this.chart && this.isSummary) return timeAt(this.chart.time, x);
     const overview = this.chart instanceof TallChart && this.chart.overview;
     return overview && y < overview.height ? timeAt(overview.time, x) : null;
   }
@@ -104,9 +126,14 @@ class TallPanel extends ChartPanel {
 }
 
 export class CommitPanel extends TallPanel {
+  get canSumUp() {
+    return this.store.history.steps.size > 0;
+  }
+
   /** @type {(content: Content, low: number, high: number, measure: Measure) => Chart} */
   layOut(content, low, high, measure) {
-    return new CommitChart(this.setting(content, low, high, measure), this.store.viewTime ?? Infinity);
+    const setting = this.setting(content, low, high, measure);
+    return this.isSummary ? new CommitSummary(setting) : new CommitChart(setting, this.store.viewTime ?? Infinity);
   }
 }
 
@@ -114,10 +141,15 @@ export class LeadershipPanel extends TallPanel {
   static kind = "leadership";
   static subject = "The role of each peer";
 
+  get canSumUp() {
+    return this.store.history.leaderships.length > 0;
+  }
+
   /** @type {(content: Content, low: number, high: number, measure: Measure) => Chart} */
   layOut(content, low, high, measure) {
     const { history, meta } = this.store;
-    return new LeadershipChart(this.setting(content, low, high, measure), history.roles.rows(low, high, meta.election));
+    const setting = this.setting(content, low, high, measure);
+    return this.isSummary ? new LeadershipSummary(setting) : new LeadershipChart(setting, history.roles.rows(low, high, meta.election), Boolean(meta.timeouts));
   }
 
   /**

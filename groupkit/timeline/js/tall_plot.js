@@ -5,11 +5,12 @@ import { indexAt } from "./chart_layout.js";
 import { Plot, ownIndexes } from "./chart_plot.js";
 import { firstAfter, listNames } from "./drawing.js";
 import { BOLD, SIZE, Scale, area, dot, label, line, range, rectangle } from "./shapes.js";
+import { stuckClause } from "./tall_lanes.js";
 
 /** @import {Band, Commits} from "./chart_layout.js" */
 /** @import {Lag, Place} from "./chart_plot.js" */
 /** @import {Shape} from "./shapes.js" */
-/** @import {TallChart} from "./tall_chart.js" */
+/** @import {CommitChart} from "./tall_chart.js" */
 /** @typedef {{wait: Band, left: number, right: number, y: number}} Standstill */
 
 // Pixels
@@ -20,15 +21,19 @@ const TOTAL_SIZE = 17;
 const SAME_HEIGHT = 3; // Two lags that are so close are one line,
 const SAME_END = 16; // even if they differ in so many columns: peers do not catch up at the same moment.
 const OVERHANG = 16;
-const LEAST_STANDSTILL = 20;
-const OUTAGE_OVERLAP = 6;
+const LEAST_WORDS = 80; // The words of a standstill may be so wide, even if it is narrower.
+const LIFTS = [11, 17, 23]; // From a standstill to its words. They must be clear of the curve after it.
+const LEAST_STANDSTILL = 10;
 const LEAST_DEPTH = 8; // A smaller lag is left out once it is over.
 const LEAST_LABELLED_RISE = 32; // For the words "catches up".
 
 const FEW_LAGS = 3;
 
 /** @param {number} index */
-const indexText = (index) => Math.abs(index).toLocaleString("en"); // The lowest tick can be -0.
+export const indexText = (index) => Math.abs(index).toLocaleString("en"); // The lowest tick can be -0.
+
+/** @type {(count: number, x: number, y: number) => Shape[]} the total, in the margin */
+export const totalShapes = (count, x, y) => [label(indexText(count), x, y, "ink", "left", count < 1e5 ? TOTAL_SIZE : SIZE, true), label("committed", x, y + 15, "quiet", "left")];
 
 export class TallPlot extends Plot {
   lineWidth = 2.5;
@@ -37,7 +42,7 @@ export class TallPlot extends Plot {
   drawnLags = [];
 
   /**
-   * @param {TallChart} chart
+   * @param {CommitChart} chart
    * @param {Commits} commits
    */
   constructor(chart, commits) {
@@ -74,10 +79,7 @@ export class TallPlot extends Plot {
    */
   total(count, all) {
     const { time, top, measure } = this.chart;
-    if (this.hasMargin && count === this.own.at(-1)) {
-      const [x, y] = [time.last + 9, this.index.clipped(count)];
-      return [label(indexText(count), x, y, "ink", "left", count < 1e5 ? TOTAL_SIZE : SIZE, true), label("committed", x, y + 15, "quiet", "left")];
-    }
+    if (this.hasMargin && count === this.own.at(-1)) return totalShapes(count, time.last + 9, this.index.clipped(count));
 
     const text = count === all ? `${indexText(count)} committed in all` : `${indexText(count)} of ${indexText(all)} committed`;
     const [x, y] = [time.first + 4, top + 6];
@@ -124,34 +126,40 @@ export class TallPlot extends Plot {
   }
 
   /**
-   * Says that it is the client's turn, and why, as far as there is room. No word of a leader stands in an outage.
+   * Says that it is the client's turn, and why, in the first wording that has room above the level line.
    * @type {(standstill: Standstill) => Shape[]}
    */
-  standstillLabel({ wait: { noun, word, is_on_smaller_side: isOnSmallerSide }, left, right, y }) {
+  standstillLabel({ wait, left, right, y }) {
     const { content, measure } = this.chart;
-    const [x, width] = [(left + right) / 2, right - left];
-    const [clause, short] = [`${noun} is ${word}`, `${noun} ${word}`];
-    const sentence = content.leaders ? `the leader is ready, but the ${clause}` : `the ${clause}`;
-    const withReason = [[sentence, "on the smaller side of the split"], [`the ${clause}`, "on the smaller side", "of the split"]];
-    const lines = withReason.find((some) => isOnSmallerSide && some.every((text) => measure(text, SIZE) < width));
-    const stacked = (lines ?? []).map((text, place, all) => this.place([text], [[x, y - 11 - LINE * (all.length - 1 - place), "center"]], "soft"));
-    if (stacked.length && stacked.every((shapes) => shapes.length)) return stacked.flat();
-    if (measure(sentence, SIZE) < width) return this.place([sentence, short], [[x, y - 11, "center"], [x, y + 12, "center"]], "soft");
+    const middle = (left + right) / 2;
+    const room = this.hasMargin ? Math.max(right - left, LEAST_WORDS) : right - left;
+    const fits = (/** @type {string} */ text) => measure(text, SIZE) < room;
+    for (const lines of standstillTexts(wait, Boolean(content.leaders)).filter((some) => some.every(fits))) {
+      const half = Math.max(...lines.map((text) => measure(text, SIZE))) / 2;
+      const x = Math.max(middle, left + 2 + half); // No word of a leader stands in the outage before it.
+      for (const lift of LIFTS) {
+        const shapes = this.placeLines(lines, x, y - lift);
+        if (shapes.length) return shapes;
+      }
+    }
+    return []; // The key and the lane have to do.
+  }
 
-    if (!this.hasMargin) return this.place([short], [[left + 3, y - 11, "left"]], "soft"); // Without room, the lane has to do.
-
-    const lower = this.place([short], [[left + 3, y - 11, "left"], [x, y - 11, "center"], [x - 12, y - 11, "center"], [x - 24, y - 11, "center"]], "soft");
-    if (!lower.length) return this.place([short], [[left + 3, y + 12, "left"]], "soft");
-    const [[start]] = this.boxes.slice(-1);
-    const isAfterOutage = start >= left - OUTAGE_OVERLAP;
-    return [...lower, ...(content.leaders && isAfterOutage ? this.place(["leader ready,"], [[start, y - 11 - LINE, "left"]], "soft") : [])];
+  /** @type {(lines: string[], x: number, y: number) => Shape[]} all the lines, with the last one at `y`, or none */
+  placeLines(lines, x, y) {
+    const count = this.boxes.length;
+    const placed = lines.map((text, place) => this.place([text], [[x, y - LINE * (lines.length - 1 - place), "center"]], "soft"));
+    if (placed.every((shapes) => shapes.length)) return placed.flat();
+    this.boxes.length = count;
+    return [];
   }
 
   /** @type {(lag: Lag) => boolean} A healthy follower is one entry behind, too, until the next message of its leader. */
   isRoutine(lag) {
     const { indexes } = lag;
     const standstill = (indexes.length - indexes.indexOf(indexes[indexes.length - 1])) * this.chart.time.unit;
-    return this.sizeOf(lag) === 1 && standstill < this.election;
+    const canBeSeen = this.index.apart(0, 1) >= LEAST_DEPTH;
+    return this.sizeOf(lag) === 1 && (standstill < this.election || !canBeSeen);
   }
 
   /**
@@ -161,7 +169,7 @@ export class TallPlot extends Plot {
   isClutter(lag, count) {
     if (this.index.apart(0, this.sizeOf(lag)) < LEAST_DEPTH) return true;
     if (count <= FEW_LAGS && !this.isCrowded) return false;
-    if (this.isCrowded && (this.drawnLags.length >= FEW_LAGS || lag.first === 0)) return true; // The cause of the latter is out of view.
+    if (this.isCrowded && this.drawnLags.length >= FEW_LAGS) return true;
 
     const [left, bottom] = this.point(lag.first, lag.indexes[0]);
     const [right, top] = this.point(endOf(lag), this.own[endOf(lag)]);
@@ -229,12 +237,14 @@ export class TallPlot extends Plot {
     const points = this.path(indexes, first);
     const [[left], [x, y]] = [points[0], points[points.length - 1]];
     const middle = this.index.clipped(indexes[indexes.length >> 1]);
+    // While the curve stands still, the peers are hardly behind. The text stands below the part after that.
+    const deepFrom = Math.max(left, ...[...this.standstills()].map(({ right }) => right).filter((right) => right < x));
     /** @type {Place[]} */
-    const places = [[(left + x) / 2, middle + 11, "center"], ...this.placesAlong(first, indexes, true), [x - 6, y - 9, "right"], [x + 6, y, "left"]];
+    const places = [[(deepFrom + x) / 2, middle + 11, "center"], ...this.placesAlong(first, indexes, true), [x - 6, y - 9, "right"], [x + 6, y, "left"]];
     if (lasts) places.unshift([x, y + 12, "right"], [x, y + 22, "right"]);
     // A text that is much longer than its line would seem to belong to the next one.
-    const [fullest, ...shorter] = lagTexts(namesIn(group), sizes, lasts);
-    const texts = this.chart.measure(fullest, SIZE) < x - left + OVERHANG ? [fullest, ...shorter] : shorter;
+    const [long, short] = lagTexts(namesIn(group), sizes, lasts);
+    const texts = [...long.filter((text) => this.chart.measure(text, SIZE) < x - left + OVERHANG), ...short];
     const words = this.place(texts, places, "amber_text");
     if (!words.length) return [];
 
@@ -271,7 +281,17 @@ export class TallPlot extends Plot {
 /** @type {(left: number, top: number, right: number, bottom: number) => Shape[]} the sign of a client's wait; a solid band would read as an outage */
 export function hatching(left, top, right, bottom) {
   const places = range(0, Math.ceil((right - left) / HATCHING)).map((step) => Math.round(left) + step * HATCHING);
-  return places.map((x) => area(rectangle(x, top, x + 1, bottom), "slate", 0.2));
+  return places.map((x) => area(rectangle(x, top, x + 1, bottom), "slate", 0.35));
+}
+
+/** @type {(wait: Band, hasLeaders: boolean) => string[][]} the lines of each wording, the fullest first */
+function standstillTexts(wait, hasLeaders) {
+  const { noun, word, is_on_smaller_side: isOnSmallerSide } = wait;
+  const [clause, short] = [stuckClause(wait), word === "failing" ? ["calls", "fail"] : [`${noun}`, `${word}`]];
+  const sentence = hasLeaders ? `the leader is ready, but ${clause}` : clause;
+  const withReason = [[sentence, "on the smaller side of the split"], [clause, "on the smaller side", "of the split"]];
+  const inTwoLines = hasLeaders ? [["leader ready,", short.join(" ")]] : [];
+  return [...(isOnSmallerSide ? withReason : []), [sentence], ...inTwoLines, [short.join(" ")], short];
 }
 
 /** @type {(numbers: number[]) => number[]} the longest part of ascending whole numbers that has no gap */
@@ -291,13 +311,14 @@ const namesIn = (lags) => [...new Set(lags.flatMap(({ names }) => names))].sort(
 /** @type {(lag: Lag) => number} the column after its last one */
 const endOf = ({ first, indexes }) => first + indexes.length;
 
-/** @type {(names: string[], sizes: number[], lasts: boolean) => string[]} */
+/** @type {(names: string[], sizes: number[], lasts: boolean) => [long: string[], short: string[]]} */
 function lagTexts(names, sizes, lasts) {
   const who = listNames(names, 3);
   const most = Math.max(...sizes);
   const size = sizes.every((one) => one === most) ? indexText(most) : `up to ${indexText(most)}`;
   const present = names.length > 1 ? "are" : "is";
   const clause = `${who} ${lasts ? present : "fell"} ${size}`;
-  const fullest = `${names.length > 1 ? "" : "peer "}${clause} ${most === 1 ? "entry" : "entries"} behind`;
-  return [fullest, `${clause} behind`, `${who}: ${size} behind`, `${who} behind`];
+  const noun = names.length > 1 ? "" : "peer ";
+  const fullest = `${noun}${clause} ${most === 1 ? "entry" : "entries"} behind`;
+  return [[fullest, `${noun}${clause} behind`], [`${clause} behind`, `${who}: ${size} behind`, `${who} behind`]];
 }

@@ -157,7 +157,10 @@ def test_peers_with_the_same_story_share_a_row():
             page = page_of(cluster)
             assert [row["names"] for row in page.rows] == [others[:4], [leader], [dead], [deaf], others[4:]]
             assert "4 peers" in still_texts(cluster, "leadership")
-            assert f"network split: {', '.join(others[:4])} cut off from 10 peers" in texts_of(page.leadership)
+            assert f"network split: {', '.join(others[:4])} cut off from the other 10" in texts_of(page.leadership)
+            assert {"4 were", "other 10", "cut off from the majority"} <= set(texts_of(page.leadership))
+            assert "cut off, gets too few votes" not in texts_of(page.leadership)
+            assert "cut off, gets too few votes" in texts_of(page_of(cluster, is_zoomed=True).leadership)
 
     run(main, seed=1)
 
@@ -207,18 +210,21 @@ def test_a_level_curve_after_an_outage_has_its_reason(seed):
             assert answered - served_again > 1
             texts = texts_of(page_of(cluster).commit_plot)
             assert {"the leader is ready, but the client is stuck", "client stuck", "the client is stuck"} & set(texts)
-            assert any(text.startswith("stuck at peer a") for text in texts)
+            wait = cluster.timeline.outages(clients=True)["duration"].max()
+            assert f"no client write for {wait:.1f} s" in texts
+            assert f"outage for the first {cluster.timeline.outages()['duration'].iloc[-1]:.1f} s" in texts
+            assert any(re.match(rf"{wait:.1f} s at peers? a", text) for text in texts)
 
             shapes = page_of(cluster).commit_plot
             outage = next(shape for shape in shapes if shape["colour"] == "band")
-            hatching = [shape for shape in shapes if shape["colour"] == "slate" and shape.get("opacity") == 0.2]
+            hatching = [shape for shape in shapes if shape["colour"] == "slate" and shape.get("opacity") == 0.35]
             assert hatching[0]["points"][0][0] >= max(x for x, _ in outage["points"]) - 1, "it begins after the outage"
 
     run(main)
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_a_wait_is_cut_where_the_client_calls_another_peer(seed):
+def test_a_wait_names_the_peers_that_the_client_has_called(seed):
     async def main():
         async with Cluster(5, machine=Counter, seed=seed) as cluster:
             cluster.client(every=0.2)
@@ -232,8 +238,9 @@ def test_a_wait_is_cut_where_the_client_calls_another_peer(seed):
             assert unanswered["origin"].tolist() == ["a", "b"]
             page = page_of(cluster)
             for shapes in page.commit_plot, page.leadership:
-                told = [text for text in texts_of(shapes) if text.startswith(("stuck at", "then it"))]
-                assert [re.search(r"peer (\w)", text)[1] for text in sorted(told)] == ["a", "b", "c"]
+                wait, sequel = (text for text in texts_of(shapes) if re.search("at peer|^then", text))
+                assert wait.endswith(" s at peers a, b") and sequel.endswith("peer c")
+                assert cluster.leader() == "c" or "leader" not in sequel
             assert "Old leader" not in texts_of(page.commit_plot), "the lane of the fault has a frozen leader"
             cause = headline_of(Recording(cluster.recorder), is_live=True).cause
             assert "tried several peers, and its first peer a was frozen" in cause
@@ -311,15 +318,87 @@ def test_the_title_of_a_window_counts_its_outages(seed):
             cluster.random_faults(seed)
             await cluster.clock.advance(85)
             outages = cluster.timeline.outages()
-            terms = cluster.timeline.leadership()["term"].nunique()
-            summary = " ".join(texts_of(page_of(cluster, 60, overview=0).leadership))
-            assert f" {terms - 1} ended with an election" in summary
-
             for start in 40, 60, 75:
                 count = (outages["end"].fillna(90) >= start).sum()
                 texts = texts_of(page_of(cluster, start, overview=0).leadership)
                 (title,) = (text for text in texts if "enlarged" in text)
                 assert f"enlarged: {count or 'no'} outage" in title
+
+    run(main, seed=seed)
+
+
+@pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 12))])
+def test_the_summary_of_a_crowded_run_agrees_with_the_frames(seed):
+    async def main():
+        async with Cluster(5, machine=Counter) as cluster:
+            await cluster.clock.advance(5)
+            cluster.random_faults(seed)
+            await cluster.clock.advance(145)
+            outages = cluster.timeline.outages()
+            ended = outages[outages["end"] < cluster.clock.now]
+            commits, leadership = page_of(cluster, overview=0).summaries
+
+            for shapes in commits, leadership:
+                check_labels(shapes)
+                texts = texts_of(shapes)
+                text = "\n".join(texts)
+                assert f"majority, took {outages['duration'].sum() / 150 * 100:.0f} %." in text
+                assert f"longest outage, {outages['duration'].max():.1f} s" in text
+                assert sum(map(int, re.findall(r"(\d+) times", text))) + texts.count("once") == len(ended)
+
+                crashes = ended["why"].str.match(r"(the leader )?\w (was|were) killed").sum()
+                assert texts[texts.index("crash") + 1] == ("once" if crashes == 1 else f"{crashes} times")
+                elections = cluster.timeline.leadership()["term"].nunique() - 1
+                assert f"In {len(ended) - elections} of them, the same leader got its majority back" in texts
+
+            assert str(max(committed(cluster, name) for name in "abcde")) in texts_of(commits)
+            shares = [int(text.split()[1]) for text in texts_of(leadership) if text.startswith("led ")]
+            assert len(shares) == cluster.timeline.leadership()["leader"].nunique()
+            assert sum(shares) == pytest.approx(100 - (outages["duration"].sum() + 2) / 150 * 100, abs=3)
+
+            for shapes in page_of(cluster, width=400, overview=0).summaries:
+                check_labels(shapes)
+
+    run(main, seed=seed)
+
+
+def test_the_summary_marks_lost_writes():
+    async def main():
+        async with Cluster(5, machine=Counter, quorum="bonded") as cluster:
+            await cluster.clock.advance(8)
+            old = cluster.leader()
+            cut = [peer.id for peer in cluster if peer.id != old][:2]
+            cluster.client(every=0.5, peer=old)
+            cluster.client(every=0.5, peer=cut[0])
+            assert "violation or lost writes" not in texts_of(page_of(cluster, overview=0).summaries[0])
+
+            cut_off(cluster, cut)
+            await cluster.clock.advance(40)
+            cluster.heal()
+            await cluster.clock.advance(20)
+            for shapes in page_of(cluster, overview=0).summaries:
+                assert "violation or lost writes" in texts_of(shapes)
+
+    run(main, seed=3)
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_the_winner_times_out_and_the_others_wait(seed):
+    async def main():
+        async with Cluster(5) as cluster:
+            await cluster.clock.advance(6)
+            cluster.kill(cluster.leader())
+            await cluster.clock.advance(4)
+            if cluster.timeline.leadership()["term"].tolist() != [1, 2]:
+                await cluster.clock.advance(4)  # A split vote, with several candidates.
+
+            shapes = page_of(cluster, start=5).leadership
+            names = {shape["y"]: shape["text"] for shape in shapes if shape.get("text") in set("abcde")}
+            timed_out = {names[shape["y"]] for shape in shapes if "times out" in shape.get("text", "")}
+            if cluster.view()["peers"][cluster.leader()]["term"] == 2:
+                assert timed_out == {cluster.leader()}
+            else:
+                assert len(timed_out) > 1
 
     run(main, seed=seed)
 
@@ -333,7 +412,7 @@ def test_only_a_rival_of_the_new_leader_has_a_lane(check_quorum):
             await cluster.clock.advance(10)
             page = page_of(cluster)
             assert ("Old leader" in texts_of(page.commit_plot)) != check_quorum
-            assert bool({"steps", "steps down"} & set(texts_of(page.leadership))) == check_quorum
+            assert ("stepped down" in " ".join(texts_of(page.leadership))) == check_quorum
 
     run(main, seed=7)
 
@@ -416,7 +495,8 @@ def test_each_chart_that_leaves_out_the_start_says_so():
                 await cluster.clock.advance(seconds)
                 now, first = cluster.clock.now, page_of(cluster).first
                 page = page_of(cluster, now - 30, overview=first, chart=[first, now, 600, 200])
-                for shapes in page.shapes, page.commit_plot, page.leadership:
+                summaries = page_of(cluster, first, overview=first).summaries
+                for shapes in page.shapes, page.commit_plot, page.leadership, *summaries:
                     assert any("left out" in text for text in texts_of(shapes)) == is_cut
                 if not is_cut:
                     longest = cluster.timeline.outages()["duration"].max()

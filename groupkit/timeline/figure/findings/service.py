@@ -183,12 +183,16 @@ def stuck(window: Window, waits: Waits, past: PastOutages | None, lasting: Lasti
     still_held_up = None
     if waits.lasting and not waits.longest.open:
         still_held_up = _held_up(window, waits.lasting, waits)
+
+    shared_outage = None
+    if past and past.held_up and (past.explains_wait or past.two_culprits):
+        shared_outage = past
     return Stuck(
         held_up=_held_up(window, waits.longest, waits),
         still_held_up=still_held_up,
         faults=waits.faults,
         is_without_outage=needs_leader(window.run) and past is None and lasting is None,
-        shared_outage=past if past and (past.explains_wait or (past.two_culprits and past.held_up)) else None,
+        shared_outage=shared_outage,
         cost=waits.cost,
     )
 

@@ -53,7 +53,7 @@ def headline_of(
     else:
         headline = _worded(worst, window, is_live)
 
-    others = [_worded(other, window, is_live).texts[0] for other in _also_named(found, worst)]
+    others = [_aside(other, window, is_live) for other in _also_named(found, worst)]
     notes = sentences(*others, *_notes(found, worst, window))
     return headline._replace(
         cause=sentences(headline.cause, notes),
@@ -90,6 +90,13 @@ def _worded(finding: Finding, window: Window, is_live: bool = False) -> Headline
             return service.calm(finding, window, is_live)
         case _:
             assert_never(finding)
+
+
+def _aside(finding: Finding, window: Window, is_live: bool) -> str:
+    """Returns the sentence of a finding that stands below the headline."""
+    if is_live and isinstance(finding, LastingOutage) and finding.earlier.number:
+        return service.current_outage(finding)
+    return _worded(finding, window, is_live).texts[0]
 
 
 def _also_named(found: Findings, worst: Finding) -> Iterator[Finding]:

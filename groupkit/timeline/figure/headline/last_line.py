@@ -48,6 +48,8 @@ def _protocol_name(run: Recording) -> str:
     name = run.meta.get("protocol") or ""
     if is_builtin_raft(run.meta):
         name = "Raft"
+    elif name == "Raft":  # A ``Node`` of this name may have other timers and fewer rules.
+        name = "Custom Raft"
 
     changes = []
     if run.meta.get("quorum") == "bonded":

@@ -56,8 +56,13 @@ def lasting_outage(found: LastingOutage, is_live: bool) -> Headline:
     return Headline("outage", texts, cause, moment=found.outage.start, lasts=True)
 
 
+def current_outage(found: LastingOutage) -> str:
+    """Returns a sentence that cannot be mistaken for the total of the earlier outages, which stands beside it."""
+    return f"The current outage has lasted {_length(found.outage, is_live=True)}"
+
+
 def past_outages(found: PastOutages, is_live: bool) -> Headline:
-    """Returns a headline such as "A leader crash stopped the cluster for 1.2 s, one client for 5 s"."""
+    """Returns a headline such as "A leader crash stopped the cluster for 1.2 s; a client was stuck for 5 s"."""
     full = _outages_in_full(found)
     short = _outages_in_short(found.totals)
     cause = _outages_cause(found)
@@ -67,11 +72,10 @@ def past_outages(found: PastOutages, is_live: bool) -> Headline:
 
     wait = held_up.longest
     wait_text = _wait_text(held_up, is_live)
+    texts = [f"{full}; {wait_text}"]
     if found.explains_wait:
         clients = _clients_text(held_up) if held_up.has_other_waits else "one client"
-        texts = [f"{full}, {clients} for {_wait_length(held_up, is_live)}"]
-    else:
-        texts = [f"{full}; {wait_text}"]
+        texts.append(f"{full}, {clients} for {_wait_length(held_up, is_live)}")
     texts.append(f"{short}; {wait_text}")
     if wait.open:
         verb = "are" if held_up.are_several else "is"
@@ -80,8 +84,7 @@ def past_outages(found: PastOutages, is_live: bool) -> Headline:
     if _is_due_to_own_peer(wait) and held_up.are_several:
         cause = sentences(cause, f"{PEER_OF_LONGEST} {wait.brief}")
     elif _is_due_to_own_peer(wait):
-        verb = "is" if wait.open else "was"
-        cause = sentences(cause, f"A {_caller(wait)} {verb} {client_word(wait)}: {_about_peers(wait, wait.brief)}")
+        cause = sentences(cause, _why_held_up(wait))
     return Headline("outage", _distinct(*texts, short), cause, moment=found.longest.start)
 
 
@@ -153,9 +156,9 @@ def stuck(found: Stuck, is_live: bool) -> Headline:
     if found.is_without_outage:
         texts.insert(0, f"No outage, but {wait_text}")
 
-    if found.shared_outage:  # Its longest wording has both the outage and the wait.
+    if found.shared_outage:  # Its two longest wordings have both the outage and the wait.
         both = past_outages(found.shared_outage, is_live)
-        texts[:0] = both.texts[: 2 if found.shared_outage.two_culprits else 1]
+        texts[:0] = both.texts[:2]
         cause = both.cause
     elif _is_due_to_own_peer(wait):
         trouble = with_large_sides_counted(wait.why, wait.splits)
@@ -210,12 +213,24 @@ def _caller(wait: Outage) -> str:
 
 def _about_peers(wait: Outage, trouble: str) -> str:
     """Returns a clause such as "its peer a was down". ``trouble`` begins with the name of the first peer."""
-    peers = stuck_peers(wait)
-    if peers == [wait.peer]:
+    if stuck_peers(wait) == [wait.peer]:
         return f"its peer {trouble}"
+    return f"it {_tries_text(wait, trouble)}"
+
+
+def _why_held_up(wait: Outage) -> str:
+    """Returns a sentence such as "The client was stuck because its peer a was down"."""
+    subject = f"The {_caller(wait)}"
+    if stuck_peers(wait) != [wait.peer]:
+        return f"{subject} {_tries_text(wait, wait.brief)}"
+    return f"{subject} {'is' if wait.open else 'was'} {client_word(wait)} because its peer {wait.brief}"
+
+
+def _tries_text(wait: Outage, trouble: str) -> str:
+    peers = stuck_peers(wait)
     if len(peers) > 1 and is_on_smaller_side(wait):
-        return f"it tried the peers {listed(peers)}, on the smaller side of a split"
-    return f"it tried several peers, and its first peer {trouble}"
+        return f"tried the peers {listed(peers)}, on the smaller side of a split"
+    return f"tried several peers, and its first peer {trouble}"
 
 
 def _is_due_to_own_peer(wait: Outage) -> bool:
