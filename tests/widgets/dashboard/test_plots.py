@@ -236,11 +236,11 @@ def test_a_wait_names_the_peers_that_the_client_has_called(seed):
             calls = cluster.timeline.commands()
             unanswered = calls[calls["outcome"] != "committed"]
             assert unanswered["origin"].tolist() == ["a", "b"]
-            page = page_of(cluster)
+            page = page_of(cluster, width=1000)
             for shapes in page.commit_plot, page.leadership:
                 wait, sequel = (text for text in texts_of(shapes) if re.search("at peer|^then", text))
                 assert wait.endswith(" s at peers a, b") and sequel.endswith("peer c")
-                assert cluster.leader() == "c" or "leader" not in sequel
+                assert ("leader" in sequel) == (cluster.leader() == "c")
             assert "Old leader" not in texts_of(page.commit_plot), "the lane of the fault has a frozen leader"
             cause = headline_of(Recording(cluster.recorder), is_live=True).cause
             assert "tried several peers, and its first peer a was frozen" in cause
@@ -360,6 +360,30 @@ def test_the_summary_of_a_crowded_run_agrees_with_the_frames(seed):
                 check_labels(shapes)
 
     run(main, seed=seed)
+
+
+def test_the_summary_counts_the_time_of_overlapping_faults_once():
+    async def main():
+        async with Cluster(5, machine=Counter) as cluster:
+            for delay, verb, peer in (10, "kill", "a"), (12, "kill", "b"), (14, "restart", "b"), (30, "restart", "a"):
+                cluster.at(delay, verb, peer)
+            await cluster.clock.advance(50)
+            assert "Faults were present 40 % of the time." in texts_of(page_of(cluster, overview=0).summaries[0])[0]
+
+    run(main, seed=1)
+
+
+def test_a_large_group_shows_who_follows_the_leader_of_the_smaller_side():
+    async def main():
+        async with Cluster(12, quorum="bonded") as cluster:
+            await cluster.clock.advance(8)
+            few = [peer.id for peer in cluster if peer.id != cluster.leader()][:4]
+            cut_off(cluster, few)
+            await cluster.clock.advance(40)
+            (rival,) = (name for name in few if cluster.view()["peers"][name]["role"] == "leader")
+            assert f"cut off, follows {rival}" in texts_of(page_of(cluster).leadership)
+
+    run(main, seed=3)
 
 
 def test_the_summary_marks_lost_writes():
