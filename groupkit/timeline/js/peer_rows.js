@@ -148,7 +148,7 @@ function spellTexts({ start, end, role }, row, chart) {
     case "believes":
       return [`${texts[0]}, but has no majority`, ...texts.toSpliced(texts.indexOf("no majority"), 0, "believes\nit leads")];
     case "candidate":
-      if (role.isCutOff) return [texts[0], "cut off,\ncannot win", "cannot\nwin"];
+      if (role.isCutOff) return [texts[0], "cut off,\ntoo few votes", "too few\nvotes"];
       return isLast ? ["asks for votes, has too few", ...texts] : texts;
     case "follows":
       return role.isCutOff || role.title ? texts : [...texts, `follows\n${role.leader}`];

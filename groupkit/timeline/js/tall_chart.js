@@ -213,7 +213,7 @@ export class LeadershipChart extends TallChart {
     this.rows = rows;
     this.knowsTimers = knowsTimers;
 
-    // A large group is busy enough without the vain elections of those who are cut off.
+    // A large group is busy enough without the lost elections of the peers that are cut off.
     const hasSplitBrain = rows.some(({ spells }) => spells.some(({ role }) => role.isCutOff && role.kind === "leads"));
     this.joinsCutOff = rows.some(({ names }) => names.length > 1) && !hasSplitBrain && !setting.isZoomed;
 

@@ -46,7 +46,7 @@ export function* outageLabels(chart, standstills) {
 }
 
 /**
- * The wait of a client, if the curve stays level from about its start to its end, through this outage and no other.
+ * This outage and the wait of a client as one band, if the curve stays level through both, and no other outage is in it.
  * @type {(chart: TallChart, outage: Band, standstills: Standstill[]) => Band | undefined}
  */
 function stallAfter({ time, outages, content }, outage, standstills) {
@@ -60,7 +60,7 @@ function stallAfter({ time, outages, content }, outage, standstills) {
   const isAlone = !outages.some((other) => other !== outage && other.start < wait.end && wait.start < other.end);
   const group = content.commits?.group ?? [];
   const isLevel = indexAt(group, wait.start) === indexAt(group, outage.end - time.unit); // A user's protocol may commit in an outage.
-  return isWhole && beginsWithOutage && isAlone && isLevel ? wait : undefined;
+  return isWhole && beginsWithOutage && isAlone && isLevel ? { ...wait, start: Math.min(wait.start, outage.start) } : undefined;
 }
 
 /** @type {(chart: TallChart, outage: Band, stall: Band) => string[] | undefined} its two lines, if they have room */

@@ -9,7 +9,7 @@ import { roleTexts } from "./peer_roles.js";
 import { CommitChart, LeadershipChart, TallChart, nothingSeen } from "./tall_chart.js";
 import { CommitSummary, LeadershipSummary } from "./tall_summary.js";
 
-/** @import {Chart, Content} from "./chart_layout.js" */
+/** @import {Band, Chart, Content} from "./chart_layout.js" */
 /** @import {Measure} from "./shapes.js" */
 /** @import {Setting} from "./tall_chart.js" */
 
@@ -108,6 +108,11 @@ class TallPanel extends ChartPanel {
     if (this.chart && this.isSummary) return timeAt(this.chart.time, x);
     const overview = this.chart instanceof TallChart && this.chart.overview;
     return overview && y < overview.height ? timeAt(overview.time, x) : null;
+  }
+
+  /** @type {(x: number, y: number) => Band | undefined} A click in the summary always goes to its time. */
+  bandAt(x, y) {
+    return this.isSummary ? undefined : super.bandAt(x, y);
   }
 
   /** @param {PointerEvent} event */

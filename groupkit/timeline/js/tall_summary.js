@@ -32,7 +32,7 @@ const lengthOf = ({ start, end }) => end - start;
 
 class Summary extends TallChart {
   leaderships = this.visible(this.content.leaders ?? []).filter(({ look }) => look === "leads");
-  sentences = this.wrapped([this.faultSentence(), this.outageSentence(), this.startSentence()].filter(Boolean));
+  sentences = this.wrapped([this.startSentence(), this.faultSentence(), this.outageSentence()].filter(Boolean));
 
   get headHeight() {
     return LINE * this.sentences.length + SPACE;

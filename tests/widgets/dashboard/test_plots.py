@@ -210,10 +210,10 @@ def test_a_level_curve_after_an_outage_has_its_reason(seed):
             assert answered - served_again > 1
             texts = texts_of(page_of(cluster).commit_plot)
             assert {"the leader is ready, but the client is stuck", "client stuck", "the client is stuck"} & set(texts)
-            wait = cluster.timeline.outages(clients=True)["duration"].max()
-            assert f"no client write for {wait:.1f} s" in texts
-            assert f"outage for the first {cluster.timeline.outages()['duration'].iloc[-1]:.1f} s" in texts
-            assert any(re.match(rf"{wait:.1f} s at peers? a", text) for text in texts)
+            outage, wait = cluster.timeline.outages().iloc[-1], cluster.timeline.outages(clients=True).iloc[-1]
+            assert f"no client write for {wait['end'] - min(outage['start'], wait['start']):.1f} s" in texts
+            assert f"outage for the first {outage['duration']:.1f} s" in texts
+            assert any(re.match(rf"{wait['duration']:.1f} s at peers? a", text) for text in texts)
 
             shapes = page_of(cluster).commit_plot
             outage = next(shape for shape in shapes if shape["colour"] == "band")
