@@ -63,10 +63,11 @@ const tallOf = (store, [low, high, width, overviewFrom = null, isZoomed = false]
   const setting = { content, bands, low, high, election, width, measure, overviewFrom, isZoomed };
   const rows = store.history.roles.rows(low, high, election);
   for (const spell of rows.flatMap(({ spells }) => spells)) spell.texts = roleTexts(spell.role);
+  const knowsTimers = Boolean(store.meta.timeouts);
   const shapesOf = (Summary) => [...new Summary({ ...setting, seen: nothingSeen() }).shapes()];
   return {
     rows, commit_plot: [...new CommitChart({ ...setting, seen: nothingSeen() }, Infinity).shapes()],
-    leadership: [...new LeadershipChart({ ...setting, seen: nothingSeen() }, rows, Boolean(store.meta.timeouts)).shapes()],
+    leadership: [...new LeadershipChart({ ...setting, seen: nothingSeen() }, rows, knowsTimers).shapes()],
     summaries: overviewFrom === low ? [CommitSummary, LeadershipSummary].map(shapesOf) : [],
   };
 };
