@@ -1,9 +1,9 @@
-"""Writes pickled matplotlib figures of 0.13.0:  python tests/data/write_figures.py
+"""Writes pickled matplotlib figures of the installed release of groupkit:  python tests/data/write_figures.py
 
-Run it with that release of groupkit. ``tests/releases/test_stored_figures.py`` opens them, and draws them again.
+``tests/releases/test_stored_figures.py`` opens them, and draws them again.
 
 matplotlib opens only the pickles of its own version. After ``constraints.txt`` has got another version, run this script
-again, with that matplotlib and with groupkit 0.13.0.
+again, with that matplotlib and with each of the ``RELEASES`` of groupkit.
 """
 
 import json
@@ -16,9 +16,13 @@ from matplotlib import pyplot as plt
 from matplotlib.collections import Collection
 from matplotlib.text import Text
 
-from groupkit import Cluster, Counter, fork, plot, run
+from groupkit import Cluster, Counter, __version__, fork, plot, run
 
-FOLDER = Path(__file__).parent / "figures-0.13.0"
+RELEASES = ("0.13.0", "0.14.1")
+
+
+def folder_of(release):
+    return Path(__file__).parent / f"figures-{release}"
 
 
 async def with_faults():
@@ -92,9 +96,9 @@ def drawn(figure):
     return {"texts": texts, "paths": sum(len(one.get_paths()) for one in figure.findobj(Collection))}
 
 
-def facts_of(name):
+def facts_of(release, name):
     """Opens a stored figure. Returns what it shows, also in another size, and its axes after ``clear()``."""
-    figure = pickle.loads(lzma.decompress((FOLDER / f"{name}.pickle.xz").read_bytes()))
+    figure = pickle.loads(lzma.decompress((folder_of(release) / f"{name}.pickle.xz").read_bytes()))
     facts = {"opened": drawn(figure), "axes": len(figure.axes)}
 
     figure.set_size_inches(12, 8)
@@ -109,13 +113,14 @@ def facts_of(name):
 
 
 async def write():
-    FOLDER.mkdir(exist_ok=True)
+    folder = folder_of(__version__)
+    folder.mkdir(exist_ok=True)
     facts = {}
     for name, figure in (await figures()).items():
-        (FOLDER / f"{name}.pickle.xz").write_bytes(lzma.compress(pickle.dumps(figure)))
-        facts[name] = facts_of(name)
+        (folder / f"{name}.pickle.xz").write_bytes(lzma.compress(pickle.dumps(figure)))
+        facts[name] = facts_of(__version__, name)
     stored = {"matplotlib": matplotlib.__version__, "figures": facts}
-    (FOLDER / "facts.json").write_text(json.dumps(stored) + "\n", encoding="utf-8")
+    (folder / "facts.json").write_text(json.dumps(stored) + "\n", encoding="utf-8")
 
 
 if __name__ == "__main__":

@@ -1,17 +1,19 @@
-"""Pickled figures of 0.13.0 open, and are laid out again as they were. ``tests/data/write_figures.py`` wrote them."""
+"""Pickled figures of old releases open, and are laid out as they were. ``tests/data/write_figures.py`` wrote them."""
 
 import json
 
 import matplotlib
 import pytest
 
-from tests.data.write_figures import FOLDER, facts_of
+from tests.data.write_figures import RELEASES, facts_of, folder_of
 
-STORED = json.loads((FOLDER / "facts.json").read_text(encoding="utf-8"))
+STORED = {release: json.loads((folder_of(release) / "facts.json").read_text(encoding="utf-8")) for release in RELEASES}
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(matplotlib.__version__ != STORED["matplotlib"], reason="matplotlib opens only its own pickles")
-@pytest.mark.parametrize("name", STORED["figures"])
-def test_a_pickled_figure_is_drawn_zoomed_and_cleared(name):
-    assert facts_of(name) == STORED["figures"][name]
+@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("name", STORED[RELEASES[0]]["figures"])
+def test_a_pickled_figure_is_drawn_zoomed_and_cleared(release, name):
+    if matplotlib.__version__ != STORED[release]["matplotlib"]:
+        pytest.skip("matplotlib opens only its own pickles")
+    assert facts_of(release, name) == STORED[release]["figures"][name]
