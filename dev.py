@@ -320,7 +320,7 @@ def bundle(arguments: "list[str]") -> int:
     """Write the bundles, with the values of colours.py. `--check` only compares them."""
     if set(arguments) - {"--check"}:
         sys.exit(f"dev.py: bundle takes --check and nothing else, not {' '.join(arguments)}")
-    colours = runpy.run_path(str(ROOT / "groupkit" / "timeline" / "pictures" / "colours.py"))
+    colours = runpy.run_path(str(ROOT / "groupkit" / "internal" / "colours.py"))
     themes = {name: colours[name]._asdict() for name in ("LIGHT", "DARK")}
     return node("bundle.js", *arguments, given=json.dumps({"themes": themes}))
 

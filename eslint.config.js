@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import js from "@eslint/js";
 import globals from "globals";
 
-const untyped = ["groupkit/timeline/js", "widgets/groupkit_widgets"]
+const untyped = ["groupkit/pictures/js", "widgets/groupkit_widgets"]
   .flatMap((folder) => readdirSync(folder).map((name) => `${folder}/${name}`))
   .filter((path) => path.endsWith(".js") && readFileSync(path, "utf-8").startsWith("// @ts-nocheck"));
 

@@ -21,9 +21,9 @@ from rich.table import Table
 from rich.text import Text
 
 from groupkit import Cluster, CommandLost, Counter, Group, IndexRange, PeerId, Timeline, run
+from groupkit.internal.colours import term_colour
 from groupkit.internal.whole_files import replacing
 from groupkit.timeline.analysis.periods import periods_of
-from groupkit.timeline.pictures.colours import term_colour
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -7,7 +7,7 @@ import tempfile
 from functools import cache
 from pathlib import Path
 
-from groupkit.timeline.pictures import html_page
+from groupkit.pictures.page import html_page
 
 JS = Path(html_page.__file__).parents[1] / "js"
 READ = """

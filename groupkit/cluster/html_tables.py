@@ -10,8 +10,8 @@ from html import escape
 from typing import TYPE_CHECKING, Final
 
 from groupkit.cluster.views import peer_view
+from groupkit.internal.colours import ALARM, term_colour
 from groupkit.plain import cut
-from groupkit.timeline.pictures.colours import ALARM, term_colour
 from groupkit.timeline.sentences import counted
 
 if TYPE_CHECKING:

@@ -7,8 +7,8 @@ from html import escape
 from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.internal.bases import GroupkitError
+from groupkit.internal.colours import ALARM
 from groupkit.internal.formulas import without_formulas
-from groupkit.timeline.pictures.colours import ALARM
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes

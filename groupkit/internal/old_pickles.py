@@ -27,7 +27,8 @@ class MovedModules:
     def find_spec(name: str, path: Sequence[str] | None = None, target: ModuleType | None = None) -> ModuleSpec | None:
         """Returns the specification of a module that is gone, or None for any other name."""
         if name in RENAMED or name in SPLIT or name in MODULES or ".".join(name.split(".")[:2]) in PACKAGES:
-            return ModuleSpec(name, MovedModules, is_package=name in PACKAGES)  # type: ignore[arg-type]
+            is_package = name in PACKAGES or any(old.startswith(f"{name}.") for old in RENAMED)
+            return ModuleSpec(name, MovedModules, is_package=is_package)  # type: ignore[arg-type]
         return None
 
     @staticmethod
@@ -187,19 +188,30 @@ RENAMED: Final = {
     "groupkit.runtime.interrupts": "groupkit.runtime.notebook.interrupts",
     "groupkit.runtime.tasks": "groupkit.runtime.apps.tasks",
     "groupkit.timeline.ballots": "groupkit.timeline.analysis.ballots",
-    "groupkit.timeline.colours": "groupkit.timeline.pictures.colours",
-    "groupkit.timeline.data": "groupkit.timeline.pictures.json_data",
+    "groupkit.timeline.colours": "groupkit.internal.colours",
+    "groupkit.timeline.data": "groupkit.pictures.page.json_data",
     "groupkit.timeline.faults": "groupkit.timeline.analysis.faults",
-    "groupkit.timeline.feed": "groupkit.timeline.pictures.feed",
+    "groupkit.timeline.feed": "groupkit.timeline.content.feed",
+    "groupkit.timeline.figure": "groupkit.pictures.figure",
+    "groupkit.timeline.figure.bars": "groupkit.timeline.content.bars.bar",
+    "groupkit.timeline.figure.commit_lane": "groupkit.pictures.figure.commit_lane",
+    "groupkit.timeline.figure.content": "groupkit.timeline.content.chart",
+    "groupkit.timeline.figure.findings": "groupkit.timeline.content.findings",
+    "groupkit.timeline.figure.findings.slowdowns": "groupkit.timeline.content.findings.slowdowns",
+    "groupkit.timeline.figure.headline": "groupkit.timeline.content.headline",
+    "groupkit.timeline.figure.headline.text": "groupkit.timeline.content.headline.text",
+    "groupkit.timeline.figure.shapes": "groupkit.pictures.shapes",
+    "groupkit.timeline.pictures": "groupkit.pictures",
+    "groupkit.timeline.pictures.colours": "groupkit.internal.colours",
     "groupkit.timeline.history": "groupkit.timeline.analysis.periods",
-    "groupkit.timeline.html": "groupkit.timeline.pictures.html_page",
+    "groupkit.timeline.html": "groupkit.pictures.page.html_page",
     "groupkit.timeline.links": "groupkit.timeline.analysis.links",
     "groupkit.timeline.periods": "groupkit.timeline.analysis.periods",
     "groupkit.timeline.present": "groupkit.timeline.analysis.present",
     "groupkit.timeline.reading": "groupkit.timeline.analysis.incremental",
     "groupkit.timeline.spans": "groupkit.timeline.analysis.spans",
     "groupkit.timeline.state": "groupkit.timeline.analysis.state",
-    "groupkit.timeline.still": "groupkit.timeline.pictures.still",
+    "groupkit.timeline.still": "groupkit.pictures.still",
     "groupkit.timeline.timers": "groupkit.timeline.analysis.timers",
     "groupkit.timeline.wide": "groupkit.timeline.wide_frame",
     "groupkit.warning_types": "groupkit.internal.warning_types",

@@ -9,7 +9,7 @@ from matplotlib.axes import Axes
 from matplotlib.colors import to_rgba
 from matplotlib.text import Text
 
-from groupkit.timeline.pictures.colours import Theme, theme
+from groupkit.internal.colours import Theme, theme
 
 WIDTH = 9.0  # inches, of a figure made here
 TITLE_PADDING = 4.0  # points around a title

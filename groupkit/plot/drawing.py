@@ -1,6 +1,6 @@
 """Paints a finished drawing, such as a sequence diagram, into a figure of its own size.
 
-The shapes are those of ``timeline/figure/shapes.py``. They always fill the axes, whatever limits these get. If a title
+The shapes are those of ``pictures/shapes.py``. They always fill the axes, whatever limits these get. If a title
 or another size of the figure changes the size of the axes, the letters follow, so the labels keep their distances.
 """
 
@@ -21,11 +21,11 @@ from matplotlib.patches import Polygon
 from matplotlib.text import Text
 from matplotlib.transforms import Affine2D
 
+from groupkit.pictures.shapes import Area, Label, Line, Shape, palette
 from groupkit.plot.alternative import describe
 from groupkit.plot.axes import theme_of
 from groupkit.plot.glyphs import drawable
 from groupkit.plot.pixels import unit_width
-from groupkit.timeline.figure.shapes import Area, Label, Line, Shape, palette
 
 PIXELS: Final = 100  # of the drawing to an inch: matplotlib's usual resolution
 POINTS: Final = 72 / PIXELS  # to a pixel

@@ -9,6 +9,7 @@ from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 
+from groupkit.internal.colours import leader_colour, term_colour
 from groupkit.plot.checks import check_run, window
 from groupkit.plot.scene import (
     LegendEntry,
@@ -22,7 +23,6 @@ from groupkit.plot.scene import (
 )
 from groupkit.timeline.analysis.elections import Election
 from groupkit.timeline.analysis.periods import periods_of
-from groupkit.timeline.pictures.colours import leader_colour, term_colour
 
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline

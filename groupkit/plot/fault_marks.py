@@ -11,7 +11,7 @@ from groupkit.plot.scene import LegendEntry, Scene, StyleOptions, draw_bars
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.faults import Fault, faults
 from groupkit.timeline.analysis.links import link_names
-from groupkit.timeline.figure.names import short_names
+from groupkit.timeline.content.names import short_names
 from groupkit.timeline.verbs import CUTTING, DISABLING, word_of
 
 BAR = 0.018  # the height of a bar along the time axis, as a share of the axes' height

@@ -10,8 +10,8 @@ from matplotlib.backend_bases import RendererBase
 from matplotlib.lines import Line2D
 from matplotlib.transforms import Transform
 
+from groupkit.pictures.shapes import Line
 from groupkit.timeline.analysis.steps import Steps
-from groupkit.timeline.figure.shapes import Line
 
 DASHES = (0, (1.8, 2.2))  # in widths of the line
 

@@ -11,7 +11,7 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 from matplotlib.text import Text
 
-from groupkit.timeline.figure.layout import BAND_OPACITY
+from groupkit.pictures.figure.layout import BAND_OPACITY
 
 
 def add_hidden_legend(ax: Axes, colours: Mapping[str, str], *, font_size: float, has_line: bool) -> None:

@@ -13,12 +13,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from groupkit.pictures.figure.rows import shown
+from groupkit.pictures.shapes import Scale
 from groupkit.plot.pane_content import Pane
-from groupkit.timeline.figure.bars import DISCARD, SPLIT, Bar
-from groupkit.timeline.figure.bursts import with_bursts, without_discards
-from groupkit.timeline.figure.harm import stuck_bars
-from groupkit.timeline.figure.rows import shown
-from groupkit.timeline.figure.shapes import Scale
+from groupkit.timeline.content.bars.bar import DISCARD, SPLIT, Bar
+from groupkit.timeline.content.bars.bursts import with_bursts, without_discards
+from groupkit.timeline.content.bars.harm import stuck_bars
 
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline

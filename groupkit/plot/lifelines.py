@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from matplotlib.patches import Patch
 
+from groupkit.internal.colours import ink_on_term, leader_colour, term_colour
 from groupkit.plot.axes import literal
 from groupkit.plot.free_labels import FreeLabels
 from groupkit.plot.scene import LegendEntry, Scene, StyleOptions, draw_bars, draw_marks
 from groupkit.timeline.analysis.period_log import DOWN
 from groupkit.timeline.analysis.periods import Band, periods_of
 from groupkit.timeline.analysis.spans import RoleSpan
-from groupkit.timeline.figure.names import short_names
-from groupkit.timeline.pictures.colours import ink_on_term, leader_colour, term_colour
+from groupkit.timeline.content.names import short_names
 
 # The thickness of a line, in lanes. Raft's roles have a style of their own, and "peer" stands for no role.
 THICKNESS = {"leader": 0.2, "candidate": 0.12, "follower": 0.06, "observer": 0.06, "peer": 0.06}

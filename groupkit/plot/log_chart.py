@@ -12,13 +12,13 @@ from matplotlib.patches import Patch
 from matplotlib.ticker import MaxNLocator
 
 from groupkit.internal.arguments import is_whole
+from groupkit.internal.colours import leader_colour, term_colour
 from groupkit.plain import cut
 from groupkit.plot.axes import literal
 from groupkit.plot.checks import check_run
 from groupkit.plot.scene import Scene, StyleOptions, add_lanes, add_legend, add_title, height_of, make_scene
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.state import committed_steps, entries_at
-from groupkit.timeline.pictures.colours import leader_colour, term_colour
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.schema import rows_of_kind
 from groupkit.timeline.short_texts import command_text

@@ -15,10 +15,10 @@ from matplotlib.patches import Circle
 from matplotlib.text import Text
 from matplotlib.transforms import Transform
 
+from groupkit.pictures.shapes import Area, Label, Line, Ring, Shape
 from groupkit.plot.axes import literal
 from groupkit.plot.glyphs import drawable
 from groupkit.plot.group_line import DASHES
-from groupkit.timeline.figure.shapes import Area, Label, Line, Ring, Shape
 
 RING_WIDTH = 1.3  # Pixels.
 # Dashes are measured in widths of their line, so a line of up to so many pixels needs longer ones.

@@ -13,15 +13,15 @@ from typing import NamedTuple, Protocol
 
 from matplotlib.font_manager import FontProperties
 
+from groupkit.pictures.figure.layers import Layers
+from groupkit.pictures.figure.layout import NAMES_WIDTH, Layout
+from groupkit.pictures.heading import HeadingLine, headline_lines, text_lines
+from groupkit.pictures.shapes import BADGE_RADIUS, TEXT, Scale, fitting
 from groupkit.plot.closeups import CloseUp
 from groupkit.plot.pixels import width_in
 from groupkit.timeline.analysis.steps import Steps
-from groupkit.timeline.figure.content import Content
-from groupkit.timeline.figure.heading import HeadingLine, headline_lines, text_lines
-from groupkit.timeline.figure.headline import Headline
-from groupkit.timeline.figure.layers import Layers
-from groupkit.timeline.figure.layout import NAMES_WIDTH, Layout
-from groupkit.timeline.figure.shapes import BADGE_RADIUS, TEXT, Scale, fitting
+from groupkit.timeline.content.chart import Content
+from groupkit.timeline.content.headline import Headline
 
 BADGE_ROOM = 2 * BADGE_RADIUS + 6  # For the number of a close-up, before its caption.
 

@@ -15,19 +15,20 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from matplotlib.font_manager import FontProperties
 
+from groupkit.pictures.figure.layout import TALL
+from groupkit.pictures.heading import height_of
+from groupkit.pictures.shapes import Scale, time_text
 from groupkit.plot.closeups import MAX_CLOSEUPS, MIN_CLOSEUP_WIDTH, CloseUp, choose
 from groupkit.plot.least_height import least_height
 from groupkit.plot.pane_content import Pane
 from groupkit.plot.request import CloseUpChoice, Request
 from groupkit.timeline.analysis.outages import Outage, client_outages_since
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.figure.bars import REVERTED, VIOLATION, Bar
-from groupkit.timeline.figure.content import Content
-from groupkit.timeline.figure.harm import outages_since, stuck_bars, waits
-from groupkit.timeline.figure.heading import height_of
-from groupkit.timeline.figure.headline import headline_of
-from groupkit.timeline.figure.layout import TALL
-from groupkit.timeline.figure.shapes import Scale, moment_text, time_text
+from groupkit.timeline.content.bars.bar import REVERTED, VIOLATION, Bar
+from groupkit.timeline.content.bars.harm import outages_since, stuck_bars, waits
+from groupkit.timeline.content.chart import Content
+from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.content.times import moment_text
 
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline

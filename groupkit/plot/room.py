@@ -29,12 +29,12 @@ from matplotlib.font_manager import FontProperties
 from matplotlib.gridspec import SubplotSpec
 from matplotlib.transforms import Bbox
 
+from groupkit.pictures.figure.layout import Layout
+from groupkit.pictures.heading import height_of
+from groupkit.pictures.shapes import TEXT, fitting
 from groupkit.plot.pane_content import Pane
 from groupkit.plot.pixels import POINTS_PER_INCH, pixel_size, width_in
 from groupkit.plot.sized_pane import SizedPane
-from groupkit.timeline.figure.heading import height_of
-from groupkit.timeline.figure.layout import Layout
-from groupkit.timeline.figure.shapes import TEXT, fitting
 
 
 class Placement(NamedTuple):

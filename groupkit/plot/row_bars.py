@@ -5,24 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import chain
 
+from groupkit.internal.colours import colour_of_leader, colour_of_term
+from groupkit.pictures.figure.layers import Layers
+from groupkit.pictures.figure.layout import Layout
+from groupkit.pictures.figure.looks import Paint, ends
+from groupkit.pictures.figure.rows import worded
+from groupkit.pictures.shapes import TEXT, Area, Label, Line, Measure, Scale, Shape
 from groupkit.plot.pane_content import Middle, Pane
 from groupkit.plot.state_bars import STATE
-from groupkit.timeline.figure.bars import DOWN, LEADERLESS, LEADS, MINORITY, Bar
-from groupkit.timeline.figure.layers import Layers
-from groupkit.timeline.figure.layout import Layout
-from groupkit.timeline.figure.looks import Paint, ends
-from groupkit.timeline.figure.rows import worded
-from groupkit.timeline.figure.shapes import (
-    TEXT,
-    Area,
-    Label,
-    Line,
-    Measure,
-    Scale,
-    Shape,
-    colour_of_leader,
-    colour_of_term,
-)
+from groupkit.timeline.content.bars.bar import DOWN, LEADERLESS, LEADS, MINORITY, Bar
 
 # Pixels
 ROW_HEIGHT = 30

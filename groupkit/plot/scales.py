@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from matplotlib.axis import Axis
 
-from groupkit.timeline.figure.shapes import Scale
+from groupkit.pictures.shapes import Scale
 
 
 class AxisScale(Scale):

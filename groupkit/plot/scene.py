@@ -12,13 +12,13 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 from matplotlib.transforms import ScaledTranslation
 
+from groupkit.internal.colours import Theme
 from groupkit.plot.axes import WIDTH, left_title, literal, quiet_axes, theme_of
 from groupkit.plot.checks import limits
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.periods import Band, periods_of
 from groupkit.timeline.analysis.spans import RoleSpan, role_spans
 from groupkit.timeline.analysis.state import shown_role
-from groupkit.timeline.pictures.colours import Theme
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import note_on_rows, rules_note
 from groupkit.timeline.schema import KIND

@@ -14,26 +14,16 @@ from matplotlib.backend_bases import RendererBase
 from matplotlib.font_manager import FontProperties
 from matplotlib.transforms import Affine2D, Bbox, ScaledTranslation, Transform
 
+from groupkit.pictures.figure.layers import Layers
+from groupkit.pictures.figure.layout import NAMES_WIDTH, Layout
+from groupkit.pictures.figure.line_marks import LAST_INDEX_GAP
+from groupkit.pictures.heading import AIR, LEADING, HeadingLine, text_lines
+from groupkit.pictures.shapes import BADGE_RADIUS, BOLD, TEXT, Label, Scale, Shape, badge, fitting, time_ticks
 from groupkit.plot.closeups import MOMENTS, PERIODS, numbers
 from groupkit.plot.glyphs import drawable
 from groupkit.plot.pane_content import BADGE_ROOM, Pane
 from groupkit.plot.pixels import POINTS_PER_INCH, width_in
 from groupkit.plot.scales import AxisScale, TickedScale
-from groupkit.timeline.figure.heading import AIR, LEADING, HeadingLine, text_lines
-from groupkit.timeline.figure.layers import Layers
-from groupkit.timeline.figure.layout import NAMES_WIDTH, Layout
-from groupkit.timeline.figure.line_marks import LAST_INDEX_GAP
-from groupkit.timeline.figure.shapes import (
-    BADGE_RADIUS,
-    BOLD,
-    TEXT,
-    Label,
-    Scale,
-    Shape,
-    badge,
-    fitting,
-    time_ticks,
-)
 
 BADGE_CLEARANCE = 4  # Pixels on each side of the middle of a close-up's number, which the labels of outages avoid.
 

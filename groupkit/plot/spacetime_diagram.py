@@ -17,6 +17,7 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import FancyArrowPatch
 
 from groupkit.internal.arguments import is_whole
+from groupkit.internal.colours import term_colour
 from groupkit.plot.axes import literal, theme_of
 from groupkit.plot.call_marks import draw_calls
 from groupkit.plot.checks import check_run, window
@@ -33,8 +34,7 @@ from groupkit.plot.scene import (
     height_of,
     make_scene,
 )
-from groupkit.timeline.pictures.colours import term_colour
-from groupkit.timeline.pictures.feed import only_changes
+from groupkit.timeline.content.feed import only_changes
 from groupkit.timeline.protocols import carried, kind_of, recorded
 from groupkit.timeline.schema import SENT_AT, TIME, rows_of_kind
 from groupkit.timeline.short_texts import value_text

@@ -12,12 +12,12 @@ from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from groupkit.internal.colours import TERMS
 from groupkit.plain import cut, short_repr
 from groupkit.plot.glyphs import drawable
 from groupkit.plot.scene import roles_of
 from groupkit.timeline.analysis.spans import RoleSpan
-from groupkit.timeline.figure.bars import Bar
-from groupkit.timeline.pictures.colours import TERMS
+from groupkit.timeline.content.bars.bar import Bar
 from groupkit.timeline.short_texts import value_text
 
 if TYPE_CHECKING:

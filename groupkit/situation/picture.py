@@ -11,9 +11,9 @@ from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.internal.arguments import require
+from groupkit.internal.colours import term_colour
 from groupkit.plain.text import valid_xml
 from groupkit.situation.terms import GAP, Log
-from groupkit.timeline.pictures.colours import term_colour
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes

@@ -12,7 +12,5 @@ Start with ``schema.py``, which names the fields of every kind of row. Then read
 - ``protocols.py``: what differs between a run of Raft and a run of a user's nodes.
 - ``verbs.py``: the descriptions of all fault verbs.
 - ``analysis/``: what follows from the rows, such as the state at a time, and who led when.
-- ``figure/``: the figure of a run, as shapes.
-- ``pictures/``: the still picture, the HTML page, and the JSON data for the browser.
-- ``js/``, ``bundles/``: the JavaScript that draws in the browser.
+- ``content/``: what pictures say about a run, without pixels. ``groupkit/pictures/`` draws it.
 """

@@ -29,8 +29,8 @@ from groupkit.timeline.analysis.reads import READ_OUTCOMES, reads
 from groupkit.timeline.analysis.state import committed_steps, log_steps
 from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.analysis.timers import TimerSetting, timer_settings
-from groupkit.timeline.figure.bars import LEADS
-from groupkit.timeline.figure.run_bars import bars_between
+from groupkit.timeline.content.bars.bar import LEADS
+from groupkit.timeline.content.bars.run_bars import bars_between
 from groupkit.timeline.frame_classes import NotRecorded, ValuesFrame
 from groupkit.timeline.protocols import NO_ELECTIONS, RAFT_MESSAGES, carried, kind_of, recorded
 from groupkit.timeline.schema import KIND, PEER, TIME, event_rows, is_builtin_raft, rows_of_kind

@@ -133,7 +133,7 @@ PICTURE_ROWS: Final = {  # never recorded: pictures add them between the recorde
     "reached": ("index",),  # at the start of ``Timeline.last``: see ``PeerState``; without a peer, that of the group
     "reset": ("due",),  # see analysis/timers.py
     "timer": ("due_and_longest",),
-    "request": ("value",),  # see pictures/feed.py
+    "request": ("value",),  # see content/feed.py
 }
 
 
@@ -374,7 +374,7 @@ META: Final[dict[str, Check]] = {
     "changed": flag,  # whether it may differ from its recording
     "old_times": flag,  # whether its recorded requests may have reacted to what is different here
     "calls_end": seconds,  # the time of the last recorded request, or of the last stop of a client
-    "original": _check_original,  # what the figure shows of its recording: see figure/content.py
+    "original": _check_original,  # what the figure shows of its recording: see content/chart.py
     "meant_messages": several(fields(seconds, whole, seconds, whole, name, name, text)),  # see playback.note_messages
     "first_settings": _check_settings,  # "config" and "rules" of the first recording, if they differ
     "attributes": several(text),

@@ -42,7 +42,7 @@ def pairs_cut(verb: str, peer: str | None, args: Sequence[Any], peers: Sequence[
 def word_of(verb: str) -> str:
     """Returns the name of a fault in pictures, such as "isolated" or "slow disk".
 
-    A timeline draws a lasting fault as a bar. ``timeline/figure`` also uses this name to tell the kinds of bars apart.
+    A timeline draws a lasting fault as a bar. ``content/bars/`` also uses this name to tell the kinds of bars apart.
     """
     return DESCRIPTIONS[verb].word or verb.replace("_", " ")
 

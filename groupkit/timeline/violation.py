@@ -8,11 +8,11 @@ from html import escape
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from groupkit.internal.colours import ALARM
 from groupkit.internal.formulas import without_formulas
 from groupkit.sim.disks import AFTER_LOST_WRITES
 from groupkit.sim.recorder import BrokenProperty, Recorder, Row
 from groupkit.timeline.analysis.causes import rows_leading_to
-from groupkit.timeline.pictures.colours import ALARM
 from groupkit.timeline.schema import KIND, PEER, SENT_AT, TIME, event_rows, rows_of_kind
 from groupkit.timeline.sentences import (
     AFTER_OTHER_COMMANDS,

@@ -7,9 +7,9 @@ import pytest
 from playwright.sync_api import expect
 
 from groupkit import Cluster, run
+from groupkit.pictures.page import html_page
+from groupkit.pictures.page.json_data import run_facts
 from groupkit.sim.recorder import Recorder
-from groupkit.timeline.pictures import html_page
-from groupkit.timeline.pictures.json_data import run_facts
 from groupkit_widgets import Dashboard, Replay
 from groupkit_widgets.saved import PICTURE
 from tests.page import modules

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from groupkit import Cluster, Timeline, run
-from groupkit.timeline.pictures import html_page
+from groupkit.pictures.page import html_page
 from tests.page import modules
 
 pytestmark = pytest.mark.browser

@@ -6,7 +6,7 @@ import pytest
 
 import groupkit_widgets
 from groupkit import Cluster, Counter, run
-from groupkit.timeline.pictures.colours import LIGHT
+from groupkit.internal.colours import LIGHT
 from groupkit.timeline.verbs import DESCRIPTIONS, label_of
 from groupkit_widgets import Dashboard, LivePlot, Replay, Stepper
 from tests.cluster.test_every_verb import LASTING, cause

@@ -4,9 +4,9 @@ from matplotlib.figure import Figure
 from matplotlib.text import Text
 
 from groupkit import Cluster, Counter, fork, plot
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.pictures.json_data import whole_run
-from groupkit.timeline.pictures.still import still
+from groupkit.pictures.page.json_data import whole_run
+from groupkit.pictures.still import still
+from groupkit.timeline.content.chart import content_of
 from groupkit_widgets.dashboard.forks import _faults_of_bar
 from tests.helpers import virtual
 from tests.page import Page

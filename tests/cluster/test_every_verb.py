@@ -11,10 +11,10 @@ from groupkit import Cluster, Node, Timeline, plot, replay, textbook
 from groupkit.cluster.actions import do
 from groupkit.cluster.network import run_of
 from groupkit.cluster.run import VERBS
+from groupkit.pictures.page.json_data import beginning, whole_run
+from groupkit.pictures.still import still
 from groupkit.sim.verbs import WORLD_VERBS
 from groupkit.timeline.analysis.state import RunState, summarise
-from groupkit.timeline.pictures.json_data import beginning, whole_run
-from groupkit.timeline.pictures.still import still
 from groupkit.timeline.sentences import sentence
 from groupkit.timeline.verbs import DESCRIPTIONS, label_of, undo, undo_all, word_of
 from groupkit_widgets.dashboard.actions import Actions

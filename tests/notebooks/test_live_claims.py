@@ -10,8 +10,8 @@ import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Counter
-from groupkit.timeline.pictures.health import HURT
-from groupkit.timeline.pictures.still import health_of
+from groupkit.pictures.still import health_of
+from groupkit.timeline.content.health import HURT
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401

@@ -1,10 +1,10 @@
 """The shapes of the figure of a run, without matplotlib."""
 
-from groupkit.timeline.figure.commit_lane import index_range
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.layout import Layout
-from groupkit.timeline.figure.shapes import Area, Label, Scale
-from groupkit.timeline.figure.svg import text_width
+from groupkit.pictures.figure.commit_lane import index_range
+from groupkit.pictures.figure.layout import Layout
+from groupkit.pictures.shapes import Area, Label, Scale
+from groupkit.pictures.svg import text_width
+from groupkit.timeline.content.chart import content_of
 
 
 def figure_shapes(timeline, start=0.0, end=None, width=900, height=500):

@@ -7,9 +7,10 @@ from matplotlib import pyplot as plt
 from matplotlib.text import Text
 
 from groupkit import Cluster, Node, plot
+from groupkit.pictures.shapes import Scale
 from groupkit.plot.alternative import alternative
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.shapes import Scale, duration_text
+from groupkit.timeline.content.chart import content_of
+from groupkit.timeline.content.times import duration_text
 from tests.helpers import virtual
 from tests.plot.long_runs import long_run
 from tests.timeline.conftest import Story

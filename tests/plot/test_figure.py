@@ -10,7 +10,7 @@ from matplotlib.figure import Figure
 from matplotlib.text import Text
 
 from groupkit import Cluster, Counter, plot, run
-from groupkit.timeline.figure.shapes import duration_text, length_text
+from groupkit.timeline.content.times import duration_text, length_text
 
 SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 8))]
 

@@ -12,12 +12,13 @@ from itertools import product
 import pytest
 
 from groupkit import Cluster, CommandError, Counter, Timeline, run
+from groupkit.pictures.figure.layout import Layout
+from groupkit.pictures.figure.rows import MOST_ROWS
+from groupkit.pictures.shapes import Scale
+from groupkit.pictures.svg import text_width
 from groupkit.timeline.analysis.periods import periods_of
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.layout import Layout
-from groupkit.timeline.figure.rows import MOST_ROWS
-from groupkit.timeline.figure.shapes import Scale, duration_text
-from groupkit.timeline.figure.svg import text_width
+from groupkit.timeline.content.chart import content_of
+from groupkit.timeline.content.times import duration_text
 from tests.helpers import led, others, virtual
 from tests.plot.drawn import labels, spans
 from tests.timeline.conftest import Story

@@ -4,11 +4,11 @@ from random import Random
 
 import pytest
 
+from groupkit.pictures.figure.commit_lane import index_range
+from groupkit.pictures.figure.layout import Layout
+from groupkit.pictures.shapes import Area, Scale
 from groupkit.timeline.analysis.steps import Steps
-from groupkit.timeline.figure.commit_lane import index_range
-from groupkit.timeline.figure.content import Commits, Content, Fall
-from groupkit.timeline.figure.layout import Layout
-from groupkit.timeline.figure.shapes import Area, Scale
+from groupkit.timeline.content.chart import Commits, Content, Fall
 
 
 @pytest.mark.parametrize("seed", range(10))

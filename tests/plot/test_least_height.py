@@ -8,8 +8,8 @@ import pytest
 from groupkit import Cluster, Counter, run
 from groupkit.plot.least_height import _label_length, least_height
 from groupkit.plot.over_time import _index_pane, _roles_pane
-from groupkit.timeline.figure.bursts import as_one
-from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.content.bars.bursts import as_one
+from groupkit.timeline.content.chart import content_of
 
 # By seed: what 0.13.0 computed for the index and for the roles, each whole and as a close-up, at two widths.
 HEIGHTS = {

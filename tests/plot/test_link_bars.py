@@ -6,7 +6,7 @@ import re
 import pytest
 
 from groupkit import Cluster
-from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.content.chart import content_of
 from tests.helpers import virtual
 
 

@@ -9,12 +9,13 @@ from matplotlib.colors import to_hex, to_rgb
 from matplotlib.text import Text
 
 from groupkit import Cluster, Counter, plot
-from groupkit.timeline.figure.bars import STUCK, Bar
-from groupkit.timeline.figure.commit_lane import GroupLine
-from groupkit.timeline.figure.headline import headline_of
-from groupkit.timeline.figure.rows import merged_waits
-from groupkit.timeline.figure.shapes import Area, Line, Scale, moment_text
-from groupkit.timeline.pictures.colours import LIGHT
+from groupkit.internal.colours import LIGHT
+from groupkit.pictures.figure.commit_lane import GroupLine
+from groupkit.pictures.figure.rows import merged_waits
+from groupkit.pictures.shapes import Area, Line, Scale
+from groupkit.timeline.content.bars.bar import STUCK, Bar
+from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.content.times import moment_text
 from tests.helpers import virtual
 from tests.plot.drawn import figure_shapes, labels, spans
 from tests.plot.long_runs import long_run

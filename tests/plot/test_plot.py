@@ -17,11 +17,11 @@ from matplotlib.text import Text
 
 from groupkit import Cluster, ConsensusConfig, Counter, Node, Timeline, plot
 from groupkit import run as play
+from groupkit.internal.colours import DARK, LIGHT
+from groupkit.pictures import still
 from groupkit.plot import election_chart, log_chart, spacetime
 from groupkit.raft.messages import Append, Vote
-from groupkit.timeline.figure.names import short_names
-from groupkit.timeline.pictures import still
-from groupkit.timeline.pictures.colours import DARK, LIGHT
+from groupkit.timeline.content.names import short_names
 
 Make = Callable[..., Any]
 LETTERS = [chr(ord("a") + i) for i in range(25)]

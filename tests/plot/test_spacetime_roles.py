@@ -7,7 +7,7 @@ import pytest
 from matplotlib.colors import to_hex
 
 from groupkit import Cluster, Node, plot
-from groupkit.timeline.pictures.colours import LIGHT
+from groupkit.internal.colours import LIGHT
 from tests.helpers import virtual
 
 

@@ -8,11 +8,11 @@ from matplotlib.figure import Figure
 from matplotlib.text import Text
 
 from groupkit import Cluster, Node, run
+from groupkit.pictures.shapes import Label
 from groupkit.plot.alternative import alternative
 from groupkit.plot.drawing import figure_of_shapes, text_width
 from groupkit.plot.scene import roles_of
 from groupkit.plot.state_bars import ShownStates
-from groupkit.timeline.figure.shapes import Label
 
 
 class Replica(Node):

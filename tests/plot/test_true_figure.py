@@ -8,12 +8,12 @@ import pytest
 from matplotlib.text import Text
 
 from groupkit import Cluster, Counter, plot
+from groupkit.pictures.shapes import Label, Line
 from groupkit.plot.axes import theme_of
 from groupkit.plot.lanes import Lanes
-from groupkit.timeline.figure.bars import LEADS
-from groupkit.timeline.figure.bursts import shared_labels
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.shapes import Label, Line
+from groupkit.timeline.content.bars.bar import LEADS
+from groupkit.timeline.content.bars.bursts import shared_labels
+from groupkit.timeline.content.chart import content_of
 from tests.helpers import others, virtual
 from tests.plot.drawn import figure_shapes
 from tests.timeline.test_worst_finding import Replica, quick, seeds

@@ -15,11 +15,13 @@ import pytest
 from groupkit import Cluster, Counter, run
 from groupkit.cluster.network import raft_of
 from groupkit.cluster.waits.obstacles import has_majority, network_split
-from groupkit.timeline.figure.commit_lane import index_range
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.layout import Layout
-from groupkit.timeline.figure.shapes import Area, Label, Line, Ring, Scale, colour_of_leader, duration_text, length_text
-from groupkit.timeline.figure.svg import text_width
+from groupkit.internal.colours import colour_of_leader
+from groupkit.pictures.figure.commit_lane import index_range
+from groupkit.pictures.figure.layout import Layout
+from groupkit.pictures.shapes import Area, Label, Line, Ring, Scale
+from groupkit.pictures.svg import text_width
+from groupkit.timeline.content.chart import content_of
+from groupkit.timeline.content.times import duration_text, length_text
 from tests.plot.drawn import spans
 
 SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 6))]

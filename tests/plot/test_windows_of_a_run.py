@@ -6,14 +6,14 @@ from random import Random
 import pytest
 
 from groupkit import Cluster, Counter, replay
+from groupkit.pictures.figure.layout import Layout
+from groupkit.pictures.figure.rows import merged_marks
+from groupkit.pictures.shapes import Scale
+from groupkit.pictures.svg import text_width
 from groupkit.timeline.analysis.period_log import CUT
 from groupkit.timeline.analysis.periods import periods_of
-from groupkit.timeline.figure.bars import LEADS, MARK, VIOLATION, Bar
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.layout import Layout
-from groupkit.timeline.figure.rows import merged_marks
-from groupkit.timeline.figure.shapes import Scale
-from groupkit.timeline.figure.svg import text_width
+from groupkit.timeline.content.bars.bar import LEADS, MARK, VIOLATION, Bar
+from groupkit.timeline.content.chart import content_of
 from tests.helpers import INC, led, others, virtual
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from groupkit import Cluster, Counter, QueryError, Timeline, replay
-from groupkit.timeline.pictures.json_data import whole_run
+from groupkit.pictures.page.json_data import whole_run
 from tests.data.write_corrected import SCRIPTS, facts_of, played
 from tests.helpers import virtual
 

@@ -6,8 +6,8 @@ import pytest
 
 from groupkit import Cluster, MemoryLog, Node, Rules, Situation, Stepping, Timeline, explore, fork, replay, run, storm
 from groupkit.invariants import RAFT_SAFETY
+from groupkit.pictures.page.json_data import whole_run
 from groupkit.textbook import Raft
-from groupkit.timeline.pictures.json_data import whole_run
 from groupkit_widgets import Stepper
 from tests.helpers import virtual
 from tests.page import Page

@@ -7,7 +7,7 @@ from random import Random
 from typing import NamedTuple
 
 from groupkit import Cluster, ConsensusConfig, Counter, fork, run, textbook
-from groupkit.timeline.figure.headline import headline_of
+from groupkit.timeline.content.headline import headline_of
 from tests.timeline.eventful_runs import QUICK
 
 KINDS = ("raft", "slow", "no client", "random", "nodes", "fork", "two harms")

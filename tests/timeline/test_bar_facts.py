@@ -6,9 +6,9 @@ from random import Random
 import pytest
 
 from groupkit import Cluster
-from groupkit.timeline.figure.bars import LEADERLESS, Bar
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.stored_bars import as_stored, from_pickle, from_stored
+from groupkit.timeline.content.bars.bar import LEADERLESS, Bar
+from groupkit.timeline.content.bars.stored_bars import as_stored, from_pickle, from_stored
+from groupkit.timeline.content.chart import content_of
 
 NAMES = ["a", "host:80", "partly b", "c at d", "e–f", "x: y", "leads 2 g"]  # most of them look like parts of labels
 

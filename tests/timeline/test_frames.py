@@ -15,9 +15,9 @@ from matplotlib import pyplot as plt
 
 from groupkit import Cluster, Node
 from groupkit import run as run_main
+from groupkit.pictures.page.json_data import whole_run
 from groupkit.raft.messages import Append, AppendReply, Forward, Vote, VoteReply
 from groupkit.sim.recorder import SavedMessage
-from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.timeline import RowsLetGo, Timeline
 
 Make = Callable[..., Any]

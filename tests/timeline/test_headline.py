@@ -9,10 +9,10 @@ import pytest
 
 from groupkit import Cluster, Counter, Node, run, textbook
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.findings import Window, findings_of, tally
-from groupkit.timeline.figure.headline import SAFE, headline_of, service
-from groupkit.timeline.figure.headline.service import NUMBERS
+from groupkit.timeline.content.chart import content_of
+from groupkit.timeline.content.findings import Window, findings_of, tally
+from groupkit.timeline.content.headline import SAFE, headline_of, service
+from groupkit.timeline.content.headline.service import NUMBERS
 from tests.helpers import others, virtual
 from tests.timeline.conftest import Story
 from tests.timeline.headline_ledger import KINDS, PLACES, ledger_of

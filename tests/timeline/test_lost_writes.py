@@ -10,13 +10,13 @@ import pytest
 
 from groupkit import Cluster, CommandError, Counter, Node, Timeline, run, textbook
 from groupkit.check import CounterModel, linearizable
+from groupkit.pictures.page.json_data import whole_run
+from groupkit.pictures.shapes import Line
+from groupkit.pictures.still import health_of
 from groupkit.timeline.analysis.derived_rows import losses_of
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.headline import headline_of
-from groupkit.timeline.figure.shapes import Line
-from groupkit.timeline.pictures.bands import bands_of, sentence_of
-from groupkit.timeline.pictures.json_data import whole_run
-from groupkit.timeline.pictures.still import health_of
+from groupkit.timeline.content.bands import bands_of, sentence_of
+from groupkit.timeline.content.chart import content_of
+from groupkit.timeline.content.headline import headline_of
 from tests.page import Page
 from tests.plot.drawn import figure_shapes, labels
 from tests.timeline.lossy_runs import CAUSES, Journal, Play, lossy_run

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from groupkit import Cluster, Timeline, run, storm
+from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.analysis.period_log import DOWN, FAILED
 from groupkit.timeline.analysis.periods import periods_of
-from groupkit.timeline.pictures.json_data import whole_run
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
 

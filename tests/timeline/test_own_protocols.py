@@ -14,9 +14,9 @@ from matplotlib.figure import Figure
 from matplotlib.text import Text
 
 from groupkit import Cluster, Node, NodeWarning, Timeline, plot, run
+from groupkit.pictures.page.json_data import whole_run
+from groupkit.pictures.still import still
 from groupkit.timeline.analysis.state import RunState, summarise
-from groupkit.timeline.pictures.json_data import whole_run
-from groupkit.timeline.pictures.still import still
 from groupkit.timeline.protocols import carried, kind_of
 
 Make = Callable[..., Any]

@@ -19,12 +19,13 @@ import pytest
 from groupkit import Cluster, ConsensusConfig, Counter, Rules, Timeline, run
 from groupkit.cluster.client_history import operations
 from groupkit.cluster.network import run_of
+from groupkit.pictures import still
+from groupkit.pictures.page import html_page
+from groupkit.pictures.page.json_data import whole_run
 from groupkit.sim.recorder import Row
 from groupkit.textbook import Raft
 from groupkit.timeline import schema
 from groupkit.timeline.analysis.state import RunState
-from groupkit.timeline.pictures import html_page, still
-from groupkit.timeline.pictures.json_data import whole_run
 from groupkit.timeline.sentences import SENTENCES, sentence
 from groupkit.timeline.verbs import DESCRIPTIONS
 

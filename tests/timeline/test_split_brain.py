@@ -10,11 +10,11 @@ from random import Random
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Rules, Timeline, run, textbook
-from groupkit.timeline.figure.commit_lane import GroupLine
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.shapes import Line
-from groupkit.timeline.pictures.json_data import whole_run
-from groupkit.timeline.pictures.still import still
+from groupkit.pictures.figure.commit_lane import GroupLine
+from groupkit.pictures.page.json_data import whole_run
+from groupkit.pictures.shapes import Line
+from groupkit.pictures.still import still
+from groupkit.timeline.content.chart import content_of
 from tests.page import JS, node
 from tests.plot.drawn import figure_shapes, labels
 from tests.timeline.eventful_runs import QUICK, quietly

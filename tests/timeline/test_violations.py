@@ -9,9 +9,9 @@ import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Cluster, Rules, Timeline, Violation, replay, run, schedules
+from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.analysis.causes import MAX_ROWS, MIN_ROWS
-from groupkit.timeline.pictures.feed import whole_feed
-from groupkit.timeline.pictures.json_data import whole_run
+from groupkit.timeline.content.feed import whole_feed
 
 WATCHED = [
     "votes_persisted", "one_vote_a_term", "log_up_to_date", "own_term_commit", "log_matching", "conflicts_removed",

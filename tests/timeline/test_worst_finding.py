@@ -6,8 +6,8 @@ from random import Random
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Node, NodeFailed, textbook
-from groupkit.timeline.figure.findings import Window, findings_of, service, tally
-from groupkit.timeline.figure.headline import SAFE, headline_of
+from groupkit.timeline.content.findings import Window, findings_of, service, tally
+from groupkit.timeline.content.headline import SAFE, headline_of
 from tests.helpers import others, virtual
 from tests.timeline.eventful_runs import QUICK, cluster_of, disturb
 

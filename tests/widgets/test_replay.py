@@ -7,7 +7,7 @@ from xml.etree import ElementTree
 import pytest
 
 from groupkit import Cluster, Counter, Timeline, run
-from groupkit.timeline.pictures import html_page
+from groupkit.pictures.page import html_page
 from groupkit_widgets import Replay
 
 

@@ -26,7 +26,7 @@ was on the screen. Other widgets keep the end of their cell, or your last click 
 #   Stepper                     stepper/      stepper/stepper.js
 #   LivePlot; bind (no script)  bindings/     bindings/live_plot.js
 #
-# The ring, the plots and the feed are drawn by groupkit/timeline/js/, as on the HTML page of a run. The widgets load
+# The ring, the plots and the feed are drawn by groupkit/pictures/js/, as on the HTML page of a run. The widgets load
 # their JavaScript from bundles/, so run ``dev.py bundle`` after a change.
 #
 # All widgets share saved.py and saved.js (the still picture in a saved notebook). old_kernels.py lets clicks through

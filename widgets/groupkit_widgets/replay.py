@@ -5,8 +5,10 @@ from __future__ import annotations
 import traitlets
 
 from groupkit import Timeline
+from groupkit.pictures import still
+from groupkit.pictures.page import html_page
 from groupkit.timeline.analysis.periods import periods_of
-from groupkit.timeline.pictures import html_page, still
+from groupkit.timeline.content import one_line
 from groupkit_widgets.bundles import bundle
 from groupkit_widgets.saved import SavedWidget
 
@@ -49,7 +51,7 @@ class Replay(SavedWidget):
 def _text(timeline: Timeline) -> str:
     """Returns the run and its leaders in a few lines, for front ends that show neither widgets nor pictures."""
     leaderships = periods_of(timeline.recorder).leaderships(timeline.end)
-    lines = [still.headline(timeline)]
+    lines = [one_line.headline(timeline)]
     for period in leaderships[:MOST_LEADERSHIPS]:
         term = f" term {period.term}" if period.term else ""
         lines.append(f"  {period.leader} led{term} from {period.start:.4g} to {period.end:.4g} s")

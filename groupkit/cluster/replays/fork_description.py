@@ -21,7 +21,7 @@ from groupkit.cluster.replays.replay import (
     note_unchecked_past,
 )
 from groupkit.cluster.run import TIMEOUT_VERBS
-from groupkit.timeline.figure.content import original_of
+from groupkit.timeline.content.chart import original_of
 
 if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster

@@ -17,9 +17,9 @@ import pytest
 from groupkit import Node, Rules, Stepping, explore
 from groupkit.experiments.explore.sequence.layout import WIDTH, Layout
 from groupkit.experiments.explore.sequence.rows import Arrow, Words
-from groupkit.timeline.figure.shapes import BOLD, Label, Line
-from groupkit.timeline.figure.svg import text_width
-from groupkit.timeline.pictures.colours import DARK
+from groupkit.internal.colours import DARK
+from groupkit.pictures.shapes import BOLD, Label, Line
+from groupkit.pictures.svg import text_width
 
 HOSTILE = "$x^$ <b>&amp;</b> \x00\n"
 

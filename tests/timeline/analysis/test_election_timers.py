@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from groupkit import OBSERVER, Cluster, ConsensusConfig, Counter, Timeline, reluctant, run
+from groupkit.pictures.page import json_data
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.analysis.timers import newest_timers_from, with_timers
-from groupkit.timeline.pictures import json_data
 
 Moment = tuple[float, dict[str, tuple[float, float] | None]]
 

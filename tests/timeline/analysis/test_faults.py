@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from groupkit.timeline.analysis.faults import faults
-from groupkit.timeline.figure.run_bars import periods_with_bars
+from groupkit.timeline.content.bars.run_bars import periods_with_bars
 from groupkit.timeline.verbs import pairs_cut
 from tests.helpers import led, virtual
 

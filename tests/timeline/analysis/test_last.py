@@ -4,9 +4,9 @@ import pandas as pd
 import pytest
 
 from groupkit import Cluster, Counter, Timeline, replay, run
+from groupkit.pictures.still import health_of
 from groupkit.timeline.analysis import excerpts
-from groupkit.timeline.pictures.bands import sentence_of
-from groupkit.timeline.pictures.still import health_of
+from groupkit.timeline.content.bands import sentence_of
 from tests.plot.test_figure import generated
 from tests.timeline.conftest import Story
 from tests.widgets.dashboard.test_long_runs import CountedRows

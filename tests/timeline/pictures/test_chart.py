@@ -7,15 +7,16 @@ from xml.etree import ElementTree
 import pytest
 
 from groupkit import Cluster, Counter, fork, run
-from groupkit.timeline.figure import content
-from groupkit.timeline.figure.canvas import Box
-from groupkit.timeline.figure.headline import headline_of
-from groupkit.timeline.figure.layout import ROW
-from groupkit.timeline.figure.shapes import Area, Label, duration_text
-from groupkit.timeline.figure.svg import text_width
-from groupkit.timeline.pictures.bands import bands_of, sentence_of
-from groupkit.timeline.pictures.json_data import whole_run
-from groupkit.timeline.pictures.still import still
+from groupkit.pictures.figure.canvas import Box
+from groupkit.pictures.figure.layout import ROW
+from groupkit.pictures.page.json_data import whole_run
+from groupkit.pictures.shapes import Area, Label
+from groupkit.pictures.still import still
+from groupkit.pictures.svg import text_width
+from groupkit.timeline.content import chart as content
+from groupkit.timeline.content.bands import bands_of, sentence_of
+from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.content.times import duration_text
 from tests.page import Page
 from tests.plot.drawn import figure_shapes, labels, spans
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from groupkit.timeline.figure.bursts import with_bursts
-from groupkit.timeline.figure.content import content_of
+from groupkit.timeline.content.bars.bursts import with_bursts
+from groupkit.timeline.content.chart import content_of
 from tests.plot.drawn import figure_shapes, labels, spans
 from tests.timeline.test_outages import story
 

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from matplotlib.colors import to_rgb
 
-from groupkit.timeline.pictures.colours import DARK, LIGHT, term_colour
+from groupkit.internal.colours import DARK, LIGHT, term_colour
 
 # Björn Ottosson's Oklab, and the deuteranopia of Machado, Oliveira and Fernandes (2009). All act on linear RGB.
 CONES = np.array([[0.4122, 0.5363, 0.0514], [0.2119, 0.6807, 0.1074], [0.0883, 0.2817, 0.6300]])

@@ -6,10 +6,10 @@ from itertools import permutations
 import pytest
 
 from groupkit import Cluster, Counter, Node, run
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.pictures.health import HealthReader
-from groupkit.timeline.pictures.json_data import whole_run
-from groupkit.timeline.pictures.still import health_of, still
+from groupkit.pictures.page.json_data import whole_run
+from groupkit.pictures.still import health_of, still
+from groupkit.timeline.content.chart import content_of
+from groupkit.timeline.content.health import HealthReader
 from groupkit_widgets.dashboard import updates
 from tests.page import Page
 from tests.timeline.conftest import Story

@@ -19,10 +19,11 @@ import pytest
 
 from groupkit import Cluster, Timeline, run
 from groupkit.check import Operation, RegisterModel, linearizable
+from groupkit.pictures import still
+from groupkit.pictures.page import html_page, json_data
 from groupkit.plain import Stamp
 from groupkit.raft.messages import VoteReply
 from groupkit.timeline.analysis.state import RunState
-from groupkit.timeline.pictures import html_page, json_data, still
 
 Make = Callable[..., Any]
 EVIL = ["</script><script>alert(1)</script>", '"><img src=x onerror=alert(2)>', "<!--"]
@@ -249,7 +250,7 @@ def test_a_run_in_which_nothing_happened_has_a_page(story: Make) -> None:
 
 def test_the_page_does_not_import_the_widgets() -> None:
     code = (
-        "import sys; from groupkit.timeline.pictures import html_page; from groupkit.sim.recorder import Recorder; "
+        "import sys; from groupkit.pictures.page import html_page; from groupkit.sim.recorder import Recorder; "
         "from groupkit.timeline.timeline import Timeline; html_page.page(Timeline(Recorder(float, {'peers': ['a']}))); "
         "print([name for name in ('groupkit_widgets', 'anywidget', 'pandas', 'matplotlib') if name in sys.modules])"
     )

@@ -5,8 +5,8 @@ from itertools import combinations
 import pytest
 
 from groupkit import Cluster, Counter, Rules, run
-from groupkit.timeline.figure.shapes import duration_text
-from groupkit.timeline.pictures.json_data import whole_run
+from groupkit.pictures.page.json_data import whole_run
+from groupkit.timeline.content.times import duration_text
 from tests.page import Page
 from tests.timeline.conftest import Story
 from tests.timeline.test_outages import story

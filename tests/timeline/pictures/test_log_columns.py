@@ -5,8 +5,8 @@ from random import Random
 
 import pytest
 
+from groupkit.pictures.page import json_data
 from groupkit.plain import Stamp
-from groupkit.timeline.pictures import json_data
 from tests.page import Page
 from tests.timeline.analysis.test_entries import played
 from tests.timeline.conftest import Story

@@ -3,11 +3,11 @@
 import pytest
 
 from groupkit import Cluster, Counter, Rules, run
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.headline import headline_of
-from groupkit.timeline.figure.shapes import moment_text
-from groupkit.timeline.pictures.bands import bands_of, sentence_of
-from groupkit.timeline.pictures.still import headline
+from groupkit.timeline.content.bands import bands_of, sentence_of
+from groupkit.timeline.content.chart import content_of
+from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.content.one_line import headline
+from groupkit.timeline.content.times import moment_text
 from groupkit.timeline.sentences import feed_summary
 from tests.plot.drawn import figure_shapes, labels
 from tests.timeline.test_split_brain import CASES, played

@@ -3,7 +3,7 @@
 import pytest
 
 from groupkit import Cluster, Counter, run, textbook
-from groupkit.timeline.pictures.json_data import whole_run
+from groupkit.pictures.page.json_data import whole_run
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page
 from tests.timeline.conftest import Story

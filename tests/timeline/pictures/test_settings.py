@@ -3,7 +3,7 @@
 from dataclasses import fields
 
 from groupkit import Rules
-from groupkit.timeline.pictures.settings import WITHOUT_RULE, settings_line
+from groupkit.timeline.content.settings import WITHOUT_RULE, settings_line
 
 
 def test_every_rule_is_explained():

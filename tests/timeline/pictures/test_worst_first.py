@@ -4,12 +4,12 @@ import random
 
 import pytest
 
+from groupkit.pictures.page.json_data import whole_run
+from groupkit.pictures.shapes import Scale
+from groupkit.pictures.still import client_signs, health_of
 from groupkit.plot.closeups import choose
-from groupkit.timeline.figure.content import content_of
-from groupkit.timeline.figure.shapes import Scale
-from groupkit.timeline.pictures.bands import bands_of, sentence_of
-from groupkit.timeline.pictures.json_data import whole_run
-from groupkit.timeline.pictures.still import client_signs, health_of
+from groupkit.timeline.content.bands import bands_of, sentence_of
+from groupkit.timeline.content.chart import content_of
 from tests.page import Page
 from tests.timeline.conftest import Story
 

@@ -6,8 +6,8 @@ import json
 import pytest
 
 from groupkit import Cluster, Counter, run
+from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.analysis.ballots import with_ballots
-from groupkit.timeline.pictures.json_data import whole_run
 from groupkit_widgets.dashboard import past
 from tests.widgets.dashboard.test_live import wired
 

@@ -6,8 +6,8 @@ from xml.etree import ElementTree
 import pytest
 
 from groupkit import Cluster, Counter, run, textbook
-from groupkit.timeline.pictures.json_data import whole_run
-from groupkit.timeline.pictures.still import client_signs
+from groupkit.pictures.page.json_data import whole_run
+from groupkit.pictures.still import client_signs
 from groupkit_widgets.dashboard import still
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.page import Page

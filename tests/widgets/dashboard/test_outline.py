@@ -7,7 +7,7 @@ import pytest
 
 import groupkit
 from groupkit import Cluster, Counter
-from groupkit.timeline.pictures import outline
+from groupkit.pictures.page import outline
 from groupkit_widgets.dashboard import updates
 from tests.page import Page
 

@@ -11,9 +11,9 @@ import pytest
 from groupkit import Cluster, ConsensusConfig, Counter, Node, Rules, run
 from groupkit.textbook import Raft
 from groupkit.timeline.analysis.timers import election_time
-from groupkit.timeline.figure.headline import headline_of
-from groupkit.timeline.pictures.role_rows import role_texts, rows_of
-from groupkit.timeline.pictures.roles import MAX_ROLE_CHANGES, roles_of
+from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.content.role_rows import role_texts, rows_of
+from groupkit.timeline.content.roles import MAX_ROLE_CHANGES, roles_of
 from groupkit.timeline.recording import Recording
 from groupkit_widgets.dashboard import past, still
 from groupkit_widgets.dashboard.updates import FrameWriter

@@ -6,8 +6,8 @@ from xml.etree import ElementTree
 import pytest
 
 from groupkit import Cluster, Counter, Node, Rules, run
-from groupkit.timeline.pictures.still import HEIGHT, RING
-from groupkit.timeline.pictures.still import still as still_of
+from groupkit.pictures.still import HEIGHT, RING
+from groupkit.pictures.still import still as still_of
 from groupkit_widgets.dashboard import still
 
 ALL = ("controls", "topology", "timeline", "logs", "feed")

@@ -5,8 +5,8 @@ import random
 import pytest
 
 from groupkit import Cluster, Counter, KeyValue, Node, Register, Rules
-from groupkit.timeline.pictures import json_data
-from groupkit.timeline.pictures.json_data import whole_run
+from groupkit.pictures.page import json_data
+from groupkit.pictures.page.json_data import whole_run
 from groupkit_widgets.dashboard.actions import Actions
 from groupkit_widgets.dashboard.past import messages_around
 from groupkit_widgets.dashboard.past_machines import machines_around

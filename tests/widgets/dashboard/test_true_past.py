@@ -6,7 +6,7 @@ from bisect import bisect_right
 import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, KeyValue, Rules, StateMachine, run
-from groupkit.timeline.pictures.feed import whole_feed
+from groupkit.timeline.content.feed import whole_feed
 from groupkit_widgets.dashboard import past_machines
 from groupkit_widgets.dashboard.past_machines import machines_around
 from groupkit_widgets.dashboard.updates import FrameWriter

@@ -9,8 +9,8 @@ from string import ascii_lowercase
 import pytest
 
 from groupkit import Cluster, Counter, KeyValue, textbook
-from groupkit.timeline.pictures.json_data import whole_run
-from groupkit.timeline.pictures.still import client_signs
+from groupkit.pictures.page.json_data import whole_run
+from groupkit.pictures.still import client_signs
 from groupkit_widgets.dashboard import still, updates
 from groupkit_widgets.dashboard.past import ballots_around, messages_around
 from groupkit_widgets.dashboard.past_machines import machines_around

@@ -6,7 +6,7 @@ import math
 import pytest
 
 from groupkit import Cluster, Counter, KeyValue, run
-from groupkit.timeline.pictures.json_data import ENTRIES_SHOWN
+from groupkit.pictures.page.json_data import ENTRIES_SHOWN
 from groupkit_widgets.dashboard import message_updates, updates
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.helpers import virtual

@@ -23,7 +23,7 @@ from groupkit.runtime.clock import run_until
 from groupkit.runtime.notebook.cells import outside_cells
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.faults import Fault, faults
-from groupkit.timeline.figure.content import original_of
+from groupkit.timeline.content.chart import original_of
 from groupkit.timeline.verbs import DESCRIPTIONS, LINK_SETTINGS, word_of
 from groupkit_widgets.dashboard.actions import name_of
 from groupkit_widgets.dashboard.clock_actions import CLOCK_ACTIONS, ClockActions

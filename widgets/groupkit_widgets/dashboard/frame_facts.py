@@ -10,10 +10,10 @@ import math
 from groupkit import Cluster, Network
 from groupkit.cluster.network import run_of
 from groupkit.cluster.waits.obstacles import who_is_cut_off, why_no_leader, why_no_progress
+from groupkit.pictures.page.json_data import run_facts
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.sim.faults import repairs
 from groupkit.sim.recorder import Recorder
-from groupkit.timeline.pictures.json_data import run_facts
 from groupkit.timeline.recording import Recording
 from groupkit_widgets.dashboard.frames import (
     JsonList,

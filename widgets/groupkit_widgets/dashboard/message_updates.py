@@ -17,8 +17,8 @@ from operator import itemgetter
 from typing import NamedTuple
 
 from groupkit import Network
+from groupkit.pictures.page.json_data import fate_as_json, late_as_json, message_as_json
 from groupkit.sim.recorder import Recorder, Row, Sent
-from groupkit.timeline.pictures.json_data import fate_as_json, late_as_json, message_as_json
 from groupkit.timeline.schema import SENT_AT
 from groupkit_widgets.dashboard.frames import TIME_DIGITS, JsonList
 

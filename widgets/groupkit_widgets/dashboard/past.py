@@ -11,18 +11,13 @@ from itertools import islice
 from operator import itemgetter
 from typing import TYPE_CHECKING
 
+from groupkit.pictures.page.json_data import Frame, RowWriter, beginning, messages_as_json
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.ballots import with_ballots
 from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.analysis.state import RunState
 from groupkit.timeline.analysis.timers import with_timers
-from groupkit.timeline.pictures.json_data import (
-    Frame,
-    RowWriter,
-    beginning,
-    messages_as_json,
-)
-from groupkit.timeline.pictures.roles import roles_as_json, roles_of
+from groupkit.timeline.content.roles import roles_as_json, roles_of
 
 if TYPE_CHECKING:
     from groupkit import Network

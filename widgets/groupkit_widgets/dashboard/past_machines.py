@@ -28,8 +28,8 @@ from groupkit_widgets.dashboard.machines import MACHINES
 from groupkit_widgets.dashboard.past import ROUNDING
 
 if TYPE_CHECKING:
+    from groupkit.pictures.page.json_data import Frame
     from groupkit.sim.recorder import Recorder, Row
-    from groupkit.timeline.pictures.json_data import Frame
 
 STEPS_EACH_SIDE = 300  # of each peer, on either side of the time that is asked for
 MAX_CACHED_STATES = 5000  # states of each peer

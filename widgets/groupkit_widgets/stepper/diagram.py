@@ -21,9 +21,8 @@ from uuid import uuid4
 
 from groupkit.experiments.explore.manual.position import Position
 from groupkit.experiments.explore.models.model import Action
+from groupkit.internal.colours import LIGHT, Theme, colour_of_leader, ink_on_term
 from groupkit.plain.text import valid_xml
-from groupkit.timeline.figure.shapes import colour_of_leader
-from groupkit.timeline.pictures.colours import LIGHT, Theme, ink_on_term
 from groupkit_widgets.stepper.signs import PeerSigns, signs
 
 TOP: Final = 6  # pixels above the first lane, for a crown

@@ -17,7 +17,7 @@ from typing import Any
 import traitlets
 
 from groupkit.experiments.explore.manual.stepping import Stepping, _Glance, _Paused
-from groupkit.timeline.pictures.colours import DARK, LIGHT
+from groupkit.internal.colours import DARK, LIGHT
 from groupkit.timeline.sentences import counted
 from groupkit_widgets import old_kernels
 from groupkit_widgets.bundles import bundle

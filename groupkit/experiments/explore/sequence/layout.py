@@ -13,9 +13,9 @@ from typing import Final
 
 from groupkit.experiments.explore.sequence.rows import Arrow, Diagram, Row, Words
 from groupkit.experiments.explore.sequence.values import Values, changed, shared_and_own
+from groupkit.pictures.shapes import BOLD, FONT, SMALL, Area, Label, Line, Measure, Shape, rectangle
 from groupkit.plain import cut
 from groupkit.plain.text import valid_xml
-from groupkit.timeline.figure.shapes import BOLD, FONT, SMALL, Area, Label, Line, Measure, Shape, rectangle
 
 WIDTH: Final = 750
 LEFT: Final = 40  # the room for the numbers of the steps

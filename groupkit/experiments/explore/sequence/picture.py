@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 from groupkit.experiments.explore.sequence.layout import WIDTH, Layout
 from groupkit.experiments.explore.sequence.rows import Diagram
+from groupkit.internal.colours import DARK, LIGHT, Theme
+from groupkit.pictures import svg
 from groupkit.plain.text import valid_xml
-from groupkit.timeline.figure import svg
-from groupkit.timeline.pictures.colours import DARK, LIGHT, Theme
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes

@@ -1,0 +1,165 @@
+"""Lays out the lanes of the figure. From the top: leaders, the plot with the bands of outages, faults, and clients."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from groupkit.pictures.figure.canvas import Canvas
+from groupkit.pictures.figure.commit_lane import commit_lane
+from groupkit.pictures.figure.layers import Layers
+from groupkit.pictures.figure.looks import BAR_HEIGHT, DOT_WIDTH, LEAST_WIDTH, Span, ends
+from groupkit.pictures.figure.row_labels import place_labels
+from groupkit.pictures.figure.row_shapes import Row, lane
+from groupkit.pictures.figure.rows import (
+    chains,
+    fault_rows,
+    leader_rows,
+    merged_marks,
+    merged_waits,
+    packed,
+    shown,
+    without_short_breaks,
+)
+from groupkit.pictures.shapes import TEXT, Area, Label, Measure, Scale, Shape, rectangle
+from groupkit.timeline.content.bars.bar import DISCARD, FROZEN, MINORITY, NOTE, VIOLATION, Bar
+from groupkit.timeline.content.bars.bursts import discards_among, without_discards
+from groupkit.timeline.content.chart import LANES, Content
+from groupkit.timeline.content.findings import Rate
+from groupkit.timeline.content.names import short_name
+
+# Pixels
+ROW: Final = 26.0  # a bar, and its label above it
+LEAST_LABELLED_ROW: Final = TEXT + BAR_HEIGHT + 2
+OUTAGES_ROW: Final = 27.0  # above the plot: the labels of outages, and the numbers of close-ups
+SPACE: Final = 9.0  # between the lowest bar and the time axis
+NAMES_WIDTH: Final = 54.0  # left of the lanes
+TALL: Final = 240.0  # a lower picture spends no rows on room for labels
+
+MOST_FOR_BARS: Final = 0.6  # of the height
+MOST_FOR_LABELS: Final = 0.72  # the same if only that leaves the bars their labels
+MOST_BESIDE_ROWS: Final = 0.5  # the same if the middle lane has rows of peers, whose labels need room too
+MOST_LABELLED_OUTAGES: Final = 6  # of more, only the longest has a label
+BAND_OPACITY: Final = 0.12  # of an outage
+
+
+class Layout:
+    """The lanes of ``content`` along the scale ``time``, from y = 0 to the time axis at y = ``height``.
+
+    The middle lane, for the plot, goes from y = ``top`` to ``bottom``. ``wanted`` is the full height of all other
+    lanes, in pixels. If that is more than the share ``MOST_FOR_BARS`` of ``height``, they shrink to this share.
+    """
+
+    def __init__(self, content: Content, time: Scale, height: float, measure: Measure) -> None:
+        self.content, self.time, self.height, self.measure = content, time, height, measure
+        self.leader_rows = self._leader_rows()
+        self.fault_rows = fault_rows(content.faults, time, measure, height >= TALL)
+        violations = [bar for bar in shown(content.marks, time) if bar.style == VIOLATION]
+        self._on_line = violations[:1] if content.commits else []  # all other marks stand in a row
+        self._lower = self._lower_rows()
+        rest = [] if content.commits else [*content.writes, *violations]  # without a line, their numbers stand there
+        self._outages_row = OUTAGES_ROW * bool(content.outages or any(bar.lasts for bar in content.stuck) or rest)
+        above = ROW * len(self.leader_rows) + (self._outages_row or 1.5 * SPACE * bool(self.leader_rows))
+        below = ROW * len(self._lower) + SPACE * bool(self._lower)
+        self.wanted = above + below
+        most = height * (MOST_FOR_BARS if content.commits else MOST_BESIDE_ROWS)
+        labelled = self.wanted * (LEAST_LABELLED_ROW + 0.01) / ROW
+        if content.commits and most < labelled <= height * MOST_FOR_LABELS:
+            most = labelled
+        shrink = min(1.0, most / max(1.0, self.wanted))
+        self.top, self.bottom, self._pitch = above * shrink, height - below * shrink, ROW * shrink
+        self._outages_row *= shrink
+
+    def _leader_rows(self) -> list[Row]:
+        if self.content.leaders is None:
+            return []
+        bars = without_short_breaks(self.content.leaders, self.time)
+        # A pale speck looks like a flaw of the picture.
+        bars = [
+            bar for bar in bars if bar.style != MINORITY or bar.lasts or self.time.apart(bar.start, bar.end) > DOT_WIDTH
+        ]
+        return lane("leader", leader_rows(map(self._if_frozen, bars), self.time)) or [Row("leader", [])]
+
+    def _if_frozen(self, bar: Bar) -> Bar:
+        """Returns the bar of a leader. A pale one says so if its peer is frozen: "no majority" suggests it runs."""
+        for fault in self.content.faults if bar.style == MINORITY else ():
+            overlap = min(bar.end, fault.end) - max(bar.start, fault.start)
+            if fault.subject == FROZEN and bar.leader in fault.members and overlap > 0.9 * (bar.end - bar.start):
+                name = short_name(bar.leader)
+                return bar._replace(labels=[f"{name} frozen in office", f"{name} frozen"])
+        return bar
+
+    def _lower_rows(self) -> list[Row]:
+        content, time = self.content, self.time
+        marks = [bar for bar in content.marks if bar not in self._on_line]
+        marks = merged_marks([*without_discards(marks), *discards_among(marks, time.low, time.high)], time)
+        arrows = [fall for fall in content.commits.falls if fall.lost] if content.commits else []
+        writes = content.drawn_writes() if len(arrows) < len(content.writes) else []
+        original = []
+        for kind in "leaders", "faults":
+            original += packed((bar for bar in content.original if LANES[bar.style] == kind), time)[:3]
+        is_logs = all(bar.subject == DISCARD for bar in marks)
+        roomy = packed(marks, time, None if is_logs else self.measure)
+        return [
+            *lane("faults", self.fault_rows),
+            *lane("client", packed(merged_waits(content.stuck, time), time)),
+            *lane("writes", packed(writes, time)),
+            *lane(
+                "logs" if is_logs else "events",
+                roomy if len(roomy) <= 1 + (self.height >= TALL) else [marks],
+            ),
+            *lane("original", original, is_original=True),
+            *lane("", [[Bar(NOTE, time.low, time.high, NOTE, None, content.notes)]] * bool(content.notes)),
+        ]
+
+    def align_with(self, others: Sequence[Layout]) -> None:
+        """Makes the middle lane as high as the room that ``others`` all have for it. They must have the same height."""
+        top, bottom = max(other.top for other in others), min(other.bottom for other in others)
+        if bottom - top >= self.height * (1 - MOST_FOR_BARS) / 2:
+            self.top, self.bottom = top, bottom
+
+    @property
+    def outages_y(self) -> float:
+        """The middle of the labels of outages."""
+        return self.top - self._outages_row * 0.37
+
+    def bars(self, names: bool = True, avoided: Sequence[Span] = ()) -> Iterator[Shape]:
+        """Yields all but the middle lane. ``names``: those of the lanes. Labels of outages keep off the ``avoided``."""
+        yield from self._outages(avoided)
+        for top, rows in (0.0, self.leader_rows), (self.bottom, self._lower):
+            for number, row in enumerate(rows, 1):
+                bottom = top + self._pitch * number
+                yield from row.shapes(self.time, bottom)
+                if self._pitch >= LEAST_LABELLED_ROW:
+                    y = bottom - BAR_HEIGHT - min(3, (self._pitch - LEAST_LABELLED_ROW) / 2 + 1) - TEXT / 2
+                    if names and row.name:
+                        yield Label(row.name, self.time.first - NAMES_WIDTH, y, "quiet", "left", TEXT)
+                    yield from row.labels(self.time, y, self.measure)
+
+    def _outages(self, avoided: Sequence[Span]) -> Iterator[Shape]:
+        """Yields a grey band for each outage, and its duration. The heading has the cause."""
+        bands = chains(self.content.outages, self.time, 1.0)
+        for chain in bands:
+            left, right = ends(chain[0]._replace(end=chain[-1].end), self.time)
+            is_easily_missed = right - left <= LEAST_WIDTH and len(bands) <= 24
+            corners = rectangle(left, self.top, min(right + 1, self.time.last), self.bottom)
+            yield Area(corners, "band", BAND_OPACITY * (2 if is_easily_missed else 1))
+        if self._outages_row < TEXT + 2:
+            return
+        outages = [bar.without_causes() for chain in bands for bar in chain]
+        if len(outages) > MOST_LABELLED_OUTAGES:
+            longest = max(outages, key=lambda bar: bar.end - bar.start)
+            outages = [longest._replace(labels=[f"longest {longest.labels[0]}", *longest.labels])]
+        for label in place_labels(outages, self.time, self.measure, avoided):
+            yield Label(label.text, label.middle, self.outages_y, "ink", "center", TEXT)
+
+    def commits(
+        self, index: Scale, total: bool = True, rates: Sequence[Rate] = (), badges: Sequence[tuple[int, float]] = ()
+    ) -> Layers:
+        """Returns the shapes of the middle lane.
+
+        ``total``: the last index is written at the end. In a close-up it would look like that of the whole run.
+        ``rates`` are those that the headline compares. ``badges`` are numbers of close-ups, each with its x.
+        """
+        canvas = Canvas(self.content, self.time, index, self.measure)
+        return commit_lane(self.content, canvas, violations=self._on_line, total=total, rates=rates, badges=badges)

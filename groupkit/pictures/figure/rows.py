@@ -1,0 +1,274 @@
+"""Decides which bars stand in which row, in the lanes of leaders, faults, clients and marks.
+
+Bars that overlap go to different rows. Bars that are too many, or too close to be seen apart, are merged into one.
+Both depend on the size of the picture, so these functions take the scale ``time``. It maps the virtual seconds from
+``time.low`` to ``time.high`` to the pixels from ``time.first`` to ``time.last``. No function changes its arguments.
+
+``layout.py`` stacks the rows. ``row_shapes.py`` draws each of them, and ``row_labels.py`` places its labels.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from groupkit.pictures.figure.looks import DOT_WIDTH, LABEL_GAP, ROUNDING, Span, look_of
+from groupkit.pictures.shapes import TEXT, Measure, Scale
+from groupkit.timeline.content.bars.bar import LEADERLESS, LEADS, MINORITY, WAITS, WIPE, Bar, filled, filled_since
+from groupkit.timeline.content.bars.bursts import as_one, with_bursts
+from groupkit.timeline.content.times import length_text, moment_text
+
+MOST_SINGLE_FAULTS: Final = 12  # With more faults, each burst always gets one bar.
+ROOMY_ROWS: Final = 4  # A tall picture uses up to this many rows of faults only to give their labels room.
+MOST_ROWS: Final = 5  # The faults never get more rows.
+
+LEAST_BREAK: Final = 2.0  # A loss of the majority needs this many pixels to interrupt the bar of a leader.
+WAITS_APART: Final = 36.0  # Waits of clients are merged if fewer pixels lie between them.
+MARKS_APART: Final = 8.0  # The same holds for marks.
+LONGEST_JOINED_LABEL: Final = 60  # A label that lists merged marks has at most this many characters.
+
+# A *hiccup* is a wait that is over, and is below both of these limits. A few hiccups alone are not worth a lane.
+HICCUP_SECONDS: Final = 1.0
+HICCUP_PIXELS: Final = 2 * DOT_WIDTH
+MOST_HIDDEN_HICCUPS: Final = 2
+
+
+# Any lane
+
+
+def shown(bars: Iterable[Bar], time: Scale) -> list[Bar]:
+    """Returns the bars that reach into the picture, in order of time."""
+    inside = []
+    for bar in bars:
+        is_before = bar.start < time.low and bar.end <= time.low  # A mark on the left edge is not before it.
+        if not is_before and bar.start <= time.high:
+            inside.append(bar)
+    return sorted(inside, key=lambda bar: (bar.start, bar.end))
+
+
+def chains(bars: Iterable[Bar], time: Scale, apart: float) -> list[list[Bar]]:
+    """Groups the visible bars, in order of time. A new group begins after a gap of at least ``apart`` pixels."""
+    groups: list[list[Bar]] = []
+    right_edge = -math.inf
+    for bar in shown(bars, time):
+        if time.clipped(bar.start) - right_edge >= apart:
+            groups.append([])
+        groups[-1].append(bar)
+        right_edge = max(right_edge, time.clipped(bar.end))
+    return groups
+
+
+def packed(bars: Iterable[Bar], time: Scale, measure: Measure | None = None) -> list[list[Bar]]:
+    """Puts each visible bar into the first row that has room. With ``measure``, its best label needs room too."""
+    rows: list[list[Bar]] = []
+    right_edges: list[float] = []  # How far each row is filled.
+    for bar in shown(bars, time):
+        left, right = _room_needed(bar, time, measure)
+        for number, edge in enumerate(right_edges):
+            if edge <= left + ROUNDING:
+                rows[number].append(bar)
+                right_edges[number] = right
+                break
+        else:
+            rows.append([bar])
+            right_edges.append(right)
+    return rows
+
+
+def _room_needed(bar: Bar, time: Scale, measure: Measure | None) -> Span:
+    left = time.clipped(bar.start)
+    right = max(time.clipped(bar.end), left + look_of(bar).least_room)
+    if measure is None:
+        return left, right
+
+    width = measure(bar.texts()[0], TEXT) + LABEL_GAP
+    if width <= right - left:
+        return left, right
+
+    # The label sticks out to the right. At the edge of the picture it moves left, and needs no gap after it.
+    left = min(left, time.last - width + LABEL_GAP)
+    return left, left + width
+
+
+def _with_length(bar: Bar) -> Bar:
+    """Returns a bar with its duration in its labels, as "15 s". ``Bar.texts`` would write the longer "15.0 s"."""
+    if not bar.has_length:
+        return bar
+    return bar._replace(labels=filled(bar.labels, length_text(bar.duration)))
+
+
+# Leaders
+
+
+def without_short_breaks(leaders: Iterable[Bar], time: Scale) -> list[Bar]:
+    """Returns the bars of leaders, with a term in one piece where it lacked a majority too briefly to be seen."""
+    kept: dict[int, Bar] = {}  # By the position in ``leaders``.
+    positions: dict[str, list[int]] = {}  # The keys of ``kept`` for each subject.
+    for position, bar in enumerate(leaders):
+        own = positions.setdefault(bar.subject, [])
+        own.append(position)
+        kept[position] = bar
+
+        last_three = own[-3:]
+        if [kept[key].style for key in last_three] != [LEADS, MINORITY, LEADS]:
+            continue
+
+        before, during, after = last_three
+        if time.apart(kept[before].end, bar.start) < LEAST_BREAK:
+            kept[before] = bar._replace(start=kept[before].start)
+            del kept[during], kept[after]
+            del own[-2:]
+    return list(kept.values())
+
+
+def leader_rows(leaders: Iterable[Bar], time: Scale) -> list[list[Bar]]:
+    """Packs the bars of leaders into few rows. All bars of one leadership stay in one row."""
+    parts: dict[str, list[Bar]] = {}  # The bars that stay together.
+    for bar in shown(leaders, time):
+        key = bar.subject
+        if bar.style == LEADERLESS:  # These all have one subject, but do not belong together.
+            key = f"{LEADERLESS} {bar.start}"
+        parts.setdefault(key, []).append(bar)
+
+    # Each leadership is packed as one long bar, which is then replaced by its parts.
+    wholes = [bars[0]._replace(subject=key, end=bars[-1].end) for key, bars in parts.items()]
+    rows = []
+    for row in packed(wholes, time):
+        rows.append([part for whole in row for part in parts[whole.subject]])
+    return rows
+
+
+# Faults
+
+
+def fault_rows(faults: Iterable[Bar], time: Scale, measure: Measure, is_tall: bool) -> list[list[Bar]]:
+    """Returns the rows of the faults, in the first of these forms that needs few enough rows.
+
+    1. Each fault has its own bar, with room for its best label.
+    2. The same, but each *burst* (many short faults, one after another) has one bar.
+    3. Bursts have one bar, and labels only get the room that happens to be free.
+    """
+    visible = shown(faults, time)
+    if len(visible) <= MOST_SINGLE_FAULTS:
+        rows = _roomy_rows([worded(bar) for bar in visible], time, measure, is_tall)
+        if rows is not None:
+            return rows
+
+    ended = [bar for bar in visible if not bar.lasts]
+    lasting = [bar for bar in visible if bar.lasts]  # No burst may hide these.
+    fewer = [worded(bar) for bar in with_bursts(ended, time.low, time.high) + lasting]
+    rows = _roomy_rows(fewer, time, measure, is_tall)
+    if rows is not None:
+        return rows
+
+    return _tight_rows(fewer, time)
+
+
+def _roomy_rows(faults: Sequence[Bar], time: Scale, measure: Measure, is_tall: bool) -> list[list[Bar]] | None:
+    """Returns rows with room for the best label of each fault, or None if that takes too many rows."""
+    allowed = len(packed(faults, time))  # The bars need these rows anyway.
+    if is_tall:
+        allowed = max(allowed, ROOMY_ROWS)
+
+    rows = packed(faults, time, measure)
+    if len(rows) > min(allowed, MOST_ROWS):
+        return None
+    return rows
+
+
+def _tight_rows(faults: Sequence[Bar], time: Scale) -> list[list[Bar]]:
+    """Returns at most ``MOST_ROWS`` rows. The last takes all that is left, in bars such as "3 more faults"."""
+    rows = packed(faults, time)
+    if len(rows) <= MOST_ROWS:
+        return rows
+
+    left_over = [bar for row in rows[MOST_ROWS - 1 :] for bar in row]
+    last_row = []
+    for overlapping in chains(left_over, time, apart=0.0):
+        if len(overlapping) == 1:
+            last_row += overlapping
+        else:
+            last_row.append(as_one(overlapping, "more fault"))
+    return [*rows[: MOST_ROWS - 1], last_row]
+
+
+def worded(fault: Bar) -> Bar:
+    """Returns a fault with the labels that the figure writes. One that lasts says since when, not for how long."""
+    if fault.setting is not None:  # In a lane of all faults, a bare value such as "500 ms" would read as a duration.
+        fault = fault._replace(labels=[label for label in fault.labels if label != fault.setting.value_label])
+    if not fault.lasts:
+        return _with_length(fault)
+
+    if fault.start == 0:
+        since = "throughout"
+    else:
+        since = f"since {moment_text(fault.start, trailing_zero=False)}"
+    return fault._replace(labels=filled_since(fault.labels, since))
+
+
+# Clients
+
+
+def merged_waits(stuck: Iterable[Bar], time: Scale) -> list[Bar]:
+    """Returns the bars of stuck clients. Three or more waits in close succession become one bar that counts them."""
+    # The longer wordings of a cause only repeat what the lane of the faults shows.
+    waits = [bar.with_shortest_cause() for bar in shown(stuck, time)]
+    if len(waits) <= MOST_HIDDEN_HICCUPS and all(_is_hiccup(wait, time) for wait in waits):
+        return []
+
+    bars = []
+    for chain in chains(waits, time, WAITS_APART):
+        longest = max(chain, key=lambda wait: wait.duration)
+        covers_all = all(longest.start <= wait.start and wait.end <= longest.end for wait in chain)
+        if covers_all:
+            bars.append(_with_length(longest))
+        elif len(chain) == 2:
+            bars += [_with_length(wait) for wait in chain]
+        else:
+            bars.append(_counted_waits(chain, longest))
+    return bars
+
+
+def _is_hiccup(wait: Bar, time: Scale) -> bool:
+    return not wait.lasts and wait.duration < HICCUP_SECONDS and time.apart(wait.start, wait.end) < HICCUP_PIXELS
+
+
+def _counted_waits(waits: Sequence[Bar], longest: Bar) -> Bar:
+    count = f"{len(waits):,} times"
+    length = length_text(longest.duration)
+    return Bar(
+        subject=WAITS,
+        start=waits[0].start,
+        end=max(wait.end for wait in waits),
+        style=WAITS,
+        labels=(f"held up {count}, for up to {length}", f"{count}, up to {length}", count),
+        lasts=any(wait.lasts for wait in waits),
+    )
+
+
+# Marks
+
+
+def merged_marks(marks: Iterable[Bar], time: Scale) -> list[Bar]:
+    """Returns the marks. Those that are too close to be seen apart become one, which looks like the worst of them."""
+    bars = []
+    for chain in chains(marks, time, MARKS_APART):
+        worst = max(chain, key=lambda mark: look_of(mark).severity)
+        end = max(mark.end for mark in chain)
+        labels = [*_joined_labels(chain), *worst.labels]
+        bars.append(worst._replace(start=chain[0].start, end=end, labels=labels))
+    return bars
+
+
+def _joined_labels(marks: Sequence[Bar]) -> list[str]:
+    """Returns the labels that name all of these marks at once. A single mark needs none."""
+    if len(marks) == 1:
+        return []
+    if all(mark.subject == WIPE for mark in marks):
+        return [f"{len(marks):,} restarts with an empty disk", f"{len(marks):,} wipes"]
+
+    # Marks with equal labels are named once.
+    in_full = ", ".join(dict.fromkeys(mark.labels[0] for mark in marks))
+    in_short = ", ".join(dict.fromkeys(mark.labels[-1] for mark in marks))
+    return [label for label in (in_full, in_short) if len(label) <= LONGEST_JOINED_LABEL]

@@ -1,0 +1,61 @@
+"""The lines above the figure: the headline, its cause, and what ran and how it ended. ``headline/`` words them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from groupkit.pictures.shapes import TEXT, Measure, fitting
+from groupkit.timeline.content.headline import Headline
+
+# Pixels
+HEADLINE_SIZES: Final = {560: 17.0, 380: 14.0, 0: 12.0}  # by the least width of the heading
+AIR: Final = 10.0  # below the heading
+
+LEADING: Final = 1.55  # the height of a line, in font sizes
+MOST_LINES: Final = 3  # of one text: the reason of a user's invariant may have any length
+
+
+class HeadingLine(NamedTuple):
+    """A line of text in ``parts``, each with its colour."""
+
+    parts: Sequence[tuple[str, str]]
+    size: float = TEXT
+    bold: bool = False
+
+
+def headline_lines(headline: Headline, width: float, bold_measure: Measure, largest: float = 17.0) -> list[HeadingLine]:
+    """Returns the longest wording that fits into one line, or else the shortest in several."""
+    size = min(largest, next(size for least, size in HEADLINE_SIZES.items() if max(0.0, width) >= least))
+    text = fitting(headline.texts, width, bold_measure, size) or "".join(headline.texts[-1:])
+    red = text.find(headline.red) if headline.red else -1
+    lines, start = [], 0
+    for line in _wrapped(text, width, bold_measure, size):
+        first, last = (max(0, edge - start) * (red >= 0) for edge in (red, red + len(headline.red)))
+        parts = (line[:first], "ink"), (line[first:last], "red"), (line[last:], "ink")
+        lines.append(HeadingLine([(words, colour) for words, colour in parts if words], size, bold=True))
+        start += len(line) + 1
+    return lines
+
+
+def text_lines(text: str, colour: str, width: float, measure: Measure) -> list[HeadingLine]:
+    """Returns a text in as many lines as it needs; none for an empty one."""
+    return [HeadingLine([(line, colour)]) for line in _wrapped(text, width, measure, TEXT)]
+
+
+def height_of(lines: Sequence[HeadingLine]) -> float:
+    """Returns the pixels that these lines take above the lanes."""
+    return sum(line.size * LEADING for line in lines) + AIR * bool(lines)
+
+
+def _wrapped(text: str, width: float, measure: Measure, size: float) -> list[str]:
+    lines: list[str] = []
+    for word in text.split():
+        is_last = len(lines) == MOST_LINES  # it keeps room for the dots
+        if lines and measure(f"{lines[-1]} {word}{' …' * is_last}", size) <= width:
+            lines[-1] += f" {word}"
+        elif is_last:
+            return [*lines[:-1], f"{lines[-1]} …"]
+        else:
+            lines.append(word)
+    return lines

@@ -1,0 +1,6 @@
+"""What a browser gets. Start with ``json_data.py``.
+
+- ``json_data.py``: converts a run to JSON, for widgets and pages.
+- ``outline.py``: the older part of a run in short, for the chart of a live widget.
+- ``html_page.py``: the page that ``Timeline.to_html`` writes.
+"""

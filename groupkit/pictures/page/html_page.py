@@ -1,0 +1,93 @@
+"""A run as one HTML page that plays it in any browser, without a kernel and without a network."""
+
+from __future__ import annotations
+
+import base64
+import gzip
+import hashlib
+import html
+import json
+from functools import cache
+from pathlib import Path
+from typing import Final
+
+from groupkit.internal.arguments import seconds
+from groupkit.internal.garbage import collector_paused
+from groupkit.pictures import still
+from groupkit.pictures.page.json_data import whole_run
+from groupkit.timeline.content import one_line
+from groupkit.timeline.recording import Recording, rules_note
+
+BUNDLES: Final = Path(__file__).parents[1] / "bundles"
+GZIP_LEVEL: Final = 6  # of gzip; 9 takes three times as long for a page that is 3 % smaller
+
+
+@collector_paused()
+def page(timeline: Recording, at: float | None = None) -> str:
+    """Returns the HTML page of a run, which opens at the virtual time ``at``.
+
+    Its content security policy allows its own scripts only, and no requests. Text that users chose is escaped. Without
+    JavaScript it shows the still picture. The program and the run are compressed, which makes the page half as large.
+    """
+    loader, program = _bundle("page_loader.min.js"), _bundle("replay_page.min.js")
+    style = _bundle("replay_page.min.css")
+    for text, end in ((loader, "</script"), (style, "</style")):
+        assert end not in text.lower()
+    policy = (
+        f"default-src 'none'; script-src {_allowed(loader)} {_allowed(program)}; style-src 'unsafe-inline'; "
+        "base-uri 'none'; form-action 'none'"
+    )
+    title = html.escape(_title(timeline))
+    opens = "" if at is None else f' data-at="{seconds(at, "at", zero=True)}"'
+    return (
+        '<!DOCTYPE html>\n<html lang="en">\n<head>\n<meta charset="utf-8">\n'
+        f'<meta http-equiv="Content-Security-Policy" content="{policy}">\n'
+        '<meta name="viewport" content="width=device-width, initial-scale=1">\n'
+        '<meta name="referrer" content="no-referrer">\n'
+        f"<title>{title}</title>\n<style>\n{style}</style>\n</head>\n"
+        f'<body class="gk-page">\n<h1>{title}</h1>\n'
+        f'<main id="replay"{opens}>\n{_without_script(timeline)}</main>\n'
+        "<footer hidden>Space: play or pause · ← →: step (with Shift: further) · ↑ ↓: speed · "
+        "Page keys: next or previous leader · Home, End · or drag the timeline</footer>\n"
+        f'<script type="text/plain" id="program">{_packed(program)}</script>\n'
+        f'<script type="text/plain" id="run">{_packed(data(timeline))}</script>\n'
+        f"<script>{loader}</script>\n</body>\n</html>\n"
+    )
+
+
+@cache
+def _bundle(name: str) -> str:
+    return (BUNDLES / name).read_text(encoding="utf-8")
+
+
+def _allowed(script: str) -> str:
+    """Returns the source expression of the content security policy that allows this script."""
+    return f"'sha256-{base64.b64encode(hashlib.sha256(script.encode()).digest()).decode()}'"
+
+
+def _packed(text: str) -> str:
+    """Compresses a text. ``unpack`` in ``js/page_loader.js`` reverses it."""
+    return base64.b64encode(gzip.compress(text.encode(), GZIP_LEVEL, mtime=0)).decode()
+
+
+def _title(timeline: Recording) -> str:
+    names = timeline.peers
+    peers = ", ".join(names) if len(names) <= 7 else f"{len(names)} peers"
+    return f"A run of {peers}: {timeline.end - timeline.start:.4g} s"
+
+
+def _without_script(timeline: Recording) -> str:
+    """Returns the HTML that the page shows until its script has started, or without JavaScript."""
+    off = rules_note(timeline.meta)
+    rules = f'<p class="off">{html.escape(off)}</p>\n' if off else ""
+    text = "".join(f"<p>{html.escape(line)}</p>\n" for line in (one_line.headline(timeline), timeline.note) if line)
+    return (
+        f'{rules}{text}<div class="still">{still.still(timeline)}</div>\n'
+        "<noscript><p>With JavaScript this page plays the run; nothing is loaded for that.</p></noscript>\n"
+    )
+
+
+def data(timeline: Recording) -> str:
+    """Returns the run as JSON in plain ASCII. It is safe inside a ``<script>``, whatever names it contains."""
+    text = json.dumps(whole_run(timeline), separators=(",", ":"), allow_nan=False, check_circular=False)
+    return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")

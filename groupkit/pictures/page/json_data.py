@@ -1,0 +1,424 @@
+"""Converts a run to JSON data for everything that draws in a browser: live widgets, replays, and the page of a run.
+
+A picture begins with a *frame* that has the state of all peers at one time, and what happened since. Live widgets then
+get frames with what is new. A frame is a dict, and not a pandas frame. Times are virtual seconds.
+
+| key | meaning |
+|---|---|
+| ``k``, ``n`` | the kind of the frame, "full" for the first one, and its number |
+| ``meta`` | facts about the run, see ``run_facts`` |
+| ``base``, ``wires``, ``since`` | the peers and the changed links before the first row, and their time |
+| ``committed`` | the committed index of the group and of each peer then; one that is down keeps its last one |
+| ``rows`` | ``[time, kind, peer, …]``, see ``row_as_json`` and ``RowWriter`` |
+| ``found`` | who led, who was down, and more: see ``analysis/period_log.py`` and ``content/bars/board.py`` |
+| ``outages`` | the ``bands`` of the chart and the ``sentence`` below it, see ``bands.py`` |
+| ``msgs`` | messages, see ``message_as_json`` |
+| ``late`` | ``[number, when, arrival before, arrival now]``: messages that were delayed on their way |
+| ``fates`` | ``[number, fate, when]``: messages that were not delivered as planned |
+| ``stops`` | ``[client, when]``: clients that were stopped |
+| ``says`` | the feed, see ``feed.py`` |
+| ``line``, ``note`` | the run in one line, and what was left out |
+| ``origin`` | how a fork or a replay differs from its recording, or "" |
+| ``t`` | the time of the run |
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Sequence
+from copy import deepcopy
+from itertools import chain, pairwise
+from typing import Any
+
+from groupkit.internal import progress
+from groupkit.plain import Stamp
+from groupkit.sim.places import Latencies
+from groupkit.sim.recorder import Recorder, Row, Sent, delays
+from groupkit.sim.verbs import Description
+from groupkit.timeline.analysis.ballots import with_ballots
+from groupkit.timeline.analysis.derived_rows import discards_of, with_derived
+from groupkit.timeline.analysis.entries import Discard
+from groupkit.timeline.analysis.state import INDEX_KINDS, GroupIndex, PeerLog, PeerState, RunState, shown_role
+from groupkit.timeline.analysis.timers import election_time, election_timeouts, newest_timers_from, with_timers
+from groupkit.timeline.content import one_line
+from groupkit.timeline.content.bands import outages_as_json
+from groupkit.timeline.content.bars.run_bars import periods_with_bars
+from groupkit.timeline.content.bars.stored_bars import as_stored, from_stored
+from groupkit.timeline.content.chart import fork_facts
+from groupkit.timeline.content.clients import Clients, client_stops
+from groupkit.timeline.content.feed import whole_feed
+from groupkit.timeline.content.health import Health, HealthReader
+from groupkit.timeline.content.settings import settings_line
+from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind_of, recorded
+from groupkit.timeline.recording import Recording, rules_off
+from groupkit.timeline.schema import CALLED_AT, KIND, PEER, SENT_AT, TIME
+from groupkit.timeline.short_texts import checksum, command_text, is_shortened, value_text
+from groupkit.timeline.verbs import DISABLING, LINK_VERBS, PeerFaults, label_of, undo
+
+Frame = dict[str, Any]
+
+# The limits of ``whole_run``.
+ROWS = 60_000  # of a longer run the newest
+MESSAGES = 40_000  # of more than that, heartbeats and their answers are left out, then the oldest
+ROUTINE_KINDS = frozenset({"heartbeat", "append_reply", "commit"})  # of groupkit's Raft; a user's "commit" is none
+TIMERS = 30_000  # of more election timers the newest
+SENTENCES = 6_000
+ENTRIES_SHOWN = 60  # of one row, the newest ones
+# The kinds of recorded rows that change a picture.
+PICTURED_KINDS = frozenset(
+    {"state", "applied", "log", "committed", "bond", "fault", "violation", "values", "voters", "leave"}
+)
+_WRITTEN = PICTURED_KINDS | {"timer", "ballot", "discard"}
+
+
+def whole_run(timeline: Recording) -> Frame:
+    """Returns the first frame, with the run up to this moment. ``note`` says what was left out to keep it small."""
+    recorder, peers, end = timeline.recorder, timeline.peers, timeline.end
+    first_row = max(0, len(recorder.rows) - ROWS)
+    before, rows = recorder.rows[:first_row], recorder.rows[first_row:]
+    start, notes = timeline.start, [timeline.note] if timeline.note else []
+    if first_row:
+        start = float(rows[0][TIME])
+        notes.append(f"To stay small, this picture begins at {start:.4g} s.")
+    sent = recorder.opened(record for record in recorder.sent if record[SENT_AT] >= start)
+    sent, left_out = _within_limit(sent, ROUTINE_KINDS.intersection(recorded(recorder).messages))
+    if left_out:
+        notes.append(left_out)
+    timers_from = newest_timers_from(recorder, end, TIMERS)
+    if timers_from > start:
+        notes.append(f"To stay small, it shows election timers from {timers_from:.4g} s on.")
+    rows = list(with_derived(rows, recorder))
+    state = RunState.after(
+        with_derived(progress.counted(before, "reading events"), recorder), peers, Latencies.of_run(recorder.meta)
+    )
+    shown = with_timers(
+        with_ballots(progress.counted(rows, "writing events"), recorder, end), recorder, start, end, state
+    )
+    shown = (row for row in shown if row[KIND] != "timer" or row[TIME] >= timers_from)
+    writer = RowWriter.after(recorder, before)
+    inputs = [call for call in recorder.inputs if call[CALLED_AT] >= start]
+    return {
+        "k": "full",
+        "n": 0,
+        "t": round(end, 6),
+        "line": one_line.headline(timeline, with_settings=False),  # "meta" has the settings
+        "origin": timeline.origin,
+        "note": " ".join(notes),
+        "meta": run_facts(recorder, peers),
+        **beginning(state, recorder, start),
+        "since": round(start, 6),
+        "outages": outages_as_json(timeline),
+        "rows": [*writer.first_rows(start), *writer.as_json(shown)],
+        "stops": client_stops(recorder.inputs),
+        **messages_as_json(sent, recorder, brief=True),
+        "says": whole_feed(rows, inputs, SENTENCES),
+    }
+
+
+def _within_limit(sent: list[Sent], routine_kinds: frozenset[str]) -> tuple[list[Sent], str]:
+    """Returns at most ``MESSAGES`` of the messages, and a sentence about what is left out."""
+    if len(sent) <= MESSAGES:
+        return sent, ""
+    kept = [record for record in sent if kind_of(record[-1]) not in routine_kinds]
+    routine = len(sent) - len(kept)
+    parts = [f"{routine:,} heartbeats and answers to the leader are not drawn"] if routine else []
+    if len(kept) > MESSAGES:
+        kept = kept[-MESSAGES:]
+        parts.append(f"no messages before {kept[0][SENT_AT]:.4g} s{'' if routine else ' are drawn'}")
+    return kept, f"To stay small, {', and '.join(parts)}."
+
+
+def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
+    """Returns the facts about a run that pictures need. Those that its protocol does not have are empty.
+
+    ``has``: which of ``ATTRIBUTES`` its nodes have. ``records`` and ``messages``: its kinds of rows and of messages,
+    see ``protocols.py``. ``off``: the safety rules that are switched off. ``fork``: see ``fork_facts``.
+    """
+    meta, has, protocol = recorder.meta, attributes_of(recorder), recorded(recorder)
+    config, built = meta.get("config") or {}, Latencies.of_run(meta)
+    return {
+        "peers": list(peers),
+        "has": [name for name in ATTRIBUTES if name in has],
+        "records": list(protocol.rows),
+        "messages": list(protocol.messages),
+        "menu": [_menu_item(verb, described) for verb, described in protocol.verbs.items() if described.menu],
+        "voters": [str(name) for name in meta.get("voters") or ()],
+        "off": list(rules_off(meta)),
+        "settings": settings_line(meta),
+        "fork": _fork_as_json(meta),
+        "machine": str(meta.get("machine", "")),
+        "latency": list(built.default),
+        "latencies": {f"{src}>{dst}": list(latency) for (src, dst), latency in built.special(peers).items()},
+        "places": [built.places.get(str(name)) for name in peers] if built.places else [],
+        "timeouts": election_timeouts(meta) or None,
+        "election": election_time(meta),
+        "config": {name: value for name, value in config.items() if isinstance(value, int | float)},
+    }
+
+
+def _fork_as_json(meta: dict[str, Any]) -> dict[str, Any]:
+    """Returns ``fork_facts``. After its stored fields, each bar of the original also has its colour and its leader."""
+    facts = fork_facts(meta)
+    bars = [[*as_stored(bar), bar.colour, bar.leader] for bar in map(from_stored, facts["bars"])]
+    return {**facts, "bars": bars}
+
+
+def _menu_item(verb: str, described: Description) -> Frame:
+    """Returns the item for a fault in the menu of a peer. ``cause`` and ``undo`` are [text, verb, *arguments]."""
+    text, *arguments = described.menu
+    item: Frame = {"verb": verb, "usual": verb in DISABLING, "cause": [text, verb, *arguments]}
+    if described.undo_menu:
+        repair, _, *normal = undo(verb, None)[0]
+        item["undo"] = [described.undo_menu, repair, *normal]
+    return item
+
+
+# Peers
+
+
+def beginning(state: RunState, recorder: Recorder, start: float) -> Frame:
+    """Returns what a picture needs before its first row: ``state``, and the periods that had not ended by ``start``."""
+    has, protocol = attributes_of(recorder), recorded(recorder)
+    bonded = set(state.peers) if "bond" in protocol.rows else set()
+    peers = {
+        name: _peer_as_json(peer, has, shown_role(name, peer.role or protocol.first_role, peer.leader), bonded - {name})
+        for name, peer in state.peers.items()
+    }
+    newest: dict[str, Discard] = {}
+    for discard in discards_of(recorder).values():  # the panel of the logs shows the newest one of each peer
+        if discard.row[TIME] <= start and discard.row[PEER] in peers:
+            newest[discard.row[PEER]] = discard
+    for name, discard in newest.items():
+        peers[name]["discard"] = _discard_as_json(discard)
+    committed = {"group": state.group.index, "peers": {name: peer.committed for name, peer in state.peers.items()}}
+    periods = [period.as_json(number) for number, period in periods_with_bars(recorder).since(start).items()]
+    return {"base": peers, "wires": state.links.as_lists(), "committed": committed, "found": periods}
+
+
+def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[str]) -> Frame:
+    """Returns a peer as ``ClusterState`` in ``js/state.js`` has it. ``others``: the peers that it could bond with."""
+    data: Frame = {
+        "role": role,
+        "term": peer.term if "term" in has else None,
+        "leader": peer.leader,
+        "faults": _faults_as_json(peer.faults),
+        "lost": sorted(others - peer.bonds),
+        "values": values_as_json(peer.values),
+    }
+    if peer.voters is not None:
+        data["voters"], data["before"] = peer.voters
+    if "committed" in has:
+        data["committed"] = 0 if peer.role == "down" else peer.committed
+    if "log" in has:
+        entries = peer.log.newest(ENTRIES_SHOWN)
+        data |= {"base": peer.log.last - len(entries), "entries": entries_as_json(entries, {}), "last": peer.log.last}
+        data["terms"] = terms_as_json(peer.log, 1, peer.log.last)
+    return data
+
+
+def _discard_as_json(discard: Discard) -> Frame:
+    """Returns its ``time``, its ``first`` index, and the last ``entries`` as ``[index, term, text, was committed]``."""
+    first, newest = discard.entries[0], discard.entries[-ENTRIES_SHOWN:]
+    entries = [[one.at, int(one.term), command_text(one.command), one.was_committed] for one in newest]
+    return {"time": round(discard.row[TIME], 6), "first": first.at, "entries": entries}
+
+
+def values_as_json(values: Iterable[tuple[str, Any]]) -> list[list[Any]]:
+    """Returns the attributes that a node shows, each as ``[name, text]``. A checksum follows a text that was cut."""
+    facts: list[list[Any]] = []
+    for name, value in values:
+        text = value_text(value)
+        facts.append([str(name), text, checksum(value)] if is_shortened(text) else [str(name), text])
+    return facts
+
+
+# Rows
+
+
+class RowWriter:
+    """Converts the rows of a run to JSON. As a reader, it takes those before the first one that a picture shows.
+
+    It adds rows with what follows from them, so that the browser need not compute it: the committed index of the group
+    ("group"), the links ("wires"), the lasting faults of a peer ("faults"), and the health line ("health"). When a call
+    begins or ends, it adds ``[time, "client", None, client, its state]``, see ``clients.py``.
+    """
+
+    def __init__(self, recorder: Recorder) -> None:
+        self.clients = Clients(recorder.inputs)
+        self.health = HealthReader(recorder)
+        self._group = GroupIndex()
+        self._written: Health | None = None
+
+    @classmethod
+    def after(cls, recorder: Recorder, rows: Iterable[Row]) -> RowWriter:
+        """Returns a writer for the rows that follow these."""
+        writer = cls(recorder)
+        for row in with_derived(rows, recorder):
+            writer.take(row)
+        return writer
+
+    def take(self, row: Row) -> None:
+        """Applies the next row without converting it."""
+        self.clients.take(row)
+        self.health.take(row)
+        if row[KIND] in INDEX_KINDS:
+            self._group.take(row)
+
+    def copy(self) -> RowWriter:
+        """Returns a copy that takes further rows independently."""
+        return deepcopy(self, {id(shared): shared for shared in (self.health.meta, self.clients.inputs)})
+
+    def first_rows(self, time: float) -> list[list[Any]]:
+        """Returns rows of the moment ``time`` for the health, and for the clients that have made calls before."""
+        return [*self._health_rows(time), *(self._client_row(time, number) for number in self.clients.states)]
+
+    def as_json(self, rows: Iterable[Row]) -> Iterator[list[Any]]:
+        """Takes the next rows, and yields those that pictures use."""
+        changed_at = None  # The health is judged after the last row of a moment: "down" follows a kill.
+        texts: dict[int, str] = {}
+        for row, following in pairwise(chain(rows, [()])):
+            time, kind = row[TIME], row[KIND]
+            if changed_at is not None and time > changed_at:
+                yield from self._health_rows(changed_at)
+                changed_at = None
+            if kind in _WRITTEN:
+                yield row_as_json(row, texts)
+            if kind in self.health.kinds:
+                self.health.take(row)
+                changed_at = time
+            if (number := self.clients.step(row)) is not None:
+                yield self._client_row(time, number)
+            if kind in INDEX_KINDS:
+                index_before = self._group.index
+                self._group.take(row)
+                if self._group.index != index_before:
+                    yield [round(time, 6), "group", None, self._group.index]
+            elif kind == "fault":
+                _, _, peer, verb, _ = row
+                state = self.health.state
+                if verb == "link" and following[:2] == (time, "fault") and following[3] == "link":
+                    continue  # ``set_loss`` has a row for each direction, and each row "wires" lists all links
+                if verb in LINK_VERBS:
+                    yield [round(time, 6), "wires", None, state.links.as_lists()]
+                elif peer in state.peers:
+                    yield [round(time, 6), "faults", peer, _faults_as_json(state.peers[peer].faults)]
+        if changed_at is not None:
+            yield from self._health_rows(changed_at)
+
+    def _client_row(self, time: float, number: int) -> list[Any]:
+        return [round(time, 6), "client", None, number, self.clients.states[number].as_json()]
+
+    def _health_rows(self, time: float) -> list[list[Any]]:
+        """Returns a row if the health has changed since the last one."""
+        before, self._written = self._written, self.health.health()
+        return [] if self._written == before else [[round(time, 6), "health", None, self._written.as_json()]]
+
+
+def _faults_as_json(faults: PeerFaults) -> dict[str, str]:
+    return {verb: label_of(verb, args) for verb, args in faults.items()}
+
+
+def row_as_json(row: Row, texts: dict[int, str]) -> list[Any]:
+    """Returns ``[time, kind, peer, …]`` with the details that pictures use. Of many log entries it has the last.
+
+    For ``texts`` see ``entries_as_json``.
+    """
+    match row:
+        case (time, "timer", peer, (due, longest)):
+            return [round(time, 6), "timer", peer, [None, round(due, 4), round(longest, 4)]]
+        case (time, "log", peer, first_index, entries, _, last_index):
+            skipped = max(0, len(entries) - ENTRIES_SHOWN)
+            newest = entries_as_json(entries[skipped:], texts)
+            written = [round(time, 6), "log", peer, first_index, skipped, newest, last_index]
+            if skipped:
+                log = PeerLog()
+                log.put(first_index, entries, 0, last_index)
+                written.append(terms_as_json(log, first_index, first_index + skipped - 1))
+            return written
+        case (time, "discard", peer, discard):
+            return [round(time, 6), "discard", peer, _discard_as_json(discard)]
+        case (time, "state", peer, role, term, leader):
+            return [round(time, 6), "state", peer, shown_role(peer, role, leader), term, leader]
+        case (time, "leave", peer):
+            return [round(time, 6), "state", peer, "left", None, None]
+        case (time, "values", peer, values):
+            return [round(time, 6), "values", peer, values_as_json(values)]
+        case (time, "bond", peer, other_peer, is_up, _):
+            return [round(time, 6), "bond", peer, other_peer, is_up]
+        case (time, "fault" | "violation" as kind, peer, name, *_):
+            return [round(time, 6), kind, peer, name]
+    return [round(row[TIME], 6), *row[KIND:]]
+
+
+def entries_as_json(entries: Iterable[Any], texts: dict[int, str]) -> list[Any]:
+    """Returns recorded log entries, each as ``[term, text]``. Under bonded quorum the term's leader follows.
+
+    ``texts`` keeps the text of each command by its id, since the rows of all peers have the same commands.
+    """
+    converted = []
+    for term, command, *_ in entries:
+        if id(command) not in texts:
+            texts[id(command)] = command_text(command)
+        converted.append([int(term), texts[id(command)], *_leader_of(term)])
+    return converted
+
+
+def terms_as_json(log: PeerLog, first: int, last: int) -> list[list[Any]]:
+    """Returns ``[index, term]`` for the beginning of each term between two indexes of a log, oldest first.
+
+    Under bonded quorum the term's leader follows. The term is None for entries in a snapshot, and for all but the
+    newest terms. A log may have millions of entries, so each beginning is found by bisection.
+    """
+
+    def term_at(index: int) -> Any:
+        entry = log.entry(index)
+        return None if entry is None else entry[0]
+
+    terms: list[list[Any]] = []
+    while last >= first and len(terms) < ENTRIES_SHOWN and (term := term_at(last)) is not None:
+        start = first + bisect_left(range(first, last), True, key=lambda index: term_at(index) == term)
+        terms.append([start, int(term), *_leader_of(term)])
+        last = start - 1
+    if last >= first:
+        terms.append([first, None])
+    return terms[::-1]
+
+
+def _leader_of(term: int) -> list[str]:
+    return [term.leader] if isinstance(term, Stamp) else []
+
+
+# Messages
+
+
+def messages_as_json(sent: Sequence[Sent], recorder: Recorder, brief: bool) -> Frame:
+    """Returns the keys ``msgs``, ``late`` and ``fates`` of a frame, for these messages."""
+    numbers = dict.fromkeys(record[0] for record in sent)  # in order
+    return {
+        "msgs": [message_as_json(record, recorder, brief) for record in progress.counted(sent, "writing messages")],
+        "late": [[number, *times] for number, *times in late_as_json(recorder.rows) if number in numbers],
+        "fates": [fate_as_json(number, *recorder.fates[number]) for number in numbers if number in recorder.fates],
+    }
+
+
+def message_as_json(record: Sent, recorder: Recorder, brief: bool) -> list[Any]:
+    """Returns ``[number, sent, arrival, source, destination, kind, term, answer, number of entries, text]``.
+
+    The answer is yes or no. In a message of a user's protocol, it is the only field that is true or false. The text is
+    "" unless ``brief`` is set. The answer to a pre-vote has a further item, True.
+    """
+    number, sent, arrival, source, destination, message = record
+    term, answer, text = recorded(recorder).outline(message, brief)
+    route = [number, round(sent, 6), None if arrival is None else round(arrival, 6), source, destination]
+    is_pre = message.kind == "vote_reply" and message.payload.get("pre") is True
+    return [*route, kind_of(message), term, answer, carried(message), text, *([True] if is_pre else [])]
+
+
+def late_as_json(rows: Iterable[Row]) -> list[list[Any]]:
+    """Returns ``[number, when, arrival before, arrival now]`` for each message that these rows delayed."""
+    return [[number, round(time, 6), round(before, 6), round(after, 6)] for time, number, before, after in delays(rows)]
+
+
+def fate_as_json(number: int, fate: str, time: float) -> list[Any]:
+    """Returns ``[number, fate, when]`` for a message that was not delivered as planned."""
+    return [number, fate, round(time, 6)]

@@ -1,0 +1,178 @@
+"""The ring of peers in a static picture, as SVG. It has the signs of the live ring, without messages and timers."""
+
+from __future__ import annotations
+
+import cmath
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain, combinations
+
+from groupkit.internal.colours import colour_of_leader, colour_of_term
+from groupkit.pictures import svg
+from groupkit.pictures.shapes import Area, Label, Line, Point, Shape
+from groupkit.timeline.analysis.links import Links
+from groupkit.timeline.analysis.present import present_of
+from groupkit.timeline.analysis.state import PeerState
+from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.content.clients import ClientSign
+from groupkit.timeline.content.feed import QUIET_ROLES
+from groupkit.timeline.content.health import Health
+from groupkit.timeline.content.names import short_name
+from groupkit.timeline.protocols import attributes_of
+from groupkit.timeline.recording import Recording
+from groupkit.timeline.short_texts import value_text
+
+Counters = Mapping[str, str]  # the counter of each peer, as text
+
+# Pixels. A point is a complex number: x + y·i.
+HEIGHT = 320  # of the whole picture, at least
+RING = 300  # the width of the ring's part
+CENTRE = complex(RING / 2, 176)
+RADIUS, CROWD_RADIUS = 78.0, 106.0  # of the ring; a crowd needs no room for words
+LINE = 12  # the height of a line of text
+
+MOST_LINKS = 30  # peers: between more of them links are not drawn
+MOST_WITH_WORDS, MOST_WITH_VALUES = 12, 9  # peers
+MOST_CLIENTS = 2  # lines about them
+CROWN = (-0.9, -1.1 - 0.95j, -0.48 - 0.5j, -1.2j, 0.48 - 0.5j, 1.1 - 0.95j, 0.9)
+
+
+def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientSign], counters: Counters) -> list[str]:
+    """Returns the peers at the end of the run, with their links. Each has its counter, or else its committed index."""
+    present = present_of(timeline.recorder)
+    peers, links = present.peers(), present.state.links
+    count, sides = len(peers), _sides(list(peers), links)
+    size = RADIUS if count <= MOST_WITH_WORDS else CROWD_RADIUS
+    radius = max(2.5, min(22.0, size * math.sin(math.pi / max(2, count)) * (0.7 if size == RADIUS else 0.85)))
+    spots = {}
+    for number, name in enumerate(name for side in sides for name in side):
+        spots[name] = CENTRE + cmath.rect(size if count > 1 else 0, 2 * math.pi * number / count - math.pi / 2)
+    elements = [f'<rect class="fill-card" x="4" y="38" width="{RING - 8}" height="{HEIGHT - 42}" rx="10"/>']
+    for first, *_ in sides if len(sides) > 1 else ():  # a wall from the centre, just before each side
+        outwards = (spots[first] - CENTRE) * cmath.rect(1.3, -math.pi / count)
+        elements.append(svg.element(Line([_xy(CENTRE), _xy(CENTRE + outwards)], "amber", 1.8, dashed=True)))
+    for a, b in (pair for side in sides for pair in combinations(side, 2)) if count <= MOST_LINKS else ():
+        if "down" not in (peers[a].role, peers[b].role):
+            leader = next((peers[name] for name in health.leaders if name in (a, b)), None)
+            elements += map(svg.element, _link(links, a, b, spots, leader))
+    inside = radius >= 5.5 and all(svg.text_width(name, 10) <= 2 * radius for name in peers)
+    recent = min(present.group.at(timeline.end - 0.75 * election_time(timeline.meta)), present.group.values[-1])
+    has_values = radius >= 10 and "committed" in attributes_of(timeline.recorder)
+    for name, peer in peers.items():
+        leads = name in health.leaders
+        elements += _peer(peer, spots[name], radius, leads)
+        elements += map(svg.element, _words(name, peers, health, spots[name], radius, with_name=not inside))
+        is_behind = peer.committed < recent  # as ``isBehind`` in js/ring_labels.js
+        has_value = has_values and peer.role != "down" and (is_behind or count <= MOST_WITH_VALUES)
+        if has_value:
+            elements += _value(counters.get(name, f"#{peer.committed}"), spots[name], is_behind, leads)
+        if inside:
+            elements.append(svg.element(_name(name, peer, spots[name] - 0.45j * radius * has_value, radius, leads)))
+    if has_values and count <= MOST_WITH_VALUES:
+        elements.append(svg.element(Label("counters" if counters else "#: committed index", 60, 50, "quiet")))
+    for row, sign in enumerate(sorted(clients, key=lambda sign: -sign.waited)[:MOST_CLIENTS]):
+        elements.append(svg.element(Label(sign.text, 12, HEIGHT - 14 - LINE * row, "quiet", "left", 10.5)))
+    return elements
+
+
+def _sides(names: Sequence[str], links: Links) -> list[list[str]]:
+    """Returns the peers in groups between which all links are cut. Without a partition there is one group."""
+    sides: list[list[str]] = []
+    for name in names:
+        linked = [side for side in sides if any({(name, peer), (peer, name)} - links.cut.keys() for peer in side)]
+        sides = [side for side in sides if side not in linked] + [[*chain(*linked), name]]
+    return sorted((sorted(side, key=names.index) for side in sides), key=lambda side: names.index(side[0]))
+
+
+def _xy(point: complex) -> Point:
+    return point.real, point.imag
+
+
+def _link(links: Links, a: str, b: str, spots: dict[str, complex], leader: PeerState | None) -> Iterator[Shape]:
+    """Yields a faint line, which is stronger at a ``leader``. A cut has a gap, or one way an arrow that hits a bar."""
+    cuts = [(src, dst) for src, dst in ((a, b), (b, a)) if (src, dst) in links.cut]
+    if not cuts:
+        ends = [_xy(spots[a]), _xy(spots[b])]
+        yield Line(ends, colour_of_term(leader.term or 2), 1.6) if leader else Line(ends, "rule", 0.5)
+        return
+    start, end = (spots[name] for name in cuts[0])
+    middle, step = (start + end) / 2, (end - start) / abs(end - start)
+    if len(cuts) == 2:
+        yield Line([_xy(start), _xy(middle - 7 * step)], "amber", 1.5)
+        yield Line([_xy(middle + 7 * step), _xy(end)], "amber", 1.5)
+        return
+    yield Line([_xy(start), _xy(middle)], "amber", 1.5)
+    yield Area([_xy(middle + corner * step) for corner in (5, -4 + 4j, -4 - 4j)], "amber")
+    yield Line([_xy(middle + end_of_bar * step) for end_of_bar in (8 + 6j, 8 - 6j)], "amber", 2.5)
+
+
+def _peer(peer: PeerState, spot: complex, radius: float, leads: bool) -> Iterator[str]:
+    """Yields the shape of a peer, its crown, and the badge of a fault. Only a leader has the full colour."""
+    is_down, full = peer.role == "down", colour_of_leader(peer.term)
+    fill = full if leads else colour_of_term(0 if is_down else 2 if peer.term is None else peer.term)
+    x, y = _xy(spot - complex(radius, radius))
+    corner = radius * (0.2 if peer.role == "observer" else 1)
+    shape = f'<rect x="{x:.1f}" y="{y:.1f}" width="{2 * radius:.1f}" height="{2 * radius:.1f}" rx="{corner:.1f}"'
+    outline = f'stroke-{full}" stroke-dasharray="4 3' if peer.role == "candidate" else f"stroke-{fill}"
+    yield f'{shape} class="fill-paper"/>'
+    yield f'{shape} fill-opacity="{1 if leads else 0.35}" stroke-width="1.5" class="fill-{fill} {outline}"/>'
+    if leads or peer.role == "leader":
+        crown = [_xy(spot - (radius + 3) * 1j + point * max(5.0, radius * 0.46)) for point in CROWN]
+        yield svg.element(Area(crown, full) if leads else Line([*crown, crown[0]], full, 1.0))
+    for arm in (0.7 + 0.7j, 0.7 - 0.7j) if is_down else ():
+        yield svg.element(Line([_xy(spot - arm * radius), _xy(spot + arm * radius)], "rule", 1.5))
+    if peer.faults and not is_down:
+        (x, y), size = _xy(spot + radius * (0.78 + 0.78j)), max(4.0, radius * 0.36)
+        yield f'<circle class="fill-amber" cx="{x:.1f}" cy="{y:.1f}" r="{size:.1f}"/>'
+        yield svg.element(Label("‖" if "freeze" in peer.faults else "!", x, y, "on_term", size=1.4 * size, bold=True))
+
+
+def _name(name: str, peer: PeerState, spot: complex, radius: float, leads: bool) -> Label:
+    ink = "paper" if leads else "quiet" if peer.role == "down" else "ink"
+    return Label(name, *_xy(spot), ink, size=15 if len(name) < 3 and radius > 15 else 10, bold=leads)
+
+
+def _value(text: str, spot: complex, is_behind: bool, leads: bool) -> Iterator[str]:
+    (x, y), width = _xy(spot), 6 * len(text) + 6
+    if is_behind:
+        yield f'<rect class="fill-amber" x="{x - width / 2:.1f}" y="{y:.1f}" width="{width}" height="13" rx="6"/>'
+    yield svg.element(Label(text, x, y + 7, "on_term" if is_behind else "paper" if leads else "ink", bold=True))
+
+
+def _facts(name: str, peers: dict[str, PeerState], health: Health) -> Iterator[tuple[str, str]]:
+    """Yields (text, colour) for each fact about a peer: its fault, its role, its term, and its attributes."""
+    peer = peers[name]
+    if name in health.signs:
+        yield health.signs[name], "amber_text"
+    if name in health.removed:
+        yield "no voter", "quiet"
+    elif peer.role != "down":
+        if peer.role not in (*QUIET_ROLES, "leader", ""):  # a role of a user's protocol, which no shape shows
+            yield short_name(peer.role), "ink"
+        if peer.term and {peer.term} != {peers[one].term for one in health.leaders}:  # the line above names theirs
+            yield f"term {peer.term}", "quiet"
+        for attribute, value in peer.values:
+            is_old_vote = attribute == "vote" and peer.term and peer.leader  # its election is over
+            if attribute not in ("role", "term") and not is_old_vote:
+                yield short_name(value_text(value)), "quiet"
+
+
+def _words(
+    name: str, peers: dict[str, PeerState], health: Health, spot: complex, radius: float, with_name: bool
+) -> Iterator[Label]:
+    """Yields the lines of text at a peer: below it, or above it in the upper half of the ring."""
+    peer, leads = peers[name], name in health.leaders
+    lines = [(short_name(name), "ink")] if with_name and (radius >= 4 or leads) else []
+    if len(peers) <= MOST_WITH_WORDS:
+        lines += _facts(name, peers, health)
+    lines = lines[:3]
+    outwards = (spot - CENTRE) / RADIUS  # the direction from the centre to the peer; y grows downwards
+    if outwards.imag > -0.1:
+        top = spot.imag + radius + 10
+    else:
+        crown_height = 12 if leads or peer.role == "leader" else 0
+        top = spot.imag - radius - 8 - LINE * (len(lines) - 1) - crown_height
+    for row, (text, colour) in enumerate(lines):
+        half = svg.text_width(text, 10.5) / 2
+        x = min(max(spot.real + outwards.real * half, half), RING - half)
+        yield Label(text, x, top + LINE * row, colour, size=10.5)

@@ -1,0 +1,100 @@
+"""Draws the rows of the peers in the still picture of ``Leadership``, with the signs of ``js/peer_rows.js``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import pairwise
+from typing import Final
+
+from groupkit.internal.colours import colour_of_leader
+from groupkit.pictures.shapes import TEXT, Area, Label, Line, Scale, Shape, fitting, rectangle
+from groupkit.pictures.svg import text_width
+from groupkit.timeline.content.bars.bar import Bar
+from groupkit.timeline.content.names import short_name
+from groupkit.timeline.content.role_rows import PeerRow, Spell, role_texts
+from groupkit.timeline.content.roles import Role
+
+# Pixels
+ROW: Final = 26.0
+HALF_BAR: Final = 9.0
+THINNEST: Final = 1.5  # A leader or a fault has at least this width. Other spells are left out if they are narrower.
+
+ALWAYS_SEEN: Final = frozenset({"leads", "down", "frozen"})
+MAX_NAMES: Final = 3
+
+
+def row_name(row: PeerRow) -> str:
+    """Returns the names of the peers of a row, or their number."""
+    if len(row.names) > MAX_NAMES:
+        return f"{len(row.names)} peers"
+    return ", ".join(map(short_name, row.names))
+
+
+def row_shapes(
+    rows: Sequence[PeerRow], leaders: Iterable[Bar], time: Scale, top: float, bottom: float
+) -> Iterator[Shape]:
+    """Yields the rows from y = ``top`` to ``bottom``. The bars of the ``leaders`` give rivals different colours."""
+    spare_colours = {(bar.leader, bar.term): bar.colour for bar in leaders}
+
+    def colour_of(role: Role) -> str:
+        return colour_of_leader(spare_colours.get((role.leader or "", role.term)) or role.term)
+
+    for place, row in enumerate(rows):
+        y = top + (bottom - top) * (place + 0.5) / len(rows)
+        yield Label(row_name(row), time.first - 10, y, "ink", "right", TEXT, bold=True)
+
+        for spell in sorted(row.spells, key=lambda spell: spell.start - spell.end):  # Nothing covers the short ones.
+            if spell.role.kind in ALWAYS_SEEN or time.apart(spell.start, spell.end) >= THINNEST:
+                yield from _spell_shapes(spell, colour_of(spell.role), time, y)
+
+        for before, spell in pairwise(row.spells):
+            if before.role.kind == "candidate" and spell.role.kind in ("leads", "believes"):
+                yield _diamond(time.pixel(spell.start), y, 7, colour_of(spell.role))
+                yield _diamond(time.pixel(spell.start), y, 4.5, "paper")
+
+
+def _spell_shapes(spell: Spell, colour: str, time: Scale, y: float) -> Iterator[Shape]:
+    role = spell.role
+    left = time.clipped(spell.start)
+    right = max(left + THINNEST, time.clipped(spell.end) - 1)
+    corners = rectangle(left, y - HALF_BAR, right, y + HALF_BAR)
+    text = fitting(role_texts(role), right - left - 4, text_width, TEXT)
+
+    fill, opacity, ink = _colours(role, colour)
+    if fill:
+        yield Area(corners, "paper")  # The grey of an outage must not shine through.
+        yield Area(corners, fill, opacity)
+    elif role.kind == "waits" and not text:
+        yield Line([(left, y), (right, y)], "idle", 1.0)
+
+    if role.kind == "believes":
+        yield Line([*corners, corners[0]], colour, 1.5)
+    elif role.kind == "candidate":
+        yield Line([*corners, corners[0]], "quiet", 1.0, dashed=True)
+    if text:
+        yield Label(text, (left + right) / 2, y, ink, "center", TEXT)
+
+
+def _colours(role: Role, colour: str) -> tuple[str, float, str]:
+    """Returns the fill of a bar ("" for none), its opacity, and the colour of its text."""
+    match role.kind:
+        case "leads":
+            return colour, 1.0, "paper"
+        case "down":
+            return "amber", 1.0, "on_term"
+        case "frozen":
+            return "amber", 0.5, "ink"
+        case _ if role.is_cut_off:
+            return "amber", 0.22, "amber_text"
+        case "believes":
+            return "paper", 1.0, colour
+        case "follows":
+            return colour, 0.11, colour
+        case "up":
+            return "slate", 0.11, "quiet"
+        case _:
+            return "", 0.0, "quiet"
+
+
+def _diamond(x: float, y: float, radius: float, colour: str) -> Area:
+    return Area([(x - radius, y), (x, y - radius), (x + radius, y), (x, y + radius)], colour)

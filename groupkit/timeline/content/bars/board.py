@@ -1,0 +1,63 @@
+"""``Board``: keeps the bars of a run while its rows are read.
+
+Each bar is also a period in a ``PeriodLog``, under the same number. The log finds the bars of a window of time, and
+knows which of them a live page has not got yet.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from groupkit.timeline.analysis.period_log import Period, PeriodLog
+from groupkit.timeline.content.bars.bar import Bar
+
+# Two more kinds of periods. They have the subject of their bar in place of a peer.
+BAR: Final = "bar"
+WITHDRAWN: Final = "withdrawn"  # A bar was taken back. Pages that have it must drop it.
+
+
+class Board:
+    """The bars of a run, by number. A bar that ``lasts`` has an infinite ``end`` here."""
+
+    def __init__(self, log: PeriodLog) -> None:
+        self._log = log
+        self._bars: dict[int, Bar] = {}  # Without the withdrawn ones.
+
+    def __getitem__(self, number: int) -> Bar:
+        return self._bars[number]
+
+    def since(self, start: float) -> list[Bar]:
+        """Returns the bars that had not ended before ``start``, in the order in which they were added."""
+        return [self._bars[number] for number in self._log.since(start) if number in self._bars]
+
+    def add(self, bar: Bar) -> int:
+        """Adds a bar, and returns its number."""
+        number = self._log.add(_as_period(BAR, bar))
+        self._bars[number] = bar
+        return number
+
+    def put(self, number: int | None, bar: Bar) -> int:
+        """Replaces the bar with this number, or adds ``bar`` if it has no number yet. Returns its number."""
+        if number is None:
+            return self.add(bar)
+
+        if bar != self._bars[number]:
+            self._bars[number] = bar
+            self._log.replace(number, _as_period(BAR, bar))
+        return number
+
+    def end(self, number: int, time: float) -> None:
+        """Ends a lasting bar."""
+        self.put(number, self._bars[number]._replace(end=time, lasts=False))
+
+    def withdraw(self, number: int) -> None:
+        """Takes back a bar that has ended, for example because it has become a part of another."""
+        bar = self._bars.pop(number)
+        self._log.replace(number, _as_period(WITHDRAWN, bar))
+
+
+def _as_period(kind: str, bar: Bar) -> Period:
+    end = None if bar.lasts else bar.end
+    # ``js/past.js`` reads the details in this order.
+    details = bar.style, bar.term, bar.labels, bar.members, bar.colour, bar.leader, bar.is_partly_healed, bar.sides
+    return Period(kind, bar.subject, bar.start, end, details)

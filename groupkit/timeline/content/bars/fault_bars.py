@@ -1,0 +1,314 @@
+"""The bars of the lane of faults, with their labels. Peers or links share a bar only if they share its times.
+
+After each recorded row, ``FaultBars.change`` lists what is wrong now (the ``Troubles``), and compares that with the
+bars that still last. It ends, splits or begins bars on a ``Board``, which stores each bar under a number.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final, NamedTuple
+
+from groupkit.sim.verbs import Pair
+from groupkit.timeline.analysis.faults import Fault
+from groupkit.timeline.analysis.links import link_names
+from groupkit.timeline.analysis.outage_causes import MAX_NAMES_IN_SPLIT
+from groupkit.timeline.analysis.state import RunState
+from groupkit.timeline.content.bars.bar import (
+    DOWN,
+    DURATION,
+    FAULT,
+    FOR_DURATION,
+    POINTED_END_MARGIN,
+    SPLIT,
+    WHOLE_NETWORK,
+    Bar,
+    Setting,
+    untimed,
+)
+from groupkit.timeline.content.bars.board import Board
+from groupkit.timeline.content.names import MAX_NAMES_IN_LABEL, short_name, short_names
+from groupkit.timeline.sentences import counted
+from groupkit.timeline.verbs import CUTTING, DISABLING, LINK_SETTINGS, labels_of, word_of
+
+OF_LINKS: Final = frozenset(map(word_of, CUTTING - DISABLING))  # the subjects of cuts that are not about one peer
+
+
+class Trouble(NamedTuple):
+    """What is wrong with a peer, a link or the network."""
+
+    subject: str  # Its kind, such as "loss" or "isolated".
+    text: str  # Its words, such as "20 % packet loss" or "partly isolated".
+    value: str = ""  # The amount of a setting of links, such as "20 %", or the sides of a split.
+    is_partly_healed: bool = False
+    sides: tuple[tuple[str, ...], ...] = ()  # The peers on each side of a split.
+
+
+class Member(NamedTuple):
+    """What has a trouble: a peer "a", a link "a–b", one direction "a→b", or the whole network."""
+
+    name: str
+    ends: frozenset[str] = frozenset()  # The two peers of a link that has the trouble in both directions.
+
+
+NETWORK: Final = Member(WHOLE_NETWORK)
+Troubles = dict[Trouble, set[Member]]
+
+
+@dataclass(slots=True)
+class _Shared:
+    """A bar, and the peers or links that share it."""
+
+    members: set[Member]
+    number: int | None = None  # on the board; None until the bar is put there
+
+
+class FaultBars:
+    """Puts the bars of faults on a ``board``. The run is known from ``start`` on. ``places``: the peers of each.
+
+    Faults that begin together get one bar. Those of them that end first move to a bar of their own.
+    """
+
+    def __init__(self, start: float, board: Board, places: Mapping[str, Sequence[str]]) -> None:
+        self._start, self._board, self._places = start, board, places
+        self._recorded: Troubles = {}  # all troubles but "down", as of the last ``change`` with ``by_fault``
+        self._lasting: dict[tuple[Trouble, float], _Shared] = {}  # by trouble and start
+        self._ended: dict[tuple[Trouble, float], _Shared] = {}  # the same, of the bars that ended at ``_time``
+        self._time = start
+
+    def change(self, state: RunState, removed: Sequence[str], time: float, by_fault: bool) -> None:
+        """Ends and begins bars, so that the lasting ones match ``state``, the state after a row.
+
+        ``removed`` are former voters, whose faults get no bar. ``by_fault`` is true if the row is a fault, a repair or
+        a change of the voters. Other rows can only change who is down.
+        """
+        if time > self._time:
+            self._time, self._ended = time, {}
+        if by_fault:
+            self._recorded = {}
+            for trouble, member in (*_of_peers(state), *_of_network(state, removed), *_of_links(state)):
+                if member.name not in removed:
+                    self._recorded.setdefault(trouble, set()).add(member)
+        down = {Member(name) for name, peer in state.peers.items() if peer.role == "down" and name not in removed}
+        # Each lasting bar takes its members out of ``without_bar``. Those that are left begin a bar now.
+        without_bar = {Trouble(DOWN, DOWN): down, **self._recorded}
+        for (trouble, start), bar in list(self._lasting.items()):
+            if recovered := bar.members - without_bar.get(trouble, set()):
+                self._end(trouble, start, recovered, len(state.peers))
+            # Not ``-=``, which would change a set of ``_recorded``.
+            without_bar[trouble] = without_bar.get(trouble, set()) - bar.members
+        for trouble, members in without_bar.items():
+            if members:
+                bar = self._lasting.setdefault((trouble, time), _Shared(set()))
+                bar.members |= members
+                self._show(bar, trouble, time, None, len(state.peers))
+
+    def _end(self, trouble: Trouble, start: float, members: set[Member], peers: int) -> None:
+        """Moves ``members`` from their lasting bar to a bar that ends now. ``peers`` is the number of all peers.
+
+        Example: a and b share a bar "down", and restart at the same moment, in two rows. The first row gives a its own
+        bar. The second row withdraws that bar again, and ends the original one with both peers.
+        """
+        bar, ended = self._lasting[trouble, start], self._ended.setdefault((trouble, start), _Shared(set()))
+        bar.members -= members
+        ended.members |= members
+        if bar.members:
+            self._show(bar, trouble, start, None, peers)
+        else:
+            del self._lasting[trouble, start]
+            if ended.number is not None:
+                self._board.withdraw(ended.number)
+            ended.number = bar.number
+        self._show(ended, trouble, start, self._time, peers)
+
+    def _show(self, shared: _Shared, trouble: Trouble, start: float, end: float | None, peers: int) -> None:
+        members = sorted(member.name for member in shared.members)
+        setting = None
+        if trouble.subject in LINK_SETTINGS:
+            setting = _setting(trouble, shared.members, peers)
+            labels = _setting_labels(trouble.subject, setting, members)
+            if setting.is_everywhere:
+                members = [WHOLE_NETWORK]
+        elif trouble.subject == SPLIT:
+            labels = _split_labels(trouble)
+        else:
+            place = next((name for name, own in self._places.items() if set(own) == set(members)), "")
+            labels = _labels(trouble, members, place)
+
+        # If the recording lacks the beginning of the run, a fault of its first moment may be older. Its duration is
+        # unknown then. Its bar begins just before the picture, which draws such a bar with a pointed end.
+        began_earlier = self._start != 0 and start == self._start
+        if began_earlier:
+            labels = untimed(labels)
+            if end != start:
+                start -= POINTED_END_MARGIN
+
+        bar = Bar(
+            subject=trouble.subject,
+            start=start,
+            end=math.inf if end is None else end,
+            style=DOWN if trouble.subject == DOWN else FAULT,
+            labels=tuple(dict.fromkeys(labels)),
+            members=tuple(members),
+            lasts=end is None,
+            began_earlier=began_earlier,
+            is_partly_healed=trouble.is_partly_healed,
+            setting=setting,
+            sides=trouble.sides,
+        )
+        shared.number = self._board.put(shared.number, bar)
+
+
+# What is wrong at one moment
+
+
+def _of_peers(state: RunState) -> Iterator[tuple[Trouble, Member]]:
+    for name, peer in state.peers.items():
+        for verb, label in labels_of(peer.faults).items():
+            yield Trouble(word_of(verb), label), Member(name)
+
+
+def _of_network(state: RunState, removed: Sequence[str]) -> Iterator[tuple[Trouble, Member]]:
+    cut: dict[str, set[Pair]] = {}  # by the word of the faults that are shown as their links
+    for fault in state.lasting_faults:
+        word = word_of(fault.verb)
+        if fault.pairs and all(a in removed or b in removed for a, b in fault.pairs):
+            continue
+        partly = Trouble(word, f"partly {word}", is_partly_healed=True)
+        if fault.verb == "partition":
+            sides = tuple(tuple(sorted(side)) for side in fault.args)
+            whole = Trouble(word, split_text(sides), value=_sides_text(sides), sides=sides)
+            yield whole if _is_whole(fault, state) else partly, NETWORK
+        elif fault.verb in CUTTING & DISABLING:  # it cuts the links of one peer, as "isolate" does
+            yield Trouble(word, word) if _is_whole(fault, state) else partly, Member(str(fault.peer))
+        elif fault.verb in CUTTING:
+            cut.setdefault(word, set()).update(fault.pairs)
+        elif fault.verb == "drop":
+            yield Trouble(word, "a rule drops messages"), NETWORK
+    for word, pairs in cut.items():
+        for link in _links(pairs):
+            yield Trouble(word, word), link
+
+
+def split_text(sides: Sequence[Sequence[str]]) -> str:
+    """Returns the sides of a split as text, such as ``split a b | c``."""
+    return f"split {_sides_text(sides)}"
+
+
+def _sides_text(sides: Sequence[Sequence[str]]) -> str:
+    texts = [short_names([short_name(name) for name in sorted(side)]) for side in sides]
+    is_large = sum(map(len, sides)) > MAX_NAMES_IN_SPLIT
+    if is_large and sum(len(text.split()) for text in texts) > MAX_NAMES_IN_SPLIT:  # A range such as "a–m" is one word.
+        texts = [counted(len(side), "peer") for side in sides]
+    return " | ".join(texts)
+
+
+def _links(directions: Collection[Pair]) -> set[Member]:
+    """Returns a member for each link that has one or both of its directions among these."""
+    pairs = set(directions)
+    links: set[Member] = set()
+    for a, b in pairs:
+        own = pairs & {(a, b), (b, a)}
+        ends = frozenset((a, b)) if len(own) == 2 else frozenset()
+        links.update(Member(name, ends) for name in link_names(own))
+    return links
+
+
+def _is_whole(fault: Fault, state: RunState) -> bool:
+    """Whether all links that the fault has cut are still cut."""
+    return fault.all_pairs <= state.links.cut.keys()
+
+
+def _of_links(state: RunState) -> Iterator[tuple[Trouble, Member]]:
+    """Yields each setting of a link that differs from how the link was built."""
+    changed: dict[Trouble, list[Pair]] = {}
+    for pair, tuned in state.links.tuned.items():
+        built = state.links.built_settings(pair)
+        for setting in LINK_SETTINGS:
+            if tuned[setting] != built[setting]:
+                changed.setdefault(_setting_trouble(setting, tuned[setting]), []).append(pair)
+    return ((trouble, link) for trouble, pairs in changed.items() for link in _links(pairs))
+
+
+def _setting_trouble(setting: str, amount: Any) -> Trouble:
+    if setting == "latency":
+        value = f"{'–'.join(dict.fromkeys(f'{1000 * seconds:g}' for seconds in amount))} ms"
+    else:
+        value = f"{100 * amount:.3g} %"
+    noun = "packet loss" if setting == "loss" else setting
+    return Trouble(setting, f"{value} {noun}", value)
+
+
+def _setting(trouble: Trouble, links: set[Member], peers: int) -> Setting:
+    """Returns the facts about a setting that these ``links`` share. ``peers`` is the number of all peers."""
+    link_count = peers * (peers - 1) // 2
+    if len(links) == link_count > 1 and all(link.ends for link in links):
+        return Setting(trouble.text, trouble.value, is_everywhere=True)
+
+    names = _names(sorted(link.name for link in links), are_links=True)
+    peer = ""
+    common = frozenset.intersection(*(link.ends for link in links))
+    if common and len(links) == peers - 1 > 1:
+        peer = str(min(common))
+        names.insert(0, peer)
+    return Setting(trouble.text, f"{min(names, key=len)}: {trouble.value}", peer=peer)
+
+
+# Labels. The first of a bar is such as "a, b down 200 s", and the last is its subject.
+# The last but one of a setting or a split has only its value, which ``js/chart_lanes.js`` writes in a named lane.
+
+
+def _setting_labels(subject: str, setting: Setting, links: Sequence[str]) -> list[str]:
+    if setting.is_everywhere:
+        phrases = [setting.text]
+    elif setting.peer:
+        phrases = [f"{setting.text} at {setting.peer}"]
+    else:
+        phrases = [f"{name}: {setting.text}" for name in _names(links, are_links=True)]
+
+    timed = [f"{phrase} {FOR_DURATION}" for phrase in phrases]
+    if setting.is_everywhere:
+        timed.append(f"{subject} {FOR_DURATION}")
+    return [*timed, *phrases, setting.value_label, subject]
+
+
+def _split_labels(split: Trouble) -> list[str]:
+    """Returns the labels of a partition. Its sides say more than its duration, so the short labels keep the sides."""
+    timed = f"{split.text} {FOR_DURATION}"
+    if split.is_partly_healed:
+        return [timed, split.text, SPLIT]
+    return [f"network {timed}", timed, split.text, split.value, SPLIT]
+
+
+def _labels(trouble: Trouble, members: Sequence[str], place: str) -> list[str]:
+    """Returns the labels of any other fault. ``place`` is the datacentre that consists of the ``members``, if any."""
+    subject, text = trouble.subject, trouble.text
+    has_details = text != subject and not trouble.is_partly_healed  # as in "a: clock × 2 for 3 s", unlike "a down 3 s"
+    if members == [WHOLE_NETWORK]:
+        phrases = [text, "drops messages" if subject == "drops" else subject]
+    else:
+        are_links = subject in OF_LINKS
+        names = _names(members, are_links=are_links)
+        if place and not are_links:
+            names.insert(0, f"{place} ({names[0]})")
+        phrases = [f"{name}: {text}" if has_details else f"{name} {text}" for name in names]
+        if has_details and not are_links:
+            phrases.append(f"{names[-1]}: {subject}")
+
+    duration = FOR_DURATION if has_details else DURATION
+    timed = [f"{phrase} {duration}" for phrase in phrases]
+    return [*timed, *phrases, subject]
+
+
+def _names(members: Sequence[str], *, are_links: bool) -> list[str]:
+    """Returns the ways to name these peers or links: in full, in short, and by their number."""
+    names = []
+    if len(members) <= MAX_NAMES_IN_LABEL:
+        names.append(", ".join(members))
+    if not are_links:
+        names.append(short_names([short_name(name) for name in members]))
+    if len(members) > 1:
+        names.append(counted(len(members), "link" if are_links else "peer"))
+    return names

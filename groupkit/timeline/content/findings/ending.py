@@ -1,0 +1,94 @@
+"""The state of a cluster at the end of a window: who leads, who is up, and what is still wrong."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from groupkit.timeline.analysis import period_log
+from groupkit.timeline.analysis.derived_rows import has_diverged
+from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.analysis.present import present_of
+from groupkit.timeline.content.bars.bar import DOWN, FAULT, LEADS, MINORITY, Bar
+from groupkit.timeline.content.bars.harm import outages_since
+from groupkit.timeline.content.bars.run_bars import bars_between
+from groupkit.timeline.content.findings.window import Window
+from groupkit.timeline.protocols import attributes_of
+from groupkit.timeline.recording import Recording
+
+
+class Leaders(NamedTuple):
+    """The leaders with a majority, or if there are none, those without one."""
+
+    names: set[str]
+    have_majority: bool
+
+
+class Ending(NamedTuple):
+    """The cluster at the end of a window."""
+
+    peers: int  # How many belong to it,
+    down: int  # and how many of these are down.
+    leaders: Leaders | None  # None if the protocol names no leader.
+    faults: Sequence[Bar]  # Those that remain, apart from crashes.
+    diverged: set[str]  # The peers that hold another history than the group.
+
+
+def ending_of(window: Window) -> Ending:
+    """Returns the state of the cluster at the end of a window."""
+    run, time = window.run, window.end
+    present = set(run.peers) - _peers_in_period(run, time, period_log.ABSENT)
+    down: set[str] = set()
+    for bar in _bars_at(run, time, DOWN):
+        down |= present.intersection(bar.members)
+
+    # A peer that is down and has no bar was removed from the voters.
+    removed = _peers_in_period(run, time, period_log.DOWN) - down
+    return Ending(
+        peers=len(present - removed),
+        down=len(down),
+        leaders=_leaders(run, time),
+        faults=_bars_at(run, time, FAULT),
+        diverged=diverged_at(run, time),
+    )
+
+
+def leaders_at(run: Recording, time: float, *styles: str) -> set[str]:
+    """Returns the peers that lead at ``time``, with a majority (``LEADS``) or without one (``MINORITY``)."""
+    return {bar.leader for bar in _bars_at(run, time, *styles)}
+
+
+def diverged_at(run: Recording, time: float) -> set[str]:
+    """Returns the peers that hold another history than the group at ``time``."""
+    peers: set[str] = set()
+    if has_diverged(run.recorder):
+        for branch in present_of(run.recorder).branches.between(time, time):
+            peers.update(branch.peers_at(time))
+    return peers
+
+
+def _leaders(run: Recording, time: float) -> Leaders | None:
+    if "leader" not in attributes_of(run.recorder):
+        return None
+
+    # An outage may be detected late, so the bar of a leader can still show a majority after the outage has begun.
+    is_in_outage = any(outage.start <= time < outage.end for outage in outages_since(run, time))
+    with_majority = leaders_at(run, time, LEADS)
+    if with_majority and not is_in_outage:
+        return Leaders(with_majority, have_majority=True)
+    return Leaders(leaders_at(run, time, LEADS, MINORITY), have_majority=False)
+
+
+def _bars_at(run: Recording, time: float, *styles: str) -> list[Bar]:
+    """Returns the bars that have begun by ``time``, and go on after it."""
+    return [bar for bar in bars_between(run, time, time, *styles) if bar.lasts]
+
+
+def _peers_in_period(run: Recording, time: float, kind: str) -> set[str | None]:
+    """Returns the peers with a period of this kind that has begun by ``time``, and goes on after it."""
+    peers = set()
+    for period in periods_of(run.recorder).since(time).values():
+        goes_on = period.end is None or period.end > time
+        if period.kind == kind and period.start <= time and goes_on:
+            peers.add(period.peer)
+    return peers

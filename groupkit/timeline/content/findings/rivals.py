@@ -1,0 +1,125 @@
+"""Finds the times in which several peers of one group have led at once.
+
+Leaders are *rivals* if they have the same term: a leader of an earlier term is only deposed, and commits nothing. Under
+bonded quorum, and in a protocol that commits without terms, all leaders with a majority are rivals.
+
+Without terms, a peer does not lead while it is frozen. The holder of a lease may step down as soon as it wakes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from operator import attrgetter
+from typing import Final, NamedTuple
+
+from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.content.bars.bar import FAULT, FROZEN, LEADS, Bar
+from groupkit.timeline.content.bars.run_bars import bars_between
+from groupkit.timeline.content.bars.titles import title_bars
+from groupkit.timeline.protocols import attributes_of
+from groupkit.timeline.recording import Recording
+
+HANDOVER_TIMEOUTS: Final = 0.25  # A change of the leader may take so many election timeouts to settle.
+
+
+class Rivalry(NamedTuple):
+    """All these ``leaders`` have led from ``start`` to ``end``."""
+
+    leaders: Sequence[str]
+    start: float
+    end: float
+    lasts: bool
+    faults: Sequence[Bar] = ()  # All that overlap it. ``tally.py`` adds them, only for the worst rivalry.
+
+    @property
+    def surplus_seconds(self) -> float:
+        """The length of the rivalry, counted once for each leader too many. The worst one has the most."""
+        return (len(self.leaders) - 1) * (self.end - self.start)
+
+
+class _Leadership(NamedTuple):
+    leader: str
+    start: float
+    end: float
+    term: int | None  # None if terms do not separate the leaders.
+
+
+def rivalries(run: Recording, start: float, end: float) -> list[Rivalry]:
+    """Returns the rivalries that reach into this time. Each begins when a peer starts to lead beside others."""
+    leaderships = _leaderships(run, start, end)
+    suspected = list(_overlaps(run, leaderships, start, end))
+    if not suspected:
+        return []  # This is the usual case, in which a live update must not read old faults.
+
+    faults = bars_between(run, suspected[0].start, run.end, FAULT)
+    freezes = sorted((fault for fault in faults if fault.subject == FROZEN), key=attrgetter("start"))
+    awake: list[_Leadership] = []
+    for leadership in leaderships:
+        if leadership.term:
+            awake.append(leadership)
+        else:
+            awake += _parts_between(leadership, freezes)
+    return list(_overlaps(run, awake, start, end))
+
+
+def _parts_between(leadership: _Leadership, freezes: Sequence[Bar]) -> Iterator[_Leadership]:
+    """Yields the parts of a leadership in which its peer was not frozen. ``freezes`` are ordered by their start."""
+    start = leadership.start
+    for freeze in freezes:
+        if leadership.leader in freeze.members and freeze.start < leadership.end:
+            if start < freeze.start:
+                yield leadership._replace(start=start, end=freeze.start)
+            start = max(start, freeze.end)
+    if start < leadership.end:
+        yield leadership._replace(start=start)
+
+
+def _overlaps(run: Recording, leaderships: list[_Leadership], start: float, end: float) -> Iterator[Rivalry]:
+    """Yields the rivalries among these leaderships that reach into this time, by their start."""
+    group_of: dict[str, str] = {}
+    for group, peers in run.meta.get("groups", {}).items():
+        group_of.update(dict.fromkeys(peers, group))
+
+    leading: list[_Leadership] = []
+    for new in sorted(leaderships, key=attrgetter("start")):
+        leading = [old for old in leading if old.end > new.start]
+        in_group = [old for old in leading if group_of.get(old.leader) == group_of.get(new.leader)]
+        rivals = [old for old in in_group if old.term == new.term]
+        for rivalry in _shared_times(run, new, rivals):
+            if rivalry.end >= start and rivalry.start <= end:
+                yield rivalry
+        leading.append(new)
+
+
+def _leaderships(run: Recording, start: float, end: float) -> list[_Leadership]:
+    """Returns the leaderships that can have rivals in this time."""
+    attributes = attributes_of(run.recorder)
+    commits_without_terms = "committed" in attributes and "term" not in attributes
+    if run.meta.get("quorum") == "bonded" or commits_without_terms:
+        with_majority = bars_between(run, start, end, LEADS)
+        found = [_Leadership(bar.leader, bar.start, bar.end, term=None) for bar in with_majority]
+    else:
+        spans = periods_of(run.recorder).leaderships(run.end, start)
+        found = [_Leadership(span.leader, span.start, span.end, span.term) for span in spans]
+
+    # A protocol that names no leader may have peers with a role such as "primary".
+    found += [_Leadership(bar.leader, bar.start, bar.end, bar.term) for bar in title_bars(run, run.end)]
+    return found
+
+
+def _shared_times(run: Recording, new: _Leadership, rivals: list[_Leadership]) -> Iterator[Rivalry]:
+    """Yields the time that a new leader shares with the rival that stays longest, then with two rivals, and so on."""
+    leaders = [new.leader]
+    for rival in sorted(rivals, key=attrgetter("end"), reverse=True):
+        leaders.append(rival.leader)
+        end = min(new.end, rival.end)
+        if end - new.start > _tolerated_seconds(run, new):
+            yield Rivalry(tuple(leaders), new.start, end, lasts=end >= run.end)
+
+
+def _tolerated_seconds(run: Recording, new: _Leadership) -> float:
+    """Returns how long a former leader may need to hear of the new one."""
+    if new.term and "committed" in attributes_of(run.recorder):
+        return 0.0  # A protocol that commits in terms must never have two leaders of one term.
+    return HANDOVER_TIMEOUTS * election_time(run.meta)

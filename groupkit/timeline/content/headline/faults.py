@@ -1,0 +1,116 @@
+"""Names faults in a sentence: by their kind, as in "crashes", or with their value, as in "40 % packet loss"."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from groupkit.timeline.analysis.outage_causes import listed
+from groupkit.timeline.content.bars.bar import DOWN, FROZEN, SPLIT, Bar, Setting
+
+
+class Noun(NamedTuple):
+    """The words for one fault of a kind, and for several."""
+
+    singular: str
+    plural: str = ""  # "" if such faults are not counted.
+
+
+# By the subject of a fault's bar.
+NOUNS: Final = {
+    DOWN: Noun("a crash", "crashes"),
+    SPLIT: Noun("a network split", "network splits"),
+    "isolated": Noun("an isolated peer", "isolated peers"),
+    FROZEN: Noun("a frozen peer", "frozen peers"),
+    "cut": Noun("a cut link", "cut links"),
+    "drift": Noun("a drifting clock", "drifting clocks"),
+    "slow disk": Noun("a slow disk", "slow disks"),
+    "unsynced disk": Noun("an unsynced disk", "unsynced disks"),
+    "fail disk": Noun("a failing disk", "failing disks"),
+    "loss": Noun("packet loss"),
+    "latency": Noun("a change of latency"),
+    "duplicate": Noun("duplication of messages"),
+    "reorder": Noun("reordering of messages"),
+    "drops": Noun("a rule that drops messages", "rules that drop messages"),
+}
+MAX_LISTED_KINDS: Final = 2  # ``kinds_text`` only counts more kinds.
+
+
+def kinds_text(faults: Sequence[Bar]) -> str:
+    """Returns a short text such as "crashes and packet loss" or "3 kinds of faults"; "" if there are none."""
+    kinds = _by_kind(faults)
+    if len(kinds) > MAX_LISTED_KINDS:
+        return f"{len(kinds)} kinds of faults"
+    return " and ".join(map(_kind_name, kinds))
+
+
+def detailed_text(faults: Sequence[Bar], leader: str) -> str:
+    """Returns a text with all kinds, such as "crashes and 90 ms latency at the leader". ``leader`` may be ""."""
+    return listed([_detailed_name(alike, leader) for alike in _by_kind(faults)])
+
+
+def preposition_for(faults: Sequence[Bar]) -> str:
+    """Returns the word before these faults: "during a crash", but "with a slow disk"."""
+    if any(fault.subject in (DOWN, SPLIT, "loss") or _simple_setting(fault) for fault in faults):
+        return "during"
+    return "with"
+
+
+def coincidence_text(faults: Sequence[Bar]) -> str:
+    """Returns a sentence about the faults during a finding whose cause is not known; "" if there are none."""
+    if not faults:
+        return ""
+    names = [_kind_name(alike) for alike in _by_kind(faults)]
+    return f"It coincided with {listed(names)}"
+
+
+def remaining_text(faults: Sequence[Bar]) -> str:
+    """Returns a clause such as "a cut link remains", for at least one fault."""
+    if len(_by_kind(faults)) > 1 or _is_plural(faults):
+        return f"{kinds_text(faults)} remain"
+    return f"{_detailed_name(faults)} remains"
+
+
+def _by_kind(faults: Sequence[Bar]) -> list[list[Bar]]:
+    """Groups the faults by their subject, in a fixed order."""
+    groups: dict[str, list[Bar]] = {}
+    for fault in faults:
+        groups.setdefault(fault.subject, []).append(fault)
+    return [groups[subject] for subject in sorted(groups)]
+
+
+def _noun_of(fault: Bar) -> Noun:
+    return NOUNS.get(fault.subject) or Noun(f"a fault ({fault.subject})", f"faults ({fault.subject})")
+
+
+def _is_plural(alike: Sequence[Bar]) -> bool:
+    """Whether faults of one kind are named in the plural. One bar may stand for several peers or links."""
+    count = sum(len(fault.members) for fault in alike)
+    return count > 1 and bool(_noun_of(alike[0]).plural)
+
+
+def _kind_name(alike: Sequence[Bar]) -> str:
+    noun = _noun_of(alike[0])
+    return noun.plural if _is_plural(alike) else noun.singular
+
+
+def _detailed_name(alike: Sequence[Bar], leader: str = "") -> str:
+    """Returns the name for faults of one kind. A single setting of links is named with its value."""
+    setting = _simple_setting(alike[0])
+    if setting is None or len(alike) > 1:
+        return _kind_name(alike)
+    if setting.is_everywhere:
+        return setting.text
+    if setting.peer == leader:
+        return f"{setting.text} at the leader"
+    return f"{setting.text} at {setting.peer}"
+
+
+def _simple_setting(fault: Bar) -> Setting | None:
+    """Returns a loss or a latency of the whole network or of one peer. A list of links would not fit a sentence."""
+    setting = fault.setting
+    if setting is None or fault.subject not in ("loss", "latency"):
+        return None
+    if setting.is_everywhere or setting.peer:
+        return setting
+    return None

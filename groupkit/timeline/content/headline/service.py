@@ -1,0 +1,356 @@
+"""Words the findings about the service: outages, stuck clients, slowdowns, and a calm time."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from groupkit.timeline.analysis.outage_causes import listed, named_peers, with_large_sides_counted
+from groupkit.timeline.analysis.outages import Outage, Totals
+from groupkit.timeline.content.bars.harm import client_word, is_on_smaller_side, stuck_peers
+from groupkit.timeline.content.findings.service import (
+    Calm,
+    Culprit,
+    FaultKind,
+    HeldUp,
+    LastingOutage,
+    Missing,
+    PastOutages,
+    Stuck,
+)
+from groupkit.timeline.content.findings.slowdowns import Slowdown
+from groupkit.timeline.content.findings.window import Window, duration_of
+from groupkit.timeline.content.headline.faults import Noun, coincidence_text, detailed_text, kinds_text, preposition_for
+from groupkit.timeline.content.headline.text import Headline, edge_text, elapsed_text, sentences
+from groupkit.timeline.content.times import length_text, moment_text
+from groupkit.timeline.sentences import counted
+
+NUMBERS: Final = {2: "Two", 3: "Three", 4: "Four", 5: "Five", 6: "Six", 7: "Seven", 8: "Eight", 9: "Nine"}
+# The culprits that can begin several outages. The singular begins a sentence, and the plural follows a number.
+CULPRITS: Final = {
+    FaultKind.SPLIT: Noun("A network split", "network splits"),
+    FaultKind.LEADER_CRASH: Noun("A leader crash", "leader crashes"),
+    FaultKind.LEADER_ISOLATION: Noun("Isolating the leader", "isolations of the leader"),
+    FaultKind.LEADER_FREEZE: Noun("Freezing the leader", "freezes of the leader"),
+}
+PEER_OF_LONGEST: Final = "In the longest wait, the client's peer"  # The peer's name and its trouble follow.
+
+
+# -- outages of the group
+
+
+def lasting_outage(found: LastingOutage, is_live: bool) -> Headline:
+    """Returns a headline such as "The cluster has been out of service for 18 s so far"."""
+    length = _length(found.outage, is_live)
+    if found.missing is Missing.SERVICE:
+        texts = [f"The cluster has been out of service for {length}", f"No service for {length}"]
+    elif found.missing is Missing.LEADER:
+        texts = [f"No leader has worked for {length}"]
+    else:
+        texts = [f"No leader has had a majority for {length}", f"No majority for {length}"]
+
+    cause = _beginning("It", found.outage)
+    earlier = found.earlier
+    if earlier.number:
+        subject = "An earlier outage" if earlier.number == 1 else f"{earlier.number:,} earlier outages"
+        cause = sentences(cause, f"{subject} lasted {_total_length(earlier)}")
+    return Headline("outage", texts, cause, moment=found.outage.start, lasts=True)
+
+
+def current_outage(found: LastingOutage) -> str:
+    """Returns a sentence that cannot be mistaken for the total of the earlier outages, which stands beside it."""
+    return f"The current outage has lasted {_length(found.outage, is_live=True)}"
+
+
+def past_outages(found: PastOutages, is_live: bool) -> Headline:
+    """Returns a headline such as "A leader crash stopped the cluster for 1.2 s; a client was stuck for 5 s"."""
+    full = _outages_in_full(found)
+    short = _outages_in_short(found.totals)
+    cause = _outages_cause(found)
+    held_up = found.held_up
+    if held_up is None:
+        return Headline("outage", _distinct(full, short), cause, moment=found.longest.start)
+
+    wait = held_up.longest
+    wait_text = _wait_text(held_up, is_live)
+    texts = [f"{full}; {wait_text}"]
+    if found.explains_wait:
+        clients = _clients_text(held_up) if held_up.has_other_waits else "one client"
+        texts.append(f"{full}, {clients} for {_wait_length(held_up, is_live)}")
+    texts.append(f"{short}; {wait_text}")
+    if wait.open:
+        verb = "are" if held_up.are_several else "is"
+        texts.append(f"{short}; {_clients_text(held_up)} {verb} still {_state_text(held_up)}")
+
+    if _is_due_to_own_peer(wait) and held_up.are_several:
+        cause = sentences(cause, f"{PEER_OF_LONGEST} {wait.brief}")
+    elif _is_due_to_own_peer(wait):
+        cause = sentences(cause, _why_held_up(wait))
+    return Headline("outage", _distinct(*texts, short), cause, moment=found.longest.start)
+
+
+def _outages_in_full(found: PastOutages) -> str:
+    length = _total_length(found.totals)
+    if found.missing is Missing.LEADER:
+        return f"No leader worked for {length}"
+    if found.missing is Missing.MAJORITY:
+        return f"No leader had a majority for {length}"
+    if found.culprit:
+        return f"{_culprit_text(found.culprit, found.totals.number)} stopped the cluster for {length}"
+    if found.two_culprits:
+        first, second = (_culprit_text(culprit, 1) for culprit in found.two_culprits)
+        return f"{first} and {second[0].lower()}{second[1:]} stopped the cluster for {length}"
+    if found.totals.number == 1:
+        return f"The cluster was out of service for {length}"
+    return _outages_in_short(found.totals)
+
+
+def _outages_in_short(totals: Totals) -> str:
+    if totals.number == 1:
+        return f"An outage of {_total_length(totals)}"
+    return f"{_number_text(totals.number)} outages, {_total_length(totals)}"
+
+
+def _outages_cause(found: PastOutages) -> str:
+    is_single = found.totals.number == 1
+    if found.two_culprits:
+        return ""
+    if found.culprit is None:
+        subject = "The outage" if is_single else "The longest outage"
+        return _beginning(subject, found.longest)
+
+    # The headline has the cause already. If several peers failed, it does not say that only the leader mattered.
+    trigger = found.longest.trigger
+    if is_single and trigger and trigger.leader and len(trigger.peers) > 1:
+        return f"The leader {trigger.leader} was one of {len(trigger.peers)} peers that failed; a majority was left"
+    return ""
+
+
+def _culprit_text(culprit: Culprit, outages: int) -> str:
+    """Returns the subject of a sentence about so many outages, such as "Two leader crashes"."""
+    if culprit.kind is FaultKind.PLACE_CRASH:
+        return f"Losing {culprit.place}"
+    if culprit.kind is FaultKind.PEER_CRASH:
+        return f"The crash of {named_peers(culprit.peers)}"
+    if outages == 1:
+        return CULPRITS[culprit.kind].singular
+    return f"{_number_text(outages)} {CULPRITS[culprit.kind].plural}"
+
+
+def _beginning(subject: str, outage: Outage) -> str:
+    """Returns a sentence about how an outage of the group began."""
+    if outage.reason == "earlier":
+        return f"{subject} began before this recording."
+    if outage.reason == "start":
+        return f"{subject} began at the start: {with_large_sides_counted(outage.why, outage.splits)}."
+    return f"{subject} began when {with_large_sides_counted(outage.why, outage.splits)}."
+
+
+# -- stuck clients
+
+
+def stuck(found: Stuck, is_live: bool) -> Headline:
+    """Returns a headline such as "No outage, but a client was stuck for 15 s"."""
+    wait = found.held_up.longest
+    wait_text = _wait_text(found.held_up, is_live)
+    texts = [wait_text.capitalize()]
+    if found.is_without_outage:
+        texts.insert(0, f"No outage, but {wait_text}")
+
+    if found.shared_outage:  # Its two longest wordings have both the outage and the wait.
+        both = past_outages(found.shared_outage, is_live)
+        texts[:0] = both.texts[:2]
+        cause = both.cause
+    elif _is_due_to_own_peer(wait):
+        trouble = with_large_sides_counted(wait.why, wait.splits)
+        clause = f"{PEER_OF_LONGEST} {trouble}" if found.held_up.are_several else _about_peers(wait, trouble)
+        cause = clause[0].upper() + clause[1:]
+    else:
+        cause = coincidence_text(found.faults)
+
+    if found.still_held_up:
+        cause = sentences(cause, _wait_text(found.still_held_up, is_live).capitalize())
+    return Headline("stuck", texts, cause, moment=wait.start, lasts=wait.open)
+
+
+def _wait_text(held_up: HeldUp, is_live: bool) -> str:
+    """Returns a text such as "a client was stuck for 15 s" or "2 of 5 clients were stuck for up to 15 s"."""
+    lasts = held_up.longest.open
+    if held_up.are_several:
+        verb = "have been" if lasts else "were"
+    else:
+        verb = "has been" if lasts else "was"
+
+    text = f"{_clients_text(held_up)} {verb} {_state_text(held_up)} for {_wait_length(held_up, is_live)}"
+    if held_up.has_other_waits and not held_up.are_several and not lasts:
+        text += " at a stretch"  # Otherwise the length would read as the total of all waits.
+    return text
+
+
+def _clients_text(held_up: HeldUp) -> str:
+    if held_up.are_several:
+        return f"{len(held_up.waits)} of {held_up.all_clients} clients"
+    return f"a {_caller(held_up.longest)}"
+
+
+def _state_text(held_up: HeldUp) -> str:
+    """Returns "stuck", "failing", or "stuck or failing"."""
+    words = {client_word(wait) for wait in held_up.waits}
+    return " or ".join(sorted(words, reverse=True))
+
+
+def _wait_length(held_up: HeldUp, is_live: bool) -> str:
+    wait = held_up.longest
+    if not held_up.are_several:
+        return _length(wait, is_live)
+    length = elapsed_text(duration_of(wait), lasts=wait.open, is_live=is_live, is_longest=True)
+    return f"{length} in this recording" if wait.is_partial else length
+
+
+def _caller(wait: Outage) -> str:
+    """Returns "client" for a ``cluster.client()``, and "caller" for the user's own code."""
+    return "client" if wait.client else "caller"
+
+
+def _about_peers(wait: Outage, trouble: str) -> str:
+    """Returns a clause such as "its peer a was down". ``trouble`` begins with the name of the first peer."""
+    if stuck_peers(wait) == [wait.peer]:
+        return f"its peer {trouble}"
+    return f"it {_tries_text(wait, trouble)}"
+
+
+def _why_held_up(wait: Outage) -> str:
+    """Returns a sentence such as "The client was stuck because its peer a was down"."""
+    subject = f"The {_caller(wait)}"
+    if stuck_peers(wait) != [wait.peer]:
+        return f"{subject} {_tries_text(wait, wait.brief)}"
+    return f"{subject} {'is' if wait.open else 'was'} {client_word(wait)} because its peer {wait.brief}"
+
+
+def _tries_text(wait: Outage, trouble: str) -> str:
+    peers = stuck_peers(wait)
+    if len(peers) > 1 and is_on_smaller_side(wait):
+        return f"tried the peers {listed(peers)}, on the smaller side of a split"
+    return f"tried several peers, and its first peer {trouble}"
+
+
+def _is_due_to_own_peer(wait: Outage) -> bool:
+    """Whether the reason has a code such as "peer_down". Then ``why`` and ``brief`` begin with the peer's name."""
+    return wait.reason.startswith("peer_")
+
+
+# -- slowdowns, and calm times
+
+
+def slowdown(found: Slowdown) -> Headline:
+    """Returns a headline such as "Commits fell from 48 to 9.1 per second during a crash". It blames no fault."""
+    bare = slowdown_above_outages(found)
+    change, short = bare.texts
+    preposition = preposition_for(found.faults)
+    texts = _distinct(
+        f"{change} {preposition} {detailed_text(found.faults, found.leader)}",
+        f"{change} {preposition} {kinds_text(found.faults)}",
+        change,
+        short,
+    )
+    return bare._replace(texts=texts, cause="")
+
+
+def slowdown_above_outages(found: Slowdown) -> Headline:
+    """Returns the headline of a slowdown with its faults in the second line, where they always fit.
+
+    Otherwise a narrow figure would name only the fault of an outage, and that would read as the slowdown's cause.
+    """
+    if found.cost:
+        change = f"Commits fell from {found.usual.number} to {found.slow.text}"
+        short = "Commits slowed down"
+    else:
+        change = f"Calls slowed from {length_text(found.usual_call)} to {length_text(found.slow_call)}"
+        short = "Calls slowed down"
+
+    cause = f"The slowdown coincided with {detailed_text(found.faults, found.leader)}"
+    rates = (found.usual, found.slow) if found.cost else ()
+    return Headline("slowdown", [change, short], cause, moment=found.slow.start, lasts=found.lasts, rates=rates)
+
+
+def calm(found: Calm, window: Window, is_live: bool) -> Headline:
+    """Returns a headline such as "120 commits and no outage; calls waited up to 40 ms during a crash"."""
+    if not found.needs_leader:
+        texts = _leaderless_texts(found, window, is_live)
+    elif found.had_leader:
+        texts = _no_outage_texts(found, window, is_live)
+    elif window.reaches_end:
+        texts = ["No leader yet"]
+    else:
+        texts = [f"No leader yet at {moment_text(window.end)}"]
+
+    cause = "The first calls also waited for the first election" if found.includes_first_election else ""
+    return Headline("none", texts, cause)
+
+
+def _leaderless_texts(found: Calm, window: Window, is_live: bool) -> list[str]:
+    subject = "The run"
+    if found.commits > 0 and not is_live:
+        subject = counted(found.commits, "commit", ",")
+
+    when = _window_suffix(window, is_live) or f" until {moment_text(window.end)}"
+    text = subject + when
+    if found.faults:
+        return [f"{text}, with {kinds_text(found.faults)}", text]
+    return [text]
+
+
+def _no_outage_texts(found: Calm, window: Window, is_live: bool) -> list[str]:
+    when = _window_suffix(window, is_live)
+    if found.calls_failed:
+        return [f"No outage{when}, but calls failed with {kinds_text(found.faults)}", "No outage, but calls failed"]
+
+    texts = [f"No outage{when}"]
+    if found.commits > 1 and not is_live:  # One commit says nothing: each leader of Raft commits an empty entry.
+        texts.insert(0, f"{found.commits:,} commits and no outage{when}")
+    if not found.faults:
+        return texts
+    if not found.longest_call:
+        return [f"{texts[0]}, despite {kinds_text(found.faults)}", *texts]
+
+    # A fault may have slowed one client, or a part of its time, and so be no slowdown. "Despite" would deny that harm.
+    waited = f"calls waited up to {length_text(found.longest_call)}"
+    faults = kinds_text(found.faults)
+    if len(found.faults) == 1:
+        faults = detailed_text(found.faults, leader="")
+    in_full = [f"{text}; {waited} {preposition_for(found.faults)} {faults}" for text in texts]
+    return [*in_full, f"{texts[-1]}; {waited} under faults"]
+
+
+def _window_suffix(window: Window, is_live: bool) -> str:
+    """Returns a text such as " from 2.0 s to 4.0 s", with its space. A still picture of a whole run needs none."""
+    if is_live:
+        return f" since {moment_text(window.start)}" if window.start else " so far"
+    if window.start == 0 and window.reaches_end:
+        return ""
+    return f" from {edge_text(window.start, window)} to {edge_text(window.end, window)}"
+
+
+# -- lengths and numbers
+
+
+def _length(outage: Outage, is_live: bool) -> str:
+    """Returns the whole length of an outage or a wait, as its label has it, even if the window shows only a part."""
+    text = elapsed_text(duration_of(outage), lasts=outage.open, is_live=is_live)
+    return f"at least {text}" if outage.is_partial else text
+
+
+def _total_length(totals: Totals) -> str:
+    text = length_text(totals.seconds)
+    if totals.is_partial:
+        text = f"at least {text}"
+    if totals.number > 1:
+        text += " in all"
+    return text
+
+
+def _number_text(number: int) -> str:
+    return NUMBERS.get(number, f"{number:,}")
+
+
+def _distinct(*texts: str) -> list[str]:
+    return list(dict.fromkeys(texts))

@@ -1,0 +1,365 @@
+"""The health line of a picture: who leads, what is broken, and whether one more failure would stop the group.
+
+A *band* is a period in the chart: an outage of the group, or a stuck client.
+
+Live widgets, replays and still pictures all show the verdict of ``HealthReader``. The browser only picks the verdict of
+the time that it shows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import permutations
+from typing import Any, Final, NamedTuple
+
+from groupkit.sim.places import Latencies
+from groupkit.sim.recorder import Recorder, Row
+from groupkit.sim.verbs import Pair
+from groupkit.timeline.analysis.faults import added_peers
+from groupkit.timeline.analysis.links import Links, link_names
+from groupkit.timeline.analysis.majority import quorum, serves, voter_sets
+from groupkit.timeline.analysis.past import PAST_KINDS, Past
+from groupkit.timeline.analysis.state import LEADING, RunState, shown_role
+from groupkit.timeline.content.bands import Band
+from groupkit.timeline.content.bars.bar import OUTAGE
+from groupkit.timeline.content.bars.fault_bars import split_text
+from groupkit.timeline.content.names import short_name
+from groupkit.timeline.protocols import attributes_of
+from groupkit.timeline.schema import KIND
+from groupkit.timeline.sentences import counted, lost_text
+from groupkit.timeline.verbs import labels_of
+
+# The levels of health, with their colours.
+STARTING: Final = "starting"  # grey: the first election is under way
+WELL: Final = "well"  # green
+HURT: Final = "hurt"  # amber: something is broken, and the group works
+STOPPED: Final = "stopped"  # red: an outage, a split brain, lost writes, or a violated safety property
+
+MOST_NAMED: Final = 3  # peers in one phrase; more are counted
+AT_THE_LIMIT: Final = "one more failure can stop the group"
+
+PEER_FAULTS: Final = {  # by verb: the sign beside the peer, and what the line says that it has
+    "slow_disk": ("slow disk", "a slow disk"),
+    "fail_disk": ("failing disk", "a failing disk"),
+    "unsynced_disk": ("unsynced disk", "an unsynced disk"),
+    "drift": ("clock drifts", "a drifting clock"),
+}
+LINK_FAULTS: Final = {"latency": "slow", "loss": "lossy", "duplicate": "duplicating", "reorder": "reordering"}
+
+
+class Health(NamedTuple):
+    """The health of a group at one time. The line is ``head``, such as ``c leads term 2``, and one of the ``rests``."""
+
+    level: str
+    head: str
+    rests: list[str]  # such as ``a is down``: first with all parts, and then with fewer and fewer
+    leaders: list[str]  # the peers that lead. Another peer with the role "leader" has no majority
+    signs: dict[str, str]  # for the ring of peers: what is wrong with a peer, such as "cut off"
+    title: str = ""  # the role of the leaders if it is another word than "leader", such as "primary"
+    blocked: bool = False  # no peer reaches a majority, so the faults themselves stop the group
+    removed: Sequence[str] = ()  # the peers that were voters. What happens to them is no fault of the group
+    isolated: bool = False  # a peer is isolated, so the ring draws a wall in place of its cut links
+    # For a browser, which has room for two lines: who leads, also after a loss, and all that follows as (text, kind).
+    # The kinds, in their order: "damage" (lost writes, a violation), "fault" or else "fine", and "warning".
+    present: str = ""
+    phrases: Sequence[tuple[str, str]] = ()
+
+    def at_end(self, bands: Iterable[Band]) -> Health:
+        """Returns the verdict, adjusted for bands that are still open. No row shows a stuck client or late election."""
+        lasting = [band for band in bands if band.open]
+        if self.level == STOPPED or not lasting:
+            return self
+        if any(band.style == OUTAGE for band in lasting):
+            return self._replace(level=STOPPED)
+        note = lasting[-1].note
+        rests = [*(f"{rest}, {note}" for rest in self.rests), note]
+        return self._replace(level=HURT, rests=rests, phrases=[*self.phrases, (note, "warning")])
+
+    def as_json(self) -> dict[str, Any]:
+        """Returns it as ``js/health_line.js`` has it."""
+        return {**self._asdict(), "phrases": [list(phrase) for phrase in self.phrases]}
+
+
+class HealthReader:
+    """A reader for the ``health()`` of a run. Its ``state`` has the roles, faults and links, but no logs."""
+
+    def __init__(self, recorder: Recorder) -> None:
+        meta = self.meta = recorder.meta
+        self.state = RunState(
+            sorted(map(str, meta.get("peers", ()))), Latencies.of_run(meta), added_peers(recorder.rows)
+        )
+        self.kinds = {*PAST_KINDS, "fault", "voters", "leave", "loss"}  # of the rows that can change the verdict
+        self._bonded = meta.get("quorum") == "bonded"  # only connected peers count, so each side of a split may elect
+        if self._bonded:
+            self.kinds.add("bond")
+        self._names_leaders = "leader" in attributes_of(recorder)
+        self._past = Past.at_start(recorder)
+        self._lost = 0  # acknowledged commands
+
+    def take(self, row: Row) -> None:
+        """Applies the next row, which may be a derived one."""
+        if row[KIND] in self.kinds:
+            self.state.take(row)
+            self._past = self._past.after(row)
+            if row[KIND] == "loss":
+                _, _, _, loss = row
+                self._lost = loss.total
+
+    @property
+    def _needs_leader(self) -> bool:
+        """Whether the group is stopped without a leader. A user's protocol may have no leaders at all."""
+        return self._names_leaders or self._past.had_leader
+
+    def health(self) -> Health:
+        """Returns the health after the rows so far.
+
+        The present state gives the level, the ``head`` of the line and the phrases after it (``rest``). Lost writes or
+        a violation then take the head, even if the group works again: "3 acknowledged writes lost", "now: a leads".
+        """
+        leaders, past = self.leaders(), self._past
+        signs, troubles = _troubles(self.state, leaders, past)
+        blocked, rest = False, troubles or [self._all_up()]
+        warnings: list[str] = []
+        believers = self._former_leaders(leaders)
+        head_names_believer = False  # as one about a split brain does, or "a has no majority"
+        if rivals := self._rivals(leaders):
+            level, head = STOPPED, self._who_leads(rivals)
+            head_names_believer = True
+        elif leaders:
+            level = HURT if troubles or len(leaders) > 1 or self._missing_voters(leaders[0]) else WELL
+            head, warnings = self._who_leads(leaders), list(self._majority_of(leaders[0]))
+        elif self._needs_leader:
+            blocked = self._is_blocked()
+            level, head = self._without_leader(blocked, believers)
+            head_names_believer = bool(believers) and not blocked
+        elif past.title:  # a peer once had a role such as "primary", and none has it now
+            level, head = HURT, f"No {past.title}"
+        elif troubles:  # here and below, the protocol has shown no leader of any kind
+            level, head, rest = HURT, troubles[0], troubles[1:]
+        else:
+            level, head, rest = WELL, self._all_up().capitalize(), []
+
+        former = ""
+        if believers and not head_names_believer:
+            former = _phrase(believers, "still believes it leads", "still believe they lead")
+        formers = [former] if former else []
+        phrases = [(text, "damage") for text in self._damage(counted(self._lost, "write", ","))]
+        if troubles or not phrases:  # "all 5 up" would play a loss down
+            phrases += [(text, "fault" if troubles else "fine") for text in rest]
+        phrases += [(text, "warning") for text in (*formers, *warnings)]
+        if blocked:
+            phrases += [(text, "warning") for text in self._needed_voters()]
+
+        present, rest = head, [*formers, *rest, *warnings]
+        foremost = [former]  # the phrases that are dropped last when space is short
+        if damage := self._damage(lost_text(self._lost)):
+            foremost = [f"now: {present}", former]
+            level, head, rest = STOPPED, damage[0], [foremost[0], *rest, *damage[1:]]
+        title = "" if past.title == "leader" else past.title
+        isolated = any(fault.verb == "isolate" for fault in self.state.lasting_faults)
+        rests, removed = _wordings(rest, foremost), list(past.removed)
+        return Health(level, head, rests, leaders, signs, title, blocked, removed, isolated, present, phrases)
+
+    def _damage(self, writes: str) -> list[str]:
+        """Returns the phrases about the lost ``writes`` and about the first violation, as far as the run has them."""
+        phrases = [f"{writes} lost"] if self._lost else []
+        if self._past.violation:
+            _, property, _ = self._past.violation
+            phrases.append(f"{property} was violated")
+        return phrases
+
+    def leaders(self) -> list[str]:
+        """Returns the peers that lead, the one of the highest term first."""
+        peers = self.state.peers
+        if not self._needs_leader:
+            return [name for name, peer in peers.items() if peer.role.lower() in LEADING]
+        names = [name for name in peers if serves(self.state, name, self.meta)]
+        return sorted(names, key=lambda name: -(peers[name].term or 0))
+
+    def _former_leaders(self, leaders: Sequence[str]) -> list[str]:
+        """Returns the running peers that believe they lead, but have no majority."""
+        names = []
+        for name, peer in self.state.peers.items():
+            if name not in leaders and shown_role(name, peer.role, peer.leader) == "leader":
+                names += [] if "freeze" in peer.faults else [name]
+        return names
+
+    def _rivals(self, leaders: Sequence[str]) -> list[str]:
+        """Returns the peers of a split brain: they lead in the same term, or their protocol has no terms."""
+        if self._bonded:  # there each side has its own leader
+            return []
+        by_term: dict[int | None, list[str]] = {}
+        for name, peer in self.state.peers.items():
+            if name in leaders or (peer.term and shown_role(name, peer.role, peer.leader) == "leader"):
+                by_term.setdefault(peer.term, []).append(name)
+        return next((names for names in by_term.values() if len(names) > 1), [])
+
+    def _who_leads(self, leaders: Sequence[str]) -> str:
+        first = self.state.peers[leaders[0]]
+        has_title = first.role.lower() in LEADING and first.role != "leader"
+        both = " both" if len(leaders) == 2 else ""
+        if has_title:
+            return f"{_phrase(leaders, 'is', f'are{both}')} {first.role}"
+        share_term = first.term and all(self.state.peers[name].term == first.term for name in leaders)
+        lead = _phrase(leaders, "leads", f"{both} lead".lstrip())
+        return f"{lead} term {first.term}" if share_term else lead
+
+    def _without_leader(self, blocked: bool, believers: Sequence[str]) -> tuple[str, str]:
+        """Returns the level and the head of the line."""
+        if blocked:
+            return STOPPED, "No majority"
+        if believers:
+            return STOPPED, f"{short_name(believers[0])} has no majority"
+        if not self._past.had_leader:
+            return STARTING, "No leader yet"
+        return STOPPED, f"No {self._past.title or 'leader'}"
+
+    def _is_blocked(self) -> bool:
+        """Whether no peer could win an election. Only named voters make that certain."""
+        quorums = (quorum(self.state, name, self.meta, as_leader=False) for name in self.state.peers)
+        return bool(self.meta.get("voters")) and not any(one.is_majority for one in quorums)
+
+    def _needed_voters(self) -> list[str]:
+        """Returns a phrase with the size of a majority, if all peers agree on one set of voters."""
+        names = [name for name, peer in self.state.peers.items() if peer.role]
+        sets = {frozenset(voters) for name in names for voters in voter_sets(self.state, name, self.meta)}
+        if len(sets) != 1:
+            return []
+        count = len(sets.pop())
+        return [f"it takes {count // 2 + 1} of the {count} voters to elect or commit"] if count > 1 else []
+
+    def _all_up(self) -> str:
+        count = sum(1 for peer in self.state.peers.values() if peer.role)
+        if any(name in self.state.peers and self.state.peers[name].role for name in self._past.removed):
+            return "all voters up"
+        return f"all {count} up" if count > 2 else f"{counted(count, 'peer')} up"
+
+    def _voters_of(self, leader: str) -> tuple[Sequence[str], Sequence[str]]:
+        """Returns the named voters, and during a joint change the old ones."""
+        return self.state.peers[leader].voters or (self.meta.get("voters") or (), ())
+
+    def _missing_voters(self, leader: str) -> list[str]:
+        """Returns the voters that have not joined the group, or have left it."""
+        voters, _ = self._voters_of(leader)
+        return [name for name in voters if name not in self.state.peers or not self.state.peers[name].role]
+
+    def _majority_of(self, leader: str) -> Iterator[str]:
+        """Yields what is unusual about the voters, and whether the group needs all those that are left."""
+        voters, old_voters = self._voters_of(leader)
+        if not voters:
+            return
+        if missing := self._missing_voters(leader):
+            yield _phrase(missing, "is missing", "are missing")
+        elif old_voters:
+            yield "the voters change"
+        elif any(peer.role and name not in (*voters, *self._past.removed) for name, peer in self.state.peers.items()):
+            yield counted(len(voters), "voter")  # some peers have no vote, so the count of peers would mislead
+        connected, count = quorum(self.state, leader, self.meta, as_leader=True)
+        if connected == count // 2 + 1:
+            yield AT_THE_LIMIT
+
+
+def _wordings(parts: Sequence[str], foremost: Sequence[str]) -> list[str]:
+    """Returns the parts as one text, and then without one more each time.
+
+    The ``foremost`` stay longest, and then ``AT_THE_LIMIT``, which the ring does not show.
+    """
+    by_importance = sorted(parts, key=lambda part: (part not in foremost, part != AT_THE_LIMIT))
+    return [", ".join(part for part in parts if part in by_importance[:count]) for count in range(len(parts), 0, -1)]
+
+
+# What is broken
+
+
+def _troubles(state: RunState, leaders: Sequence[str], past: Past) -> tuple[dict[str, str], list[str]]:
+    """Returns the sign of each broken peer, and all that is broken as phrases, the gravest first."""
+    roles = {name: peer.role for name, peer in state.peers.items() if peer.role and name not in past.removed}
+    awake = [name for name in roles if roles[name] != "down" and "freeze" not in state.peers[name].faults]
+    down = [name for name in roles if roles[name] == "down"]
+    frozen = [name for name in roles if name not in awake and name not in down]
+    sides = sides_of(awake, state.links)
+    main = _main_side(sides, leaders, past.voters or list(roles))
+    cut_off = [name for name in awake if name not in main] if main else []
+
+    signs, phrases = {}, []
+    for names, word in (down, "down"), (frozen, "frozen"), (cut_off, "cut off"):
+        if names:
+            signs.update(dict.fromkeys(names, word))
+            phrases.append(_phrase(names, f"is {word}", f"are {word}"))
+    if len(sides) > 1 and not main:
+        phrases.append(_split_phrase(state, sides, awake))
+    phrases += _of_links([pair for side in sides for pair in permutations(side, 2) if pair in state.links.cut], "cut")
+
+    having: dict[tuple[str, str], list[str]] = {}  # (sign, words in the line) of a fault -> the peers that have it
+    for name in awake:
+        for verb, label in labels_of(state.peers[name].faults).items():
+            having.setdefault(PEER_FAULTS.get(verb, (label, label)), []).append(name)
+    for (sign, fault), names in having.items():
+        signs = dict.fromkeys(names, sign) | signs  # a peer keeps its first sign, such as "cut off"
+        phrases.append(_phrase(names, f"has {fault}", f"have {fault}"))
+
+    tuned = [(src, dst) for src, dst in state.links.tuned if src in roles and dst in roles]
+    for setting, word in LINK_FAULTS.items():
+        phrases += _of_links([pair for pair in tuned if _is_worse(state.links, pair, setting)], word)
+    if any(fault.verb == "drop" for fault in state.lasting_faults):
+        phrases.append("a rule drops messages")
+    return signs, phrases
+
+
+def _is_worse(links: Links, pair: Pair, setting: str) -> bool:
+    """Whether a setting of a link is higher than it was built. Of a latency, either bound counts."""
+    now, built = links.tuned[pair][setting], links.built_settings(pair)[setting]
+    return bool(now > built or (setting == "latency" and max(now) > max(built)))
+
+
+def _split_phrase(state: RunState, sides: Sequence[list[str]], awake: Sequence[str]) -> str:
+    """Returns a phrase such as ``split a b | c d``. ``sides`` follow from the links between the ``awake`` peers.
+
+    It prefers the sides as the user gave them to ``partition``, which also have the peers that are down or frozen.
+    """
+    given = next((one.args for one in state.lasting_faults if one.verb == "partition"), sides)
+    awake_parts = [sorted(set(side).intersection(awake)) for side in given]
+    still_match = sorted(filter(None, awake_parts)) == sorted(sides)  # other cuts or repairs may have changed them
+    named = given if still_match else sides
+    return split_text(named) if len(named) <= MOST_NAMED else f"split into {len(named)} sides"
+
+
+def sides_of(names: Sequence[str], links: Links) -> list[list[str]]:
+    """Returns the groups of peers between which no message can pass, in either direction."""
+    if not links.cut:
+        return [list(names)]
+    sides, left = [], list(names)
+    while left:
+        side = [left.pop(0)]
+        for member in side:  # it grows while it is read
+            near = [other for other in left if (member, other) not in links.cut or (other, member) not in links.cut]
+            side += near
+            left = [other for other in left if other not in near]
+        sides.append(sorted(side))
+    return sides
+
+
+def _main_side(sides: Sequence[list[str]], leaders: Sequence[str], voters: Sequence[str]) -> list[str]:
+    """Returns the side from which the others are cut off: the only one with a leader, or else that of most voters."""
+    led = [side for side in sides if any(name in side for name in leaders)]
+    if led:
+        return led[0] if len(led) == 1 else []
+    return next((side for side in sides if 2 * len(set(side).intersection(voters)) > len(voters)), [])
+
+
+def _of_links(directions: Sequence[Pair], word: str) -> list[str]:
+    """Returns phrases such as ``link a→b is cut`` for these directions. Many links are counted."""
+    names = link_names((short_name(src), short_name(dst)) for src, dst in directions)
+    if len(names) == 2:
+        return [f"links {' and '.join(names)} are {word}"]
+    if len(names) < 2:
+        return [f"link {name} is {word}" for name in names]
+    return [f"{len(names)} links are {word}{' one way' if len(names) == len(directions) else ''}"]
+
+
+def _phrase(names: Sequence[str], of_one: str, of_several: str) -> str:
+    """Returns ``a is down``, ``a, b and c are down``, or ``4 peers are down``."""
+    *others, last = map(short_name, sorted(names))
+    if len(names) > MOST_NAMED:
+        return f"{len(names)} peers {of_several}"
+    return f"{', '.join(others)} and {last} {of_several}" if others else f"{last} {of_one}"

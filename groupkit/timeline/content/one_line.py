@@ -1,0 +1,36 @@
+"""A run in one line of text, for its ``repr`` and for the titles of pictures."""
+
+from __future__ import annotations
+
+from groupkit.timeline.analysis.derived_rows import losses_of
+from groupkit.timeline.analysis.incremental import seen_in
+from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.analysis.present import present_of
+from groupkit.timeline.content.settings import settings_line
+from groupkit.timeline.protocols import recorded
+from groupkit.timeline.recording import Recording
+from groupkit.timeline.sentences import counted
+
+
+def headline(timeline: Recording, *, with_settings: bool = True) -> str:
+    """Returns the run in one line: ``5 peers, 0 to 12.5 s, 3 terms led by 2 peers, 40 committed, …, seed 7``.
+
+    What its protocol does not have is left out. The settings are a bonded quorum, and the rules that are off.
+    """
+    meta, certain = timeline.meta, recorded(timeline.recorder).certain
+    periods, committed = periods_of(timeline.recorder), seen_in(timeline.recorder).committed
+    if losses_of(timeline.recorder):  # the highest index may be that of a lost entry
+        committed = present_of(timeline.recorder).group.values[-1]
+    parts = [counted(len(timeline.peers), "peer"), f"{timeline.start:.4g} to {timeline.end:.4g} s"]
+    if periods.leaders:
+        terms, leaders = len(periods.terms), counted(len(periods.leaders), "peer")
+        parts.append(f"{counted(terms, 'term', ',')} led by {leaders}" if terms else f"led by {leaders}")
+    elif "leader" in certain:
+        parts.append("no leader")
+    if committed or "committed" in certain:
+        parts.append(f"{committed:,} committed")
+    messages = len(timeline.recorder.sent) + timeline.dropped.messages
+    parts += [counted(messages, "message", ","), f"seed {meta.get('seed')}"]
+    if with_settings:
+        parts.append(settings_line(meta, explained=False))
+    return ", ".join(filter(None, parts))

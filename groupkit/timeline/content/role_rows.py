@@ -1,0 +1,170 @@
+"""The rows in the still picture of ``Leadership``, without any pixels. ``still_roles.py`` draws them.
+
+A *spell* is a period with one role. In a large group, peers with the same story share a row. A page finds the same rows
+for the time that it shows, in ``js/peer_roles.js``; a test compares the two.
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_right
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import pairwise
+from operator import attrgetter
+from typing import Final, NamedTuple
+
+from groupkit.timeline.content.roles import Role, RoleChange
+
+MAX_SINGLE_ROWS: Final = 9
+TOLERATED_TIMEOUTS: Final = 2  # For so many election timeouts, the peers of one row may follow different leaders.
+ORDINARY_KINDS: Final = frozenset({"follows", "waits", "candidate"})
+
+
+class Spell(NamedTuple):
+    """A period in which a peer has one role, in virtual seconds."""
+
+    start: float
+    end: float
+    role: Role
+
+
+class PeerRow(NamedTuple):
+    """The row of one or more peers. Its spells cover the time of the picture without a gap."""
+
+    names: list[str]
+    spells: list[Spell]
+
+    def role_at(self, time: float) -> Role:
+        """Returns the role at a time within the picture."""
+        return self.spells[bisect_right(self.spells, time, key=attrgetter("start")) - 1].role
+
+
+def rows_of(changes: Mapping[str, Sequence[RoleChange]], start: float, end: float, election: float) -> list[PeerRow]:
+    """Returns the rows of the peers that were members from ``start`` on. ``election`` is the election timeout."""
+    everyone = [PeerRow([name], _spells(own, start, end)) for name, own in changes.items()]
+    members = [row for row in everyone if any(spell.role.kind != "absent" for spell in row.spells)]
+    if len(members) <= MAX_SINGLE_ROWS:
+        return members
+
+    groups: list[tuple[list[object], list[PeerRow]]] = []
+    for row in members:
+        story = _story_of(row, election)
+        for group_story, group in groups:
+            if story == group_story and _longest_disagreement(row, group[0]) <= TOLERATED_TIMEOUTS * election:
+                group.append(row)
+                break
+        else:
+            groups.append((story, [row]))
+
+    shared = [_shared_row(group, start, end) for _, group in groups]
+    return sorted(shared, key=_place_of)
+
+
+def _place_of(row: PeerRow) -> tuple[float, int, float]:
+    """Peers that were cut off together are neighbours. Among them, the bars of the leaders form a staircase."""
+    first_cut_off = next((spell.start for spell in row.spells if spell.role.is_cut_off), math.inf)
+    first_lead = next((spell.start for spell in row.spells if spell.role.kind == "leads"), math.inf)
+    return first_cut_off, len(row.names), first_lead
+
+
+def _spells(changes: Iterable[RoleChange], start: float, end: float) -> list[Spell]:
+    spells = [Spell(start, end, Role("unknown"))]
+    for time, role in changes:
+        if time <= start:
+            spells = [Spell(start, end, role)]
+        elif role != spells[-1].role:
+            spells[-1] = spells[-1]._replace(end=time)
+            spells.append(Spell(time, end, role))
+    return spells
+
+
+def _moments_of(rows: Iterable[PeerRow]) -> list[float]:
+    return sorted({spell.start for row in rows for spell in row.spells})
+
+
+def _story_of(row: PeerRow, election: float) -> list[object]:
+    """Returns what must be equal for peers to share a row: when they led, were down, were cut off and so on.
+
+    A change of the title counts without its time, since peers get the same message at different times.
+    So does a long candidacy among the majority, which explains a slow election.
+    """
+    story: list[object] = []
+    last_state, last_title = None, ""
+    for start, end, role in row.spells:
+        state: list[object] = [role.is_cut_off]
+        if role.kind not in ORDINARY_KINDS:
+            state += [role.kind, role.leader]
+
+        if state != last_state:
+            story += [start, state]
+        if role.title != last_title:
+            story.append(role.title)
+        if role.kind == "candidate" and not role.is_cut_off and end - start > election / 2:
+            story.append(role.kind)
+        last_state, last_title = state, role.title
+    return story
+
+
+def _longest_disagreement(one: PeerRow, other: PeerRow) -> float:
+    """Returns the longest time in which two peers did not follow the same leader."""
+    longest = current = 0.0
+    for start, end in pairwise([*_moments_of([one, other]), one.spells[-1].end]):
+        if _followed(one.role_at(start)) == _followed(other.role_at(start)):
+            current = 0.0
+        else:
+            current += end - start
+        longest = max(longest, current)
+    return longest
+
+
+def _followed(role: Role) -> str | None:
+    return role.leader if role.kind == "follows" else None
+
+
+def _shared_row(rows: Sequence[PeerRow], start: float, end: float) -> PeerRow:
+    """Returns one row for several peers. At each time it has the role that most of them have."""
+    changes = []
+    for time in _moments_of(rows):
+        [(role, _)] = Counter(row.role_at(time) for row in rows).most_common(1)
+        changes.append(RoleChange(time, role))
+    return PeerRow([name for row in rows for name in row.names], _spells(changes, start, end))
+
+
+def role_texts(role: Role) -> list[str]:
+    """Returns the words for a role, the fullest first."""
+    texts = _activity_texts(role)
+    if not role.is_cut_off:
+        return texts
+    full = [f"cut off, {text}" for text in texts[:2]]
+    if role.kind == "leads":
+        return [*full, *texts]
+    if role.kind == "believes":
+        return [*full, *texts, "cut off"]
+    if role.kind == "candidate":
+        return ["cut off, gets too few votes", *full, "cut off"]
+    return [*full, "cut off"]
+
+
+def _activity_texts(role: Role) -> list[str]:
+    kind, leader, term, title, _ = role
+    match kind:
+        case "leads" if title:
+            return [f"{title} in term {term}", title] if term else [title]
+        case "leads":
+            return [f"leads term {term}", "leads"] if term else ["leads"]
+        case "believes":
+            full = f"still believes it leads term {term}" if term else "still believes it leads"
+            return [full, "believes it leads", "no majority"]
+        case "follows":
+            return [f"{title}, follows {leader}", title] if title else [f"follows {leader}"]
+        case "waits":
+            return [title or "no leader"] if leader is None else [f"waits for peer {leader}", f"waits for {leader}"]
+        case "candidate":
+            return ["stands for election", "candidate"]
+        case "absent":
+            return ["not a member"]
+        case "unknown":
+            return ["earlier roles are not shown", "not shown"]
+        case _:
+            return [title or kind]

@@ -1,0 +1,201 @@
+"""The role of each peer over time, for the rows of the widget ``Leadership``.
+
+A page has only the newest recorded events, so the kernel finds the roles. It reads each event once. All events of one
+moment count together: a partition, for example, is judged only when all its links are cut.
+
+Each peer has a list of ``RoleChange``, ordered by time, with at most one for each moment. Only the newest one can still
+be replaced, since more can happen while the clock is paused. ``js/peer_roles.js`` keeps the same lists in a page.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Collection, Mapping, Sequence
+from operator import attrgetter
+from typing import Final, Literal, NamedTuple
+
+from groupkit.sim.recorder import Recorder, Row
+from groupkit.timeline.analysis.incremental import ReaderCache
+from groupkit.timeline.analysis.majority import voter_sets
+from groupkit.timeline.analysis.state import shown_role
+from groupkit.timeline.content.health import HealthReader, sides_of
+from groupkit.timeline.schema import KIND, TIME
+
+MAX_ROLE_CHANGES: Final = 1000  # A picture gets at most so many for each peer, unless the user looks further back.
+USUAL_ROLES: Final = frozenset({"leader", "follower", "candidate", "peer"})
+
+Kind = Literal[
+    "leads",
+    "believes",  # It believes that it leads, but has no majority.
+    "follows",
+    "waits",  # It knows no leader, or its leader is down, frozen or behind a cut link.
+    "candidate",  # It has stood for election, and has had neither a leader nor another term since.
+    "up",  # It runs a protocol whose peers name no leader.
+    "down",
+    "frozen",
+    "absent",  # It has not joined the group yet, or has left it.
+    "unknown",  # The picture lacks the changes of this time.
+]
+RolesJson = dict[str, list[list[object]]]  # For each peer, its changes as ``[time, *role]``.
+
+
+class Role(NamedTuple):
+    """What a peer does at one time."""
+
+    kind: Kind
+    leader: str | None = None  # The peer that it takes for the leader, which may be itself.
+    term: int | None = None  # The term of that leader.
+    title: str = ""  # The protocol's word for the role, if that is a special one such as "primary" or "observer".
+    is_cut_off: bool = False  # It runs, and cut links separate it from the majority of its voters.
+
+
+class RoleChange(NamedTuple):
+    """From ``time`` (virtual seconds, rounded as for a page) until the next change, a peer has this ``role``."""
+
+    time: float
+    role: Role
+
+
+class RoleReader:
+    """A reader for the roles of all peers."""
+
+    def __init__(self, recorder: Recorder) -> None:
+        self._health = HealthReader(recorder)
+        self._state = self._health.state
+        declared = recorder.meta.get("attributes")  # Only a user's protocol declares what it has.
+        self._names_leaders = declared is None or "leader" in declared
+        self._changes = {name: [RoleChange(0.0, Role("absent"))] for name in self._state.peers}
+        self._open_moment: float | None = None  # The time of the rows that were taken, but not judged yet.
+
+    def take(self, row: Row) -> None:
+        """Applies the next row."""
+        if row[KIND] not in self._health.kinds:
+            return
+
+        moment = round(row[TIME], 6)
+        if moment != self._open_moment:
+            self.judge_moment()
+        self._health.take(row)
+        self._open_moment = moment
+
+    def judge_moment(self) -> None:
+        """Notes the roles that the rows of the newest moment have changed."""
+        if self._open_moment is None:
+            return
+
+        leaders = self._health.leaders()
+        cut_off = self._cut_off_peers()
+        for name, changes in self._changes.items():
+            role = self._role_of(name, leaders)
+            if name in cut_off:
+                role = role._replace(is_cut_off=True)
+            if role == changes[-1].role:
+                continue
+
+            if changes[-1].time == self._open_moment:
+                changes.pop()
+            changes.append(RoleChange(self._open_moment, role))
+        self._open_moment = None
+
+    @property
+    def peers(self) -> list[str]:
+        """The names of all peers that the run has had."""
+        return list(self._changes)
+
+    def changes_of(self, name: str, start: float, most: int | None = MAX_ROLE_CHANGES) -> list[RoleChange]:
+        """Returns the change of a peer that holds at ``start`` and all later ones, but only the newest ``most``."""
+        changes = self._changes[name]
+        first = max(0, bisect_right(changes, start, key=attrgetter("time")) - 1)
+        if most is not None:
+            first = max(first, len(changes) - most)
+        return changes[first:]
+
+    def since(self, start: float, most: int | None = MAX_ROLE_CHANGES) -> dict[str, list[RoleChange]]:
+        """Returns ``changes_of`` for each peer."""
+        return {name: self.changes_of(name, start, most) for name in self.peers}
+
+    def _role_of(self, name: str, leaders: Collection[str]) -> Role:
+        peer = self._state.peers[name]
+        if not peer.role:
+            return Role("absent")
+        if peer.role == "down":
+            return Role("down")
+        if "freeze" in peer.faults:
+            return Role("frozen")
+
+        title = "" if peer.role.lower() in USUAL_ROLES else peer.role
+        if name in leaders:
+            return Role("leads", name, peer.term, title)
+        if shown_role(name, peer.role, peer.leader) == "leader":
+            return Role("believes", name, peer.term, title)
+        if peer.role.lower() == "candidate":
+            return Role("candidate")
+        if not self._names_leaders:
+            return Role("up", title="" if peer.role == "peer" else peer.role)
+
+        if peer.has_stood:  # Between two attempts, a candidate is a follower again.
+            return Role("candidate")
+        if peer.leader is None or peer.leader == name:
+            return Role("waits", title=title)
+        if self._is_awake(peer.leader) and (peer.leader, name) not in self._state.links.cut:
+            return Role("follows", peer.leader, peer.term, title)
+        return Role("waits", peer.leader, peer.term, title)
+
+    def _is_awake(self, name: str) -> bool:
+        peer = self._state.peers.get(name)
+        return peer is not None and peer.role not in ("", "down") and "freeze" not in peer.faults
+
+    def _cut_off_peers(self) -> set[str]:
+        """Returns the running peers on the sides without a majority. Only links count: a crash cuts nobody off."""
+        members = [name for name, peer in self._state.peers.items() if peer.role]
+        sides = sides_of(members, self._state.links)
+        if len(sides) < 2:
+            return set()
+
+        cut_off = set()
+        for side in map(set, sides):
+            for name in filter(self._is_awake, side):
+                if any(2 * len(side.intersection(voters)) <= len(voters) for voters in self._voter_sets(name)):
+                    cut_off.add(name)
+        return cut_off
+
+    def _voter_sets(self, name: str) -> list[Sequence[str]]:
+        # Under a bonded quorum each side soon counts only itself. So the quorum is left out, and all members count.
+        return voter_sets(self._state, name, {"voters": self._health.meta.get("voters")})
+
+
+_READERS = ReaderCache(RoleReader)
+
+
+def roles_of(recorder: Recorder) -> RoleReader:
+    """Reads the new rows of a run, and returns the reader that has its roles up to now."""
+    reader = _READERS.of(recorder)
+    reader.judge_moment()
+    return reader
+
+
+def roles_as_json(by_peer: Mapping[str, Sequence[RoleChange]]) -> RolesJson:
+    """Returns the changes of some peers as a page takes them."""
+    found: RolesJson = {}
+    for name, changes in by_peer.items():
+        found[name] = [[time, *role] for time, role in changes]
+    return found
+
+
+class RoleNews:
+    """Remembers the newest change of each peer that a page has got."""
+
+    def __init__(self) -> None:
+        self._sent: dict[str, RoleChange] = {}
+
+    def take(self, recorder: Recorder) -> RolesJson:
+        """Returns the new changes. They begin with the last one that was sent, which may have been replaced since."""
+        reader = roles_of(recorder)
+        news = {}
+        for name in reader.peers:
+            sent = self._sent.get(name)
+            changes = reader.changes_of(name, sent.time if sent else 0.0)
+            if changes != [sent]:
+                news[name] = changes
+                self._sent[name] = changes[-1]
+        return roles_as_json(news)

@@ -1,0 +1,78 @@
+"""The figure in words, as its text alternative: its headline, each bar and mark in order, and what was committed.
+
+A *mark* is a ``Bar`` that shows a moment, such as a join or a discard of entries.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from groupkit.timeline.content.bars.bar import DURATION, POINTED_END_MARGIN, REVERTED, VIOLATION, Bar
+from groupkit.timeline.content.bars.bursts import discards_among, with_bursts, without_discards
+from groupkit.timeline.content.bars.reverts import lost_labels
+from groupkit.timeline.content.chart import LANES, content_of
+from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.recording import Recording, rules_note
+
+MOST_SENTENCES: Final = 30  # for bars and marks
+MOST_BRANCHES: Final = 4  # of more, the longest
+MOST_FAULTS: Final = 8  # of more, each burst gets one sentence
+
+
+def in_words(run: Recording, start: float, end: float) -> str:
+    """Returns what the figure shows from ``start`` to ``end`` (virtual seconds), as sentences."""
+    content = content_of(run, start, end)
+    end = max(start, content.now)
+    if len(content.faults) > MOST_FAULTS:
+        content = content._replace(faults=with_bursts(content.faults, start, end))
+    content = content._replace(marks=[*without_discards(content.marks), *discards_among(content.marks, start, end)])
+    headline = headline_of(run, start, end)
+    sentences = [
+        *filter(None, [headline.texts[0], headline.cause.removesuffix("."), headline.safe]),
+        f"The run from {_time(start)} to {_time(end)} s",
+        *["Bonded quorum"] * (run.meta.get("quorum") == "bonded"),
+        *filter(None, [rules_note(run.meta), *content.notes[:1]]),
+    ]
+    timed = [(bar.start, _sentence(bar, start, end)) for bar in _most_important(content._replace(original=()).bars())]
+    left_out = len(content.bars()) - len(content.original) - len(timed)
+    if content.commits is not None:
+        group = content.commits.group
+        sentences.append(f"The committed index goes from {group.values[0]} to {group.values[-1]}")
+        for time, peer, before, after, lost in content.commits.falls[:MOST_SENTENCES]:
+            fall = f"{peer} falls back from index {before}" if peer else "the committed index falls back"
+            if lost:
+                fall = f"{lost_labels(lost)[0]}, {fall}"
+            timed.append((time, f"At {_time(time)} s: {fall} to {after}"))
+        for branch in sorted(content.commits.branches, key=lambda one: one.start - one.end)[:MOST_BRANCHES]:
+            period, peers = f"{_time(branch.start)} to {_time(min(branch.end, end))}", ", ".join(sorted(branch.peers))
+            timed.append((branch.start, f"From {period} s: {peers} diverged after index {branch.shared}"))
+    sentences += [text for _, text in sorted(timed, key=lambda one: one[0])]
+    if left_out:
+        sentences.append(f"Shorter periods that are left out: {left_out}")
+    if content.original:
+        bars = sorted(_most_important(content.original), key=lambda bar: bar.start)
+        sentences += ["In the original run", *(_sentence(bar, start, end) for bar in bars)]
+    return ". ".join(sentences) + "."
+
+
+def _most_important(bars: Sequence[Bar]) -> list[Bar]:
+    """Returns the first violation, and of each lane about equally many bars: the longest."""
+    violation = next((bar for bar in bars if bar.style == VIOLATION), None)
+    lanes: dict[str, list[Bar]] = {}
+    for bar in sorted(bars, key=lambda bar: (bar is not violation, bar.start - bar.end)):
+        lanes.setdefault(LANES[bar.style], []).append(bar)
+    ranked = [(rank, bar) for lane in lanes.values() for rank, bar in enumerate(lane)]
+    return [bar for _, bar in sorted(ranked, key=lambda one: one[0])[:MOST_SENTENCES]]
+
+
+def _sentence(bar: Bar, start: float, end: float) -> str:
+    first, last = _time(max(bar.start, start)), _time(min(bar.end, end))
+    if bar.start < start - 2 * POINTED_END_MARGIN or bar.end > end:  # its duration counts more than is shown
+        bar = bar._replace(labels=[label.replace(DURATION, f"{DURATION} in all") for label in bar.labels])
+    label = f"writes {bar.texts()[0]}" if bar.style == REVERTED else bar.texts()[0]
+    return f"At {first} s: {label}" if first == last else f"From {first} to {last} s: {label}"
+
+
+def _time(seconds: float) -> str:
+    return f"{seconds:.2f}".rstrip("0").rstrip(".")
