@@ -5,7 +5,7 @@ import js from "@eslint/js";
 import globals from "globals";
 
 const untyped = ["groupkit/pictures/js", "widgets/groupkit_widgets"]
-  .flatMap((folder) => readdirSync(folder).map((name) => `${folder}/${name}`))
+  .flatMap((folder) => readdirSync(folder, { recursive: true, encoding: "utf-8" }).map((name) => `${folder}/${name.replaceAll("\\", "/")}`))
   .filter((path) => path.endsWith(".js") && readFileSync(path, "utf-8").startsWith("// @ts-nocheck"));
 
 export default [

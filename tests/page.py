@@ -12,29 +12,29 @@ from groupkit.pictures.page import html_page
 JS = Path(html_page.__file__).parents[1] / "js"
 READ = """
 import { createInterface } from "node:readline";
-import { bandUntil, contentOf } from "$JS/chart.js";
-import { CompactChart, indexAt } from "$JS/chart_layout.js";
-import { Plot } from "$JS/chart_plot.js";
-import { signsOf } from "$JS/clients.js";
-import { pairsOf } from "$JS/drawing.js";
-import { faultItems } from "$JS/faults.js";
-import { mergeRepeated } from "$JS/feed.js";
-import { mergeWrites } from "$JS/feed_lines.js";
-import { healthOf } from "$JS/health_line.js";
-import { columnsOf, firstDifference, piecesOf } from "$JS/log_columns.js";
-import { rowsOf } from "$JS/log_rows.js";
-import { linkItems } from "$JS/menu.js";
-import { wordOf } from "$JS/message_words.js";
-import { roleTexts } from "$JS/peer_roles.js";
-import { timerLook } from "$JS/ring.js";
-import { votersAreChanging, wordsOf } from "$JS/ring_labels.js";
-import { layoutRing } from "$JS/ring_layout.js";
-import { valuesOf } from "$JS/ring_values.js";
-import { Scale } from "$JS/shapes.js";
-import { isOdd, sidesOf } from "$JS/state.js";
-import { Store } from "$JS/store.js";
-import { CommitChart, LeadershipChart, nothingSeen } from "$JS/tall_chart.js";
-import { CommitSummary, LeadershipSummary } from "$JS/tall_summary.js";
+import { bandUntil, contentOf } from "$JS/chart/chart.js";
+import { CompactChart, indexAt } from "$JS/chart/chart_layout.js";
+import { Plot } from "$JS/chart/chart_plot.js";
+import { signsOf } from "$JS/ring/clients.js";
+import { pairsOf } from "$JS/base/drawing.js";
+import { faultItems } from "$JS/run/faults.js";
+import { mergeRepeated } from "$JS/feed/feed.js";
+import { mergeWrites } from "$JS/run/feed_lines.js";
+import { healthOf } from "$JS/parts/health_line.js";
+import { columnsOf, firstDifference, piecesOf } from "$JS/logs/log_columns.js";
+import { rowsOf } from "$JS/logs/log_rows.js";
+import { linkItems } from "$JS/parts/menu.js";
+import { wordOf } from "$JS/ring/message_words.js";
+import { roleTexts } from "$JS/run/peer_roles.js";
+import { timerLook } from "$JS/ring/ring.js";
+import { votersAreChanging, wordsOf } from "$JS/ring/ring_labels.js";
+import { layoutRing } from "$JS/ring/ring_layout.js";
+import { valuesOf } from "$JS/ring/ring_values.js";
+import { Scale } from "$JS/base/shapes.js";
+import { isOdd, sidesOf } from "$JS/run/state.js";
+import { Store } from "$JS/run/store.js";
+import { CommitChart, LeadershipChart, nothingSeen } from "$JS/tall/tall_chart.js";
+import { CommitSummary, LeadershipSummary } from "$JS/tall/tall_summary.js";
 const at = (store, time, read) => {
   store.viewTime = time;
   const found = read(store);
@@ -141,9 +141,9 @@ def modules(page):
     headers = {"Access-Control-Allow-Origin": "*", "Content-Type": "text/javascript"}
 
     def answer(route):
-        route.fulfill(body=(JS / route.request.url.rpartition("/")[2]).read_bytes(), headers=headers)
+        route.fulfill(body=(JS / route.request.url.removeprefix(f"{folder}/")).read_bytes(), headers=headers)
 
-    page.route(f"{folder}/*", answer)
+    page.route(f"{folder}/**", answer)
     return folder
 
 

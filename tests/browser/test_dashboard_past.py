@@ -29,7 +29,7 @@ print(len(cluster.recorder.rows), len(cluster.recorder.messages))
 
 # The kernel sends everything again (after a cell that took long, say) while the page waits for older rows.
 TWICE = """async (source) => {
-  const { Store } = await import(`${source}/store.js`);
+  const { Store } = await import(`${source}/run/store.js`);
   const sent = [];
   const store = new Store({ on() {}, send: (message) => sent.push(message) });
   const everything = (since, now) => ({

@@ -39,7 +39,7 @@ LIVE = """async ([source, parts, full]) => {
 }"""
 # The colours that a canvas refuses.
 REFUSED = """async (source) => {
-  const theme = (await import(`${source}/drawing.js`)).themeOf(document.querySelector(".gk"));
+  const theme = (await import(`${source}/base/drawing.js`)).themeOf(document.querySelector(".gk"));
   const context = document.createElement("canvas").getContext("2d");
   return Object.values(theme).flat().filter((colour) => {
     if (!/^#|\\(/.test(colour)) return false;
@@ -50,7 +50,9 @@ REFUSED = """async (source) => {
     });
   });
 }"""
-REPLAY = """async ([source, data]) => { (await import(`${source}/replay.js`)).startReplay(document.body, data); }"""
+REPLAY = (
+    """async ([source, data]) => { (await import(`${source}/replay/replay.js`)).startReplay(document.body, data); }"""
+)
 VISIBLE = """() => ["ring", "spacetime", "sentences", "timeline", "leadership", "logs"]
   .filter((name) => document.querySelector(`.gk-${name}`)?.checkVisibility())"""
 TEXTS = """() => [document.body.innerText, ...[...document.querySelectorAll("[aria-label], [title]")]

@@ -11,8 +11,8 @@ from tests.page import modules
 pytestmark = pytest.mark.browser
 
 PLACES = """async ([source, data, times]) => {
-  const { ReplayStore } = await import(`${source}/replay.js`);
-  const { progressOf } = await import(`${source}/messages.js`);
+  const { ReplayStore } = await import(`${source}/replay/replay.js`);
+  const { progressOf } = await import(`${source}/run/messages.js`);
   const store = new ReplayStore(data);
   return times.map((time) => store.inFlight(time, 0).map((one) => {
     const { fate = "", time: when = null } = store.fates.get(one.number) ?? {};
@@ -75,7 +75,7 @@ def test_up_to_a_moment_nothing_is_slowed_by_what_comes_later(page):
 
 
 TIMERS = """async ([source, data, times]) => {
-  const { ReplayStore } = await import(`${source}/replay.js`);
+  const { ReplayStore } = await import(`${source}/replay/replay.js`);
   const store = new ReplayStore(data);
   return times.map((time) => [...store.clusterAt(time).peers.values()].map((one) => [one.name, one.timer]));
 }"""

@@ -8,9 +8,9 @@ pytestmark = pytest.mark.browser
 
 # The first peer sends to all others, and the first `few` peers are split off.
 SURVEY = """async (folder) => {
-  const { drawWalls, placeMessages, wordWidth, WORD_HEIGHT } = await import(`${folder}/ring_drawing.js`);
-  const { layoutRing } = await import(`${folder}/ring_layout.js`);
-  const { withRoomForWords } = await import(`${folder}/message_words.js`);
+  const { drawWalls, placeMessages, wordWidth, WORD_HEIGHT } = await import(`${folder}/ring/ring_drawing.js`);
+  const { layoutRing } = await import(`${folder}/ring/ring_layout.js`);
+  const { withRoomForWords } = await import(`${folder}/ring/message_words.js`);
   const context = document.createElement("canvas").getContext("2d");
   const theme = new Proxy({}, { get: () => "black" });
   const side = (a, b, c) => Math.sign((b[0] - a[0]) * (c[1] - a[1]) - (b[1] - a[1]) * (c[0] - a[0]));

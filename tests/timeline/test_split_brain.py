@@ -175,8 +175,8 @@ def test_of_two_histories_the_one_that_survives_is_solid(kind, seed):
 
 TOOLTIPS = """
 import { readFileSync } from "node:fs";
-import { describeCommit } from "$JS/chart.js";
-import { Store } from "$JS/store.js";
+import { describeCommit } from "$JS/chart/chart.js";
+import { Store } from "$JS/run/store.js";
 const [frame, times] = JSON.parse(readFileSync(0));
 const store = new Store({ on() {}, send() {} });
 store.receive(frame);
@@ -453,8 +453,8 @@ def test_a_term_is_one_bar_unless_its_break_can_be_seen(seconds, bars):
 
 CIRCLES = """
 import { readFileSync } from "node:fs";
-import { SpaceTimePanel } from "$JS/spacetime.js";
-import { Store } from "$JS/store.js";
+import { SpaceTimePanel } from "$JS/spacetime/spacetime.js";
+import { Store } from "$JS/run/store.js";
 const [store, circles] = [new Store({ on() {}, send() {} }), []];
 store.receive(JSON.parse(readFileSync(0)));
 const context = new Proxy({}, { get: (_, name) => (x) => name === "arc" && circles.push(x) });

@@ -1,7 +1,7 @@
 // The sentence of slow motion, or why the clock stands still. While slow motion is on, it has a band: see panels.css.
 
-import { h } from "../../groupkit/pictures/js/drawing.js";
-import { storyOf } from "../../groupkit/pictures/js/story.js";
+import { h } from "../../groupkit/pictures/js/base/drawing.js";
+import { storyOf } from "../../groupkit/pictures/js/run/story.js";
 
 const SCALES = [1, 0.9, 0.8, 0.7]; // of the type. The band keeps its height, so a long sentence gets smaller
 

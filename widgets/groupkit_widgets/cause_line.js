@@ -1,8 +1,8 @@
 // The worst thing in the run, with its cause, for a pane without the chart.
 // groupkit/timeline/content/bands.py words it.
 
-import { clauseText } from "../../groupkit/pictures/js/chart.js";
-import { h, setAttribute, setText } from "../../groupkit/pictures/js/drawing.js";
+import { clauseText } from "../../groupkit/pictures/js/chart/chart.js";
+import { h, setAttribute, setText } from "../../groupkit/pictures/js/base/drawing.js";
 
 const TWO_LINES = 32; // pixels
 

@@ -7,7 +7,7 @@
 // - `viewTime`: the past time that is shown, or null for the present.
 // - `meta.caveat`: whether `origin` contains the warning that counts can be wrong.
 
-import { h, setAttribute, setText } from "../../groupkit/pictures/js/drawing.js";
+import { h, setAttribute, setText } from "../../groupkit/pictures/js/base/drawing.js";
 import { makeButton } from "./controls.js";
 
 // How a fork or a replay differs from its recording: one line, which opens for more. With a fork that was made by a click,

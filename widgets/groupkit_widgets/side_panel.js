@@ -2,8 +2,8 @@
 // The panel at the right of a notebook, in JupyterLab and Notebook 7. The dashboard that was shown last stands there,
 // beside the text. Elsewhere, in a narrow notebook, and in a box that the user made, a dashboard stays in its cell.
 
-import { h, remember, remembered, setAttribute } from "../../groupkit/pictures/js/drawing.js";
-import { NOTEBOOK } from "../../groupkit/pictures/js/picture.js";
+import { h, remember, remembered, setAttribute } from "../../groupkit/pictures/js/base/drawing.js";
+import { NOTEBOOK } from "../../groupkit/pictures/js/frame/picture.js";
 
 const NARROW_NOTEBOOK = 640; // pixels
 const AGAIN = 2000; // milliseconds that the panel stays without a dashboard: a cell that runs again shows the next one soon

@@ -66,7 +66,7 @@ def _allowed(script: str) -> str:
 
 
 def _packed(text: str) -> str:
-    """Compresses a text. ``unpack`` in ``js/page_loader.js`` reverses it."""
+    """Compresses a text. ``unpack`` in ``js/replay/page_loader.js`` reverses it."""
     return base64.b64encode(gzip.compress(text.encode(), GZIP_LEVEL, mtime=0)).decode()
 
 

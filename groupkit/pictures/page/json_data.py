@@ -196,7 +196,7 @@ def beginning(state: RunState, recorder: Recorder, start: float) -> Frame:
 
 
 def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[str]) -> Frame:
-    """Returns a peer as ``ClusterState`` in ``js/state.js`` has it. ``others``: the peers that it could bond with."""
+    """Returns a peer as ``ClusterState`` in ``js/run/state.js`` has it. ``others``: the peers it could bond with."""
     data: Frame = {
         "role": role,
         "term": peer.term if "term" in has else None,

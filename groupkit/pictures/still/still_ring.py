@@ -62,7 +62,7 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
         leads = name in health.leaders
         elements += _peer(peer, spots[name], radius, leads)
         elements += map(svg.element, _words(name, peers, health, spots[name], radius, with_name=not inside))
-        is_behind = peer.committed < recent  # as ``isBehind`` in js/ring_labels.js
+        is_behind = peer.committed < recent  # as ``isBehind`` in js/ring/ring_labels.js
         has_value = has_values and peer.role != "down" and (is_behind or count <= MOST_WITH_VALUES)
         if has_value:
             elements += _value(counters.get(name, f"#{peer.committed}"), spots[name], is_behind, leads)

@@ -1,4 +1,4 @@
-"""Draws the rows of the peers in the still picture of ``Leadership``, with the signs of ``js/peer_rows.js``."""
+"""Draws the rows of the peers in the still picture of ``Leadership``, with the signs of ``js/tall/peer_rows.js``."""
 
 from __future__ import annotations
 

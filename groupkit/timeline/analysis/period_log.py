@@ -11,7 +11,7 @@ from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-# The kinds of periods, and their ``details``. ``js/past.js`` uses the same words, and reads the details by position.
+# The kinds of periods, and their ``details``. ``js/run/past.js`` uses these words, and reads the details by position.
 LEADER: Final = "leader"  # A peer led. Details: its term.
 NO_LEADER: Final = "nobody"  # No peer led.
 DOWN: Final = "down"  # A peer was down.

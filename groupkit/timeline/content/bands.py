@@ -142,7 +142,7 @@ def _lingering_as_json(run: Recording, most: int | None) -> list[list[Any]]:
 
 
 def _branch_as_json(branch: Branch) -> dict[str, Any]:
-    """Returns a ``Branch`` as ``js/chart_layout.js`` has it."""
+    """Returns a ``Branch`` as ``js/chart/chart_layout.js`` has it."""
 
     def rounded(time: float) -> float | None:
         return None if math.isinf(time) else round(time, 6)

@@ -34,7 +34,7 @@ class ClientState:
         return {peer: next(iter(calls.values())) for peer, calls in self.calls.items() if calls}
 
     def as_json(self) -> dict[str, Any]:
-        """Returns it as ``js/clients.js`` has it. What it does not have now is left out."""
+        """Returns it as ``js/ring/clients.js`` has it. What it does not have now is left out."""
         data: dict[str, Any] = {"peer": self.peer}
         if waits := self.open:
             data["open"] = {peer: round(since, 6) for peer, since in waits.items()}
@@ -129,7 +129,7 @@ class Clients:
         return client
 
     def signs(self, time: float, stopped: Container[int]) -> list[ClientSign]:
-        """Returns a sign for each peer at which a client runs or a call waits. ``js/clients.js`` has the same signs."""
+        """Returns a sign for each peer at which a client runs or a call waits. ``js/ring/clients.js`` does, too."""
         at_peers: dict[str, dict[int, float]] = {}  # peer -> client -> since when it waits there
         for number, state in self.states.items():
             runs = number != 0 and number not in stopped

@@ -7,7 +7,7 @@ that the sentence names: two long commands may have the same short text.
 
 A feed has a bounded length, and its counts stay true. First the older writes are *merged*: between two other events,
 all lines with one summary become one. If that is not enough, a line of the kind "omitted" replaces the oldest lines.
-``js/feed_lines.js`` does the same with the lines that a page has collected.
+``js/run/feed_lines.js`` does the same with the lines that a page has collected.
 """
 
 from __future__ import annotations

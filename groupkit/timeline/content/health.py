@@ -76,7 +76,7 @@ class Health(NamedTuple):
         return self._replace(level=HURT, rests=rests, phrases=[*self.phrases, (note, "warning")])
 
     def as_json(self) -> dict[str, Any]:
-        """Returns it as ``js/health_line.js`` has it."""
+        """Returns it as ``js/parts/health_line.js`` has it."""
         return {**self._asdict(), "phrases": [list(phrase) for phrase in self.phrases]}
 
 

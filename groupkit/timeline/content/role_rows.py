@@ -1,7 +1,7 @@
 """The rows in the still picture of ``Leadership``, without any pixels. ``still_roles.py`` draws them.
 
 A *spell* is a period with one role. In a large group, peers with the same story share a row. A page finds the same rows
-for the time that it shows, in ``js/peer_roles.js``; a test compares the two.
+for the time that it shows, in ``js/run/peer_roles.js``; a test compares the two.
 """
 
 from __future__ import annotations

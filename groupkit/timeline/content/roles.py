@@ -4,7 +4,7 @@ A page has only the newest recorded events, so the kernel finds the roles. It re
 moment count together: a partition, for example, is judged only when all its links are cut.
 
 Each peer has a list of ``RoleChange``, ordered by time, with at most one for each moment. Only the newest one can still
-be replaced, since more can happen while the clock is paused. ``js/peer_roles.js`` keeps the same lists in a page.
+be replaced, since more can happen while the clock is paused. ``js/run/peer_roles.js`` keeps the same lists in a page.
 """
 
 from __future__ import annotations

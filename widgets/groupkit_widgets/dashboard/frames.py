@@ -1,6 +1,6 @@
 """The keys of a *frame*, the JSON message that carries a live run to a page.
 
-``groupkit/pictures/js/store.js`` reads these keys, so change both sides. Saved pages have many of them, too, and
+``groupkit/pictures/js/run/store.js`` reads these keys, so change both sides. Saved pages have many of them, too, and
 ``groupkit/pictures/page/json_data.py`` describes the layout of their values. Times are virtual seconds.
 ``LiveWidget._send_frame`` adds the number of the frame, and to a full frame what only the widget knows.
 """

@@ -1,6 +1,6 @@
 // Parts of the stepper: icons, the row of a peer, and the diagram.
 
-import { h, zoomOf } from "../../../groupkit/pictures/js/drawing.js";
+import { h, zoomOf } from "../../../groupkit/pictures/js/base/drawing.js";
 
 /** @import { Entry, Peer, Value, View } from "./types.js" */
 

@@ -58,6 +58,6 @@ class Board:
 
 def _as_period(kind: str, bar: Bar) -> Period:
     end = None if bar.lasts else bar.end
-    # ``js/past.js`` reads the details in this order.
+    # ``js/run/past.js`` reads the details in this order.
     details = bar.style, bar.term, bar.labels, bar.members, bar.colour, bar.leader, bar.is_partly_healed, bar.sides
     return Period(kind, bar.subject, bar.start, end, details)

@@ -257,7 +257,7 @@ def _setting(trouble: Trouble, links: set[Member], peers: int) -> Setting:
 
 
 # Labels. The first of a bar is such as "a, b down 200 s", and the last is its subject.
-# The last but one of a setting or a split has only its value, which ``js/chart_lanes.js`` writes in a named lane.
+# The last but one of a setting or a split has only its value, which ``js/chart/chart_lanes.js`` writes in a named lane.
 
 
 def _setting_labels(subject: str, setting: Setting, links: Sequence[str]) -> list[str]:

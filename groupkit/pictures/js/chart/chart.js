@@ -1,0 +1,505 @@
+// The chart of a run, with its headline above it. It shows the whole run up to now, or on request a close-up.
+// A click, a drag or an arrow key shows the cluster as it was then. A click on a band zooms, and one on a fault offers a fork
+// without it. chart_layout.js has the shapes, and groupkit/timeline/content/bands.py the bands and the words.
+// A band is a period in the chart: an outage of the group, or a stuck client.
+//
+// The fields of the store (store.js) that decide what is shown. Times are virtual seconds.
+// - `isLive`: the run may go on; false in a replay. `time` is its newest known time, and `latest` its state then.
+// - `viewTime`: the past time that is shown, or null for the present. `playing` is truthy while the past is played.
+// - `handleTime`: the time that the user has chosen, even if its events are not loaded yet.
+// - `closeUp`: a `CloseUp`, or null for the whole run. Raising `version` asks for a new drawing.
+// - `canFork`: the widget has controls and has not ended, so it can repeat the run with a change (a fork).
+// - `meta.election`: the shortest election timeout. `meta.fork` has the bars and commits of a fork's original run.
+// - `history.first`: where the chart begins. Before `history.start`, the page has only samples (the outline).
+// - `history.group`, `history.steps`: the committed index over time, of the group and by peer.
+// - `history.titled`: the leaders' bars of a protocol that has a role such as "primary" in place of "leader".
+// - `history.headline`: the worst finding of the whole run. `history.sentence`: what Zoom shows, and what a close-up says,
+//   as [text, band or null]. "{duration}" in a text stands for the band's length.
+
+import { MOST_LISTED } from "./chart_lanes.js";
+import { AXIS, CompactChart, GUTTER, MARGIN, indexAt } from "./chart_layout.js";
+import { Plot } from "./chart_plot.js";
+import { CanvasPanel, clamp, formatTime, h, listNames, pointIn, setAttribute, setData, setText } from "../base/drawing.js";
+import { healthText } from "../parts/health_line.js";
+import { firstDifference } from "../logs/log_columns.js";
+import { Menu } from "../parts/menu.js";
+import { SIZE, Scale, area, durationText, label, line, measureOn, paint, pill, rectangle, textsOf } from "../base/shapes.js";
+import { entryAt } from "../run/state.js";
+
+/** @import {Band, Bar, Branch, Chart, Content, Steps} from "./chart_layout.js" */
+/** @import {Measure, Shape} from "../base/shapes.js" */
+/** @typedef {{span: number, end: number | null}} CloseUp the seconds up to `end`, or with null up to now */
+
+const AIM = 4; // pixels by which a click may miss a bar, or move while the button is down
+const ELECTIONS = 6; // election timeouts in a close-up of the present
+const SHORTEST = 0.01; // seconds in a close-up
+const MOST_FACTS = 12; // bars in the text alternative
+const KEYS = "Arrow keys look back; Page keys go from outage to outage; End goes to now; plus and minus zoom; M opens the menu of the faults";
+
+/**
+ * What the chart shows, up to the time `now`.
+ * @type {(store: any, now: number) => Content}
+ */
+export function contentOf({ history, latest, meta: { fork } }, now) {
+  /** @type {Bar[]} */
+  const bars = history.bars.map((/** @type {Bar} */ bar) => ({ ...bar, end: Math.min(bar.end, now), lasts: bar.end > now }));
+  const { group, steps: peers, falls, branches, lingering } = history;
+  const diverged = branches.flatMap((/** @type {Branch} */ one) => one.peers.map(([peer, until, since]) => ({ peer, start: Math.max(since, one.line[0][0]), end: until ?? Infinity })));
+  const absences = [...history.absences, ...diverged]; // in these periods a peer is not behind
+  const original = fork.committed.length ? (fork.steps ??= stepsOfOriginal(fork)) : null;
+  const lane = (/** @type {string[]} */ ...looks) => bars.filter(({ look }) => looks.includes(look));
+  /** @type {(fields: any[]) => Bar} */
+  const barOf = ([subject, start, end, look, term, labels, colour, leader = ""]) => ({ subject, start, end: end ?? now, look, term, labels, colour, leader, members: [] });
+  return {
+    leaders: latest.hasLeaders() ? lane("leads", "minority") : history.titled.length ? history.titled.map(barOf) : null,
+    commits: peers.size ? { group, peers, original, absences, falls, branches, lingering } : null,
+    faults: lane("down", "fault"),
+    marks: [...lane("mark", "violation"), ...fork.marks.map(barOf).filter((/** @type {Bar} */ bar) => bar.start <= now)],
+    original: fork.bars.map(barOf),
+    first: history.first,
+    now,
+  };
+}
+
+/**
+ * Marks the points that are samples, so that the line rises evenly up to them.
+ * `exact` is the period [from, to] in which the points are no samples; null stands for the whole run.
+ * @type {(fork: {committed: Steps, exact: number[] | null}) => Steps}
+ */
+function stepsOfOriginal({ committed, exact }) {
+  const [low, high] = exact ?? [-Infinity, Infinity];
+  return committed.map(([time, index], place) => (place && (time <= low || time > high) ? [time, index, committed[place - 1][0]] : [time, index]));
+}
+
+/** @type {(band: Band, now: number) => Band} with an end also while it lasts */
+export const bandUntil = (band, now) => (band.open ? { ...band, end: Math.max(now, band.start) } : band);
+
+/** @type {(clause: [lead: string, band: Band | null], now: number) => string} a line of `history.sentence` */
+export const clauseText = ([lead, band], now) => (band ? `${textsOf({ ...bandUntil(band, now), labels: [lead] })[0]}: ${band.why}` : lead);
+
+/** @type {(bar: Bar) => string} */
+const faultText = (bar) => `${textsOf(bar)[0]}, from ${formatTime(bar.start)}`;
+
+/** @type {(text: string, name: string, onclick: () => void) => HTMLElement} */
+export const linkButton = (text, name, onclick) => h("button", { type: "button", class: "gk-link", "data-do": name, onclick }, text);
+
+export class ChartPanel extends CanvasPanel {
+  static kind = "timeline";
+  static subject = "Leaders, commits";
+
+  /**
+   * @param {any} store
+   * @param {() => void} requestDraw
+   */
+  constructor(store, requestDraw) {
+    const attributes = { class: `gk-chart gk-${new.target.kind}`, role: "slider", tabindex: "0", "aria-valuemin": "0" };
+    super(store, requestDraw, { ...attributes, "aria-label": `${new.target.subject}, outages and faults over time. ${KEYS}` });
+    this.store = store;
+    /** @type {Chart | null} at the last drawing */
+    this.chart = null;
+    /** @type {{time: Scale, from: number, moved: boolean} | null} a drag keeps the scale on which it began */
+    this.drag = null;
+    this.addTip();
+    this.headline = h("strong", {});
+    this.below = h("p", {});
+    this.zoomButton = linkButton("Zoom", "zoom", () => (store.closeUp ? this.show(null) : this.zoomTo(store.history.sentence[0]?.[1] ?? null)));
+    this.heading = h("div", { class: "gk-heading" }, this.headline, this.zoomButton, this.below);
+    this.fitted = ""; // the words and the width for which the headline was chosen
+    this.element = h("div", { class: `gk-chart-panel gk-${new.target.kind}-panel` }, this.heading, this.box);
+    this.menu = new Menu(this.element, store);
+    this.box.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => this.key(event));
+    this.canvas.addEventListener("pointerdown", (/** @type {PointerEvent} */ event) => this.press(event));
+    this.canvas.addEventListener("pointermove", (/** @type {PointerEvent} */ event) => this.dragTo(pointIn(this.canvas, event)[0]));
+    this.canvas.addEventListener("pointerup", (/** @type {PointerEvent} */ event) => this.release(event));
+    this.canvas.addEventListener("lostpointercapture", () => {
+      this.drag = this.pointer = null; // no tooltip until the pointer moves again
+      requestDraw();
+    });
+  }
+
+  // The end of the chart.
+  get now() {
+    return this.store.isLive ? this.store.now() : this.store.time;
+  }
+
+  /** @type {(now: number) => Band[]} */
+  bandsUntil(now) {
+    return this.store.history.bands.map((/** @type {Band} */ band) => bandUntil(band, now));
+  }
+
+  get shownTime() {
+    return this.store.handleTime;
+  }
+
+  // -- close-ups
+
+  /** @param {CloseUp | null} closeUp */
+  show(closeUp) {
+    const focused = this.element.contains(document.activeElement);
+    this.store.closeUp = closeUp;
+    this.store.version += 1;
+    if (focused) this.box.focus({ preventScroll: true }); // the button may go
+  }
+
+  showAll() {
+    this.show(null);
+  }
+
+  // The text of the button that ends a close-up.
+  get zoomOutText() {
+    return "Whole run";
+  }
+
+  /**
+   * Shows an outage with as much time before and after it, or without one the last seconds.
+   * @param {Band | null} band
+   */
+  zoomTo(band) {
+    const { election } = this.store.meta;
+    if (!band) return this.show({ span: ELECTIONS * election, end: null });
+    const { start, end } = bandUntil(band, this.now);
+    const margin = Math.max(end - start, election);
+    if (this.store.playing) this.store.lookAt(start - margin); // or the close-up would follow the handle at once
+    this.show({ span: end - start + 2 * margin, end: end + margin });
+  }
+
+  /** @param {number} factor */
+  zoom(factor) {
+    const { store, shownTime } = this;
+    const [low, high] = this.stretch();
+    const span = Math.max(SHORTEST, (high - low) * factor);
+    const looksBack = store.viewTime !== null || !store.isLive;
+    if (span >= this.now - store.history.first) this.showAll();
+    else if (looksBack) this.show({ span, end: shownTime + span / 2 });
+    else this.show({ span, end: high < this.now ? (low + high + span) / 2 : null });
+  }
+
+  // The first and the last time in the chart. A close-up follows the handle if that leaves it.
+  stretch(present = this.now) {
+    const { store, shownTime } = this;
+    const { first } = store.history;
+    const now = Math.max(present, first + 1e-3);
+    if (!store.closeUp) return [first, now];
+    const { span, end } = store.closeUp;
+    let high = clamp(end ?? now, Math.min(first + span, now), now);
+    const handleMoved = this.drawnTime !== undefined && this.drawnTime !== shownTime && (store.viewTime !== null || !store.isLive);
+    if (handleMoved && (shownTime > high || shownTime < high - span)) store.closeUp.end = high = clamp(high, shownTime, shownTime + span);
+    return [Math.max(first, high - span), high];
+  }
+
+  // -- what the user does
+
+  /** @param {PointerEvent} event */
+  press(event) {
+    if (event.button !== 0 || !this.chart) return;
+    this.canvas.setPointerCapture(event.pointerId);
+    this.drag = { time: this.chart.time, from: pointIn(this.canvas, event)[0], moved: false };
+  }
+
+  /** @param {number} x */
+  dragTo(x) {
+    if (!this.drag || (!this.drag.moved && Math.abs(x - this.drag.from) <= AIM)) return;
+    this.drag.moved = true;
+    this.lookAt(this.drag.time, x);
+  }
+
+  /** @param {PointerEvent} event */
+  release(event) {
+    if (!this.drag || this.drag.moved) return;
+    const [x, y] = pointIn(this.canvas, event);
+    const [faults, band] = [this.faultsAt(x, y), this.store.closeUp ? undefined : this.bandAt(x, y)];
+    if (band) return this.zoomTo(band);
+    if (faults.length > MOST_LISTED) { // too many for a menu
+      const [start, end] = [Math.min(...faults.map((bar) => bar.start)), Math.max(...faults.map((bar) => bar.end))];
+      return this.show({ span: Math.max(SHORTEST, (end - start) * 1.2), end: end + (end - start) * 0.1 });
+    }
+    this.lookAt(this.drag.time, x);
+    const removable = faults.filter((bar) => this.canLeaveOut(bar));
+    if (removable.length) this.openMenu(removable, pointIn(this.element, event));
+  }
+
+  /** @type {(time: Scale, x: number) => void} */
+  lookAt(time, x) {
+    const endsNow = (this.store.closeUp?.end ?? Infinity) >= this.now;
+    this.store.lookAt(x >= time.last - AIM && endsNow ? null : timeAt(time, x));
+  }
+
+  /** @param {KeyboardEvent} event */
+  key(event) {
+    const { store, chart, shownTime } = this;
+    if (!chart || event.ctrlKey || event.metaKey || event.altKey) return;
+    const { low, high } = chart.time;
+    const from = clamp(shownTime, low, high);
+    const step = (high - low) / 50;
+    const middles = this.bandsUntil(this.now).map(({ start, end }) => (start + end) / 2);
+    if (event.key === "+" || event.key === "=") this.zoom(0.5);
+    else if (event.key === "-") this.zoom(2);
+    else if (!store.isLive) return; // a replay handles the other keys for all panels
+    else if (event.key === "ArrowLeft") store.lookAt(from - step);
+    else if (event.key === "ArrowRight") store.lookAt(shownTime + step >= this.now ? null : shownTime + step);
+    else if (event.key === "PageUp") store.lookAt(middles.findLast((time) => time < shownTime) ?? store.viewTime);
+    else if (event.key === "PageDown") store.lookAt(middles.find((time) => time > shownTime) ?? null);
+    else if (event.key === "End") store.backToNow();
+    else if (event.key === "Home") store.lookAt(store.oldest);
+    else if (["m", "M", "ContextMenu"].includes(event.key)) {
+      const faults = chart.content.faults.filter((bar) => this.canLeaveOut(bar) && bar.start <= shownTime && Math.min(shownTime, chart.content.now) <= bar.end);
+      if (faults.length) this.openMenu(faults, [chart.time.clipped(shownTime), this.box.offsetTop + chart.bottom]);
+    } else return;
+    event.preventDefault();
+  }
+
+  /** @type {(x: number, y: number) => Band | undefined} */
+  bandAt(x, y) {
+    const { chart } = this;
+    if (!chart || y < chart.ceiling) return undefined;
+    const look = y <= chart.bottom ? "outage" : chart.laneAt(y)?.look;
+    return nearest(chart, chart.bands.filter((band) => band.look === look), x);
+  }
+
+  /** @type {(x: number, y: number) => Bar[]} */
+  faultsAt(x, y) {
+    const { chart } = this;
+    return (chart && nearest(chart, chart.laneAt(y)?.pieces ?? [], x)?.bars) ?? [];
+  }
+
+  /** @param {Bar} bar */
+  canLeaveOut({ look }) {
+    return this.store.canFork && (look === "down" || look === "fault");
+  }
+
+  /** @type {(bars: Bar[], point: number[]) => void} */
+  openMenu(bars, [x, y]) {
+    const title = bars.map(faultText).join("\n");
+    const items = bars.map((bar) => [`Without this${bars.length > 1 ? `: ${textsOf(bar)[0]}` : ""}`, () => this.store.forkWithout(bar)]);
+    this.menu.open(title, x, Math.max(0, y - 24 - 40 * bars.length), items); // above the bar
+  }
+
+  // -- drawing
+
+  /** @param {any} theme */
+  draw(theme) {
+    const { store } = this;
+    const content = contentOf(store, this.now); // all that is drawn takes the time from it, since the clock runs on meanwhile
+    const [low, high] = this.drag?.moved ? [this.drag.time.low, this.drag.time.high] : this.stretch(content.now);
+    this.drawnTime = this.shownTime;
+    this.writeHeading(low, high, content.now);
+    setData(this.element, { commits: Boolean(content.commits), paused: !store.rate });
+    const measure = measureOn(this.canvas.getContext("2d"), theme);
+    const chart = (this.chart = this.layOut(content, low, high, measure));
+    const context = this.begin();
+    this.menu.update();
+    const handle = this.handle(chart);
+    const isOnAxis = (/** @type {number} */ y) => chart.axis < y && y < chart.axis + AXIS;
+    const isCovered = (/** @type {Shape} */ shape) => shape.kind === "label" && isOnAxis(shape.y) && handle.covers(shape.x, measure(shape.text, SIZE));
+    paint(context, theme, this.shapesOf(chart).filter((shape) => !isCovered(shape)));
+    paint(context, theme, handle.shapes);
+    this.showTip(chart);
+    this.describe(chart);
+  }
+
+  /** @type {(content: Content, low: number, high: number, measure: Measure) => Chart} */
+  layOut(content, low, high, measure) {
+    const { store, box } = this;
+    const time = new Scale(low, high, GUTTER, Math.max(GUTTER + 40, box.clientWidth - MARGIN));
+    const seen = store.closeUp ? [] : (store.seenLanes[store.fork ?? 0] ??= []);
+    return new CompactChart(content, this.bandsUntil(content.now), time, box.clientHeight, measure, Boolean(store.closeUp), seen);
+  }
+
+  /** @type {(chart: Chart) => Shape[]} */
+  shapesOf(chart) {
+    const { store } = this;
+    const { commits } = chart.content;
+    if (!commits) return [...chart.shapes()];
+    const countedAt = store.isLive ? (store.viewTime ?? Infinity) : this.shownTime;
+    return [...chart.shapes(), ...new Plot(chart, commits).shapes(store.history.headline.rates, !store.rate, countedAt)];
+  }
+
+  /**
+   * The headline of the run with its cause. A close-up has its time in their place, and what happened in it.
+   * @type {(low: number, high: number, now: number) => void}
+   */
+  writeHeading(low, high, now) {
+    const { closeUp, history, isLive, viewTime } = this.store;
+    const { texts, red, cause, safe } = history.headline;
+    setText(this.zoomButton, closeUp ? this.zoomOutText : "Zoom");
+    setData(this.zoomButton, { do: closeUp ? "whole-run" : "zoom" });
+    this.heading.classList.toggle("gk-close-up", Boolean(closeUp));
+    setData(this.below, { safe: !closeUp && !cause && Boolean(safe) });
+    if (closeUp) {
+      /** @type {[string, Band | null][]} */
+      const sentence = history.sentence;
+      const inside = sentence.find(([, band]) => band && band.start <= high && bandUntil(band, now).end >= low);
+      // Both times end in " s". Only the second keeps that unit.
+      const stretch = `${formatTime(low).replace(" s", "")} to ${formatTime(high)}`;
+      this.fitHeadline([isLive && high >= now ? `The last ${durationText(high - low)}` : `${isLive ? "Past" : "Close-up"}: ${stretch}`], "");
+      setText(this.below, inside ? clauseText(inside, now) : "");
+    } else {
+      const isEarlier = isLive ? viewTime !== null : this.shownTime < now; // the ring shows another time than the headline
+      const isPart = isEarlier || low > history.first;
+      this.fitHeadline(texts.map((/** @type {string} */ text) => (isPart ? `Whole run: ${text}` : text)), red);
+      setText(this.below, this.lineBelow(history.headline));
+    }
+    setAttribute(this.heading, "title", [closeUp ? "" : texts[0], this.below.textContent].filter(Boolean).join("\n"));
+  }
+
+  /** @param {{cause: string, safe: string}} headline */
+  lineBelow({ cause, safe }) {
+    return cause || safe;
+  }
+
+  /**
+   * Writes the first of the texts that fits, or else the last. Its part `red` is red.
+   * @type {(texts: string[], red: string) => void}
+   */
+  fitHeadline(texts, red) {
+    const { headline } = this;
+    const wanted = [texts, this.heading.clientWidth].join();
+    if (wanted === this.fitted) return;
+    this.fitted = wanted;
+    for (const text of texts.length ? texts : [""]) {
+      const start = red ? text.indexOf(red) : -1;
+      headline.replaceChildren(...(start < 0 ? [text] : [text.slice(0, start), h("em", {}, red), text.slice(start + red.length)]));
+      if (headline.scrollWidth <= headline.clientWidth) break;
+    }
+  }
+
+  /**
+   * The handle on the time axis marks the time that the ring shows, and invites a drag. In a live run, what came later is pale.
+   * @param {Chart} chart
+   */
+  handle({ time, ceiling, axis, measure }) {
+    const { store, shownTime } = this;
+    const looksBack = store.viewTime !== null || !store.isLive;
+    const outside = shownTime < time.low - time.unit || shownTime > time.high + time.unit;
+    if (outside && (looksBack || store.closeUp) && !this.drag) return { shapes: [], covers: () => false };
+    const text = looksBack ? `‹ ${formatTime(shownTime)} ›` : "‹ now";
+    const [x, half] = [looksBack ? time.clipped(shownTime) : time.last + MARGIN, measure(text, SIZE) / 2 + 5];
+    const [middle, y] = [clamp(x, half, time.last + MARGIN - half), axis + 11];
+    const knob = (/** @type {string} */ colour, /** @type {number} */ opacity) => pill(middle - half, y - 7, middle + half, y + 7, colour, opacity, 7);
+    const cursor = looksBack ? [area(rectangle(x, ceiling, time.last + MARGIN, axis), "paper", store.isLive ? 0.4 : 0), line([[x, ceiling], [x, y]], "accent", 2)] : [];
+    return {
+      shapes: [...cursor, knob("paper", 1), looksBack ? knob("accent", 0.6) : knob("slate", 0.14), label(text, middle, y, "ink", "center", SIZE - 1)],
+      covers: (/** @type {number} */ at, /** @type {number} */ width) => Math.abs(at - middle) < half + width / 2 + 3,
+    };
+  }
+
+  /**
+   * The tooltip has the facts of the time under the pointer: also those whose labels had no room.
+   * @param {Chart} chart
+   */
+  showTip(chart) {
+    const { time, axis } = chart;
+    const [x, y] = this.pointer ?? [-1, 0];
+    const open = x >= time.first && !this.menu.element && !this.drag;
+    setAttribute(this.tip, "data-open", open ? "yes" : "no");
+    const [faults, band] = open ? [this.faultsAt(x, y), this.bandAt(x, y)] : [[]];
+    const [fault, zooms] = [faults.at(0), faults.length > MOST_LISTED || (band && !this.store.closeUp)];
+    this.canvas.style.cursor = zooms ? "zoom-in" : fault && this.canLeaveOut(fault) ? "pointer" : "";
+    if (!open) return;
+    setText(this.tip, [...this.factsAt(chart, x, y), zooms ? "Click to zoom" : ""].filter(Boolean).join(". "));
+    const left = clamp(x - this.tip.offsetWidth / 2, 0, Math.max(0, this.box.clientWidth - this.tip.offsetWidth));
+    const top = y < axis / 2 ? y + 18 : y - 12 - this.tip.offsetHeight;
+    setAttribute(this.tip, "style", `width:max-content;left:${left}px;top:${top}px`);
+  }
+
+  /** @type {(chart: Chart, x: number, y: number) => string[]} the sentences of the tooltip at a point */
+  factsAt({ time, content, axis }, x, y) {
+    if (y > axis) return ["Drag to see the group as it was"];
+
+    const faults = this.faultsAt(x, y);
+    if (faults.length > MOST_LISTED) return [`${faults.length} faults and events, from ${formatTime(faults[0].start)}`];
+    if (faults.length) return [faults.map(faultText).join("; "), this.canLeaveOut(faults[0]) ? "Click to try the run without this" : ""];
+
+    const band = this.bandAt(x, y);
+    if (band) return [`${formatTime(band.start)}: ${factsOf([band])}, ${band.why}`];
+
+    const moment = timeAt(time, x);
+    const leaders = (content.leaders ?? []).filter(({ start, end }) => start <= moment && moment < end);
+    return [`${formatTime(moment)}${leaders.length ? `: ${factsOf(leaders)}` : ""}`, content.commits ? describeCommit(this.store, moment) : ""];
+  }
+
+  /**
+   * The text alternative, and the facts that tests read.
+   * @param {Chart} chart
+   */
+  describe(chart) {
+    const { time, lanes, top, bottom } = chart;
+    const { store, box } = this;
+    const { leaderships, steps, group } = store.history;
+    const cluster = store.cluster();
+    /** @type {(items: any[], text: (item: any) => string) => string} */
+    const words = (items, text) => items.map(text).join(" ");
+    setData(box, {
+      window: words([time.low, time.high], (moment) => moment.toFixed(3)),
+      lane: words([top, bottom], (y) => y.toFixed(0)),
+      lanes: lanes.map(({ name }) => name).join(", "),
+      committed: words([...steps.keys()].slice(0, 100), (name) => `${name}:${cluster.peers.get(name).committed}`),
+      original: store.meta.fork.committed.at(-1)?.[1],
+      leaderships: words(leaderships.slice(-20), ({ peer, term }) => `${peer}:${term}`),
+    });
+    const committed = steps.size ? `, committed index ${indexAt(group, store.clock())}` : "";
+    setAttribute(box, "aria-valuemax", store.time.toFixed(1));
+    setAttribute(box, "aria-valuenow", store.clock().toFixed(1));
+    setAttribute(box, "aria-valuetext", `${formatTime(store.clock())} ${healthText(store)}${committed}`);
+    setAttribute(box, "aria-description", this.description(chart));
+  }
+
+  /** @type {(chart: Chart) => string} what the chart shows, in words */
+  description({ content, time, bands, losses, faults }) {
+    const leaders = (content.leaders ?? []).filter(({ start, end, look }) => look === "leads" && start <= time.high && end >= time.low);
+    const lost = losses.map(([start, , , labels]) => ({ start, end: start, labels }));
+    const diverged = (content.commits?.branches ?? [])
+      .map(({ line: [[start]], end, peers }) => ({ start, end: end ?? content.now, labels: [`${listNames(peers.map(([name]) => name))} diverged`] }))
+      .filter(({ start, end }) => start <= time.high && end >= time.low);
+    const seen = [...leaders, ...bands, ...diverged, ...lost, ...faults].sort((one, other) => one.start - other.start);
+    return `From ${formatTime(time.low)} to ${formatTime(time.high)}: ${factsOf(seen.slice(-MOST_FACTS))}`;
+  }
+
+  close() {
+    this.menu.close(false);
+    super.close();
+  }
+}
+
+/** @type {(time: Scale, x: number) => number} */
+export const timeAt = (time, x) => clamp(time.low + (x - time.first) * time.unit, time.low, time.high);
+
+/**
+ * The bar or band at `x`, or one that is close to it.
+ * @template {{start: number, end: number}} T
+ * @param {Chart} chart
+ * @param {T[]} bars
+ * @param {number} x
+ */
+function nearest(chart, bars, x) {
+  const within = (/** @type {number} */ miss) => bars.find(({ start, end }) => chart.ends(start, end)[0] - miss <= x && x <= chart.ends(start, end)[1] + miss);
+  return within(0) ?? within(AIM);
+}
+
+/** @param {{start: number, end: number, labels: string[]}[]} bars */
+const factsOf = (bars) => [...new Set(bars.map((bar) => textsOf(bar)[0]))].join("; ");
+
+/**
+ * The newest committed entry at `time`, and which peers had it when it was committed.
+ * @param {any} store
+ * @param {number} time
+ */
+export function describeCommit(store, time) {
+  /** @type {{group: Steps}} */
+  const { group } = store.history;
+  const [since, index] = group.findLast(([when]) => when <= time) ?? group[0];
+  if (time < store.history.start) return `About index ${indexAt(group, time)} is committed`; // from the outline
+  if (!index) return "Nothing is committed";
+  if (since <= store.history.start) return `Index ${index} is committed`;
+  const peers = [...store.clusterAt(since).peers.values()];
+  /** @type {Branch[]} */
+  const branches = store.history.branches;
+  const others = branches.filter(({ line, moved }) => (moved?.[1] ?? line[0][0]) <= since).flatMap((one) => one.peers);
+  const hasDiverged = (/** @type {any} */ peer) => others.some(([name, until, from]) => name === peer.name && from <= since && since < (until ?? Infinity));
+  const committer = peers.find((peer) => peer.committed === index && !hasDiverged(peer));
+  const hasEntry = (/** @type {any} */ peer) => peer.last >= index && (firstDifference([peer, committer]) ?? Infinity) > index;
+  const holders = committer?.entries ? peers.filter((peer) => peer.role !== "down" && hasEntry(peer)).map((peer) => peer.name) : [];
+  const entry = committer?.entries ? entryAt(committer, index) : null;
+  const what = entry ? `: ${entry[1]} of term ${entry[0]}` : "";
+  return `Index ${index}${what}, committed at ${formatTime(since)}${holders.length ? `; by then it had reached ${listNames(holders)}` : ""}`;
+}

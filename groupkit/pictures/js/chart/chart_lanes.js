@@ -1,0 +1,223 @@
+// The named lanes of the chart: leaders, outages, stuck clients, and faults. A lane is one row of labelled pieces.
+//
+// No lane is empty, and each keeps its place. Each kind of fault has a lane of its own while there is room, and the other kinds share the last one.
+// Faults that overlap in one lane are cut into pieces, so that each piece names all that holds during it.
+
+import { SIZE, area, colourOfTerm, durationText, fitting, label, pill, plainPatch, stripes } from "../base/shapes.js";
+
+/** @import {Band, Bar, Chart} from "./chart_layout.js" */
+/** @import {Scale, Shape} from "../base/shapes.js" */
+/** @typedef {[fill: string, opacity: number, inkOnIt: string, inkBesideIt?: string]} Tone */
+/**
+ * `texts` are alternatives, the longest first. `bars` are the faults that it shows. One that `lasts` has an arrowhead.
+ * The text of a sequel may stand close to the pieces before it.
+ * @typedef {{start: number, end: number, tone: Tone, texts: string[], bars: Bar[], lasts?: boolean, isStriped?: boolean, isSequel?: boolean}} Piece
+ */
+/** @typedef {{name: string, pieces: Piece[], look?: string, key?: string, hasRoomForTexts?: boolean}} Lane `look`: what it shows, such as the look of its bands. `key` tells lanes of one look apart */
+
+/** @type {Record<string, Tone>} */
+const TONES = {
+  outage: ["quiet", 0.85, "paper", "ink"],
+  lastingOutage: ["red", 0.95, "paper", "red"],
+  stuck: ["slate", 0.22, "soft", "soft"],
+  fault: ["amber", 0.24, "amber_text", "amber_text"],
+  lastingFault: ["amber", 0.5, "ink", "amber_text"],
+  violation: ["red", 0.95, "paper", "red"],
+};
+const JOINED = 24; // pixels: waits that are closer are one piece
+const APART = 14; // pixels between a text and another piece
+const HEAD = 6; // pixels of an arrowhead
+const [NARROW, TOUCHING] = [6, 3]; // pixels: the width of a fault, and its distance from the next one
+const MOST_NAMES = 3; // in a text; more are counted
+export const MOST_LISTED = 6; // faults in a text or a menu
+const MOST_BESIDE = 6; // in a lane with more pieces, no text stands beside one
+
+// The names of lanes, by the subject of their bars. Below such a name, a piece only needs to say who, or how much.
+/** @type {Record<string, string>} */
+const BY_MEMBERS = { down: "Down", frozen: "Frozen", isolated: "Isolated", cut: "Cut links" };
+/** @type {Record<string, string>} */
+const BY_VALUE = { split: "Split", loss: "Packet loss", latency: "Latency", duplicate: "Duplicates", reorder: "Reordering" };
+/** @type {Record<string, string>} The pieces in these lanes have their whole labels. */
+const BY_DEVICE = { "slow disk": "Disks", "unsynced disk": "Disks", "fail disk": "Disks", drift: "Clocks" };
+export const OLD_LEADER = "Old leader"; // the name, and so the key, of the lane of leaders without a majority
+
+/** @type {(period: {start: number, end: number}) => number} */
+const lengthOf = ({ start, end }) => end - start;
+
+/**
+ * A lane for one row of leaders' bars. Those that lead at the same time have further rows.
+ * @type {(bars: Bar[], row: number) => Lane}
+ */
+export function leaderLane(bars, row) {
+  const isOriginal = bars[0].look === "original";
+  const name = isOriginal ? "Original" : bars[0].look === "minority" ? OLD_LEADER : row ? "Also leads" : "Leader";
+  const pieces = bars.map((bar) => {
+    const [peer, colour] = [bar.leader, isOriginal ? "quiet" : colourOfTerm(bar.colour ?? bar.term)];
+    const isPale = bar.look === "minority";
+    const texts = isPale ? [`${peer}: no majority`] : bar.term ? [`${peer} · term ${bar.term}`] : bar.labels.slice(0, 1);
+    /** @type {Tone} */
+    const tone = [colour, isPale ? 0.1 : 0.15, isPale ? "quiet" : colour];
+    return { start: bar.start, end: bar.end, tone, texts: [...texts, peer], bars: [] };
+  });
+  return { name, pieces };
+}
+
+/**
+ * The lanes of the outages and of the stuck clients.
+ * @type {(bands: Band[], time: Scale) => Lane[]}
+ */
+export function harmLanes(bands, time) {
+  const outages = bands.filter(({ look }) => look === "outage").map((band) => pieceOfBand(band, band.open ? TONES.lastingOutage : TONES.outage));
+  const waits = bands.filter(({ look }) => look === "stuck");
+  const name = waits.every(({ word }) => word === "failing") ? "Calls fail" : waits.every(({ noun }) => noun === "call") ? "Call stuck" : "Client stuck";
+  return [{ name: "Outage", look: "outage", pieces: outages }, { name, look: "stuck", pieces: waitPieces(waits, time) }].filter(({ pieces }) => pieces.length);
+}
+
+/** @type {(band: Band, tone: Tone) => Piece} */
+function pieceOfBand(band, tone) {
+  const atLeast = band.began_earlier ? "≥ " : ""; // the recording lacks its beginning
+  return { start: band.start, end: band.end, tone, texts: [atLeast + durationText(lengthOf(band))], bars: [], lasts: band.open };
+}
+
+/**
+ * Waits that are close together are one piece, with their count and the longest of them.
+ * @type {(waits: Band[], time: Scale) => Piece[]}
+ */
+function waitPieces(waits, time) {
+  /** @type {Band[][]} */
+  const chains = [];
+  let reached = -Infinity;
+  for (const wait of waits.toSorted((one, other) => one.start - other.start)) {
+    if (time.apart(reached, wait.start) > JOINED) chains.push([]);
+    chains[chains.length - 1].push(wait);
+    reached = Math.max(reached, wait.end);
+  }
+  return chains.map((chain) => {
+    const longest = chain.reduce((one, other) => (lengthOf(other) > lengthOf(one) ? other : one));
+    const piece = pieceOfBand(longest, TONES.stuck);
+    const [start, end] = [chain[0].start, Math.max(...chain.map((wait) => wait.end))];
+    if (time.apart(lengthOf(longest), end - start) < 1) return piece; // the others lie within it
+    const count = `${chain.length} waits`;
+    return { ...piece, start, end, texts: [`${count}, up to ${piece.texts[0]}`, count], lasts: chain.some(({ open }) => open) };
+  });
+}
+
+/**
+ * At most `room` lanes for the faults and marks, but at least one. The kinds that began first come first.
+ * @type {(bars: Bar[], time: Scale, room: number) => Lane[]}
+ */
+export function faultLanes(bars, time, room) {
+  /** @type {Map<string, Bar[]>} */
+  const kinds = new Map();
+  for (const bar of bars.toSorted((one, other) => one.start - other.start)) {
+    const name = laneName(bar);
+    if (!kinds.has(name)) kinds.set(name, []);
+    kinds.get(name)?.push(bar);
+  }
+  const lanes = [...kinds];
+  const shared = lanes.length > Math.max(1, room) ? lanes.splice(Math.max(0, room - 1)).flatMap(([, some]) => some) : [];
+  const named = lanes.map(([name, some]) => ({ name, pieces: faultPieces(some, time, true) }));
+  const rest = shared.some(({ look }) => look === "mark") ? "Events" : named.length ? "Other faults" : "Faults";
+  return shared.length ? [...named, { name: rest, pieces: faultPieces(shared, time, false) }] : named;
+}
+
+/** @param {Bar} bar */
+function laneName({ look, subject }) {
+  if (look === "mark" || look === "violation") return "Events";
+  return BY_MEMBERS[subject] ?? BY_VALUE[subject] ?? BY_DEVICE[subject] ?? "Network";
+}
+
+/**
+ * `isNamed`: the name of the lane says what kind these faults are.
+ * @type {(bars: Bar[], time: Scale, isNamed: boolean) => Piece[]}
+ */
+function faultPieces(bars, time, isNamed) {
+  const [periods, instants] = [bars.filter((bar) => lengthOf(bar) > 0), bars.filter((bar) => lengthOf(bar) <= 0)];
+  const moments = [...new Set(periods.flatMap(({ start, end }) => [start, end]))].sort((a, b) => a - b);
+  const waiting = periods.toSorted((one, other) => other.start - one.start); // the next one is the last
+  const stretches = instants.map((bar) => ({ start: bar.start, end: bar.end, bars: [bar] }));
+  /** @type {Bar[]} */
+  let during = [];
+  for (const [place, start] of moments.entries()) {
+    during = during.filter(({ end }) => end > start);
+    while (waiting.at(-1)?.start === start) during.push(...waiting.splice(-1));
+    if (during.length) stretches.push({ start, end: moments[place + 1], bars: [...during] });
+  }
+  // Narrow stretches that touch each other are one piece.
+  /** @type {(typeof stretches[0] & {isNarrow: boolean})[]} */
+  const joined = [];
+  for (const stretch of stretches.sort((one, other) => one.start - other.start)) {
+    const [last, isNarrow] = [joined.at(-1), time.apart(stretch.start, stretch.end) < NARROW];
+    if (last?.isNarrow && isNarrow && time.apart(last.end, stretch.start) < TOUCHING) {
+      last.end = Math.max(last.end, stretch.end);
+      last.bars.push(...stretch.bars);
+    } else joined.push({ ...stretch, isNarrow });
+  }
+  return joined.map(({ start, end, bars: some }) => faultPiece(start, end, [...new Set(some)], isNamed));
+}
+
+/** @type {(start: number, end: number, bars: Bar[], isNamed: boolean) => Piece} */
+export function faultPiece(start, end, bars, isNamed) {
+  const [{ look }] = bars;
+  const lasts = bars.some((bar) => bar.lasts && bar.end === end);
+  const tone = look === "violation" ? TONES.violation : look === "mark" ? TONES.stuck : lasts ? TONES.lastingFault : TONES.fault;
+  return { start, end, tone, texts: faultTexts(bars, isNamed), bars, lasts };
+}
+
+/** @type {(bars: Bar[], isNamed: boolean) => string[]} */
+function faultTexts(bars, isNamed) {
+  const [{ look, subject }] = bars;
+  const untimed = (/** @type {Bar} */ { labels }) => labels.filter((text) => !text.includes("{duration}"));
+  const listed = (/** @type {(string | undefined)[]} */ texts) => [...new Set(texts)].join("; ");
+  const count = bars.length > 1 ? [`${bars.length} ${look === "mark" ? "events" : "faults"}`] : [];
+  if (bars.length > MOST_LISTED) return count;
+  if (isNamed && subject in BY_VALUE) return [listed(bars.map(({ labels }) => labels.at(-2))), ...count];
+  if (isNamed && subject in BY_MEMBERS && !bars.some((bar) => bar.isPartlyHealed)) {
+    const members = [...new Set(bars.flatMap((bar) => bar.members))].sort();
+    const counted = members.length > 1 ? [`${members.length} ${subject === "cut" ? "links" : "peers"}`] : [];
+    return members.length > MOST_NAMES ? counted : [`${members.join(", ")} ${subject}`, members.join(", "), members.join(" "), ...counted];
+  }
+  return bars.length > 1 ? [listed(bars.map((bar) => untimed(bar)[0])), ...count] : untimed(bars[0]);
+}
+
+/**
+ * A text stands on its piece. If that is too narrow, it stands beside it, where the lane is free. Otherwise the tooltip has it.
+ * @type {(chart: Chart, lane: Lane, top: number, bottom: number) => Iterable<Shape>}
+ */
+export function* laneShapes(chart, { name, pieces, hasRoomForTexts }, top, bottom) {
+  const { time, measure } = chart;
+  const y = (top + bottom) / 2;
+  if (name) yield chart.laneName(name, y);
+  yield pill(time.first, Math.floor(y), time.last, Math.floor(y) + 1, "slate", 0.12, 0);
+  const taken = pieces.map(({ start, end }) => chart.ends(start, end));
+  /** @type {Shape[]} */
+  const labels = [];
+  for (const piece of pieces.toSorted((one, other) => lengthOf(other) - lengthOf(one))) {
+    const [[left, right], [colour, opacity, ink, inkBeside]] = [chart.ends(piece.start, piece.end), piece.tone];
+    const isWide = right - left > 4;
+    const hasHead = piece.lasts && piece.end <= time.high && right - left > 2 * HEAD;
+    const last = isWide && right < time.last - 0.5 ? right - 1 : right; // a gap between two pieces
+    /** @type {(fill: string, strength: number) => Shape} */
+    const body = (fill, strength) => hasHead
+      ? area([[left, top], [right - HEAD, top], [right, y], [right - HEAD, bottom], [left, bottom]], fill, strength, [3, 1, 0, 1, 3])
+      : pill(left, top, last, bottom, fill, strength, Math.min(3, (last - left) / 3));
+    yield body("paper", 1);
+    yield body(colour, isWide ? opacity : Math.max(opacity, 0.6));
+    if (piece.isStriped) yield* stripes(left, top, hasHead ? right - HEAD : last, bottom);
+    const inside = fitting(piece.texts, right - left - (hasHead ? 8 : 5), measure);
+    const middle = (left + last - (hasHead ? 3 : 0)) / 2;
+    if (inside && piece.isStriped) labels.push(...plainPatch(middle, y, measure(inside, SIZE)));
+    if (inside) labels.push(label(inside, middle, y, ink));
+    if (inside || !inkBeside || (pieces.length > MOST_BESIDE && !hasRoomForTexts)) continue;
+    /** @type {(first: number, end: number) => boolean} */
+    const isFree = (first, end) => first > time.first && end < time.last && taken.every(([a, b]) => end + (a === left ? 0 : APART) < a || b + (b === right || (piece.isSequel && b < right) ? 0 : APART) < first);
+    // Before a fault, its text would seem to say when it began. So it stands there only at the end of the chart.
+    const sidesFor = (/** @type {string} */ text) => (piece.bars.length && right + 5 + measure(text, SIZE) < time.last ? [right + 5] : [right + 5, left - 5 - measure(text, SIZE)]);
+    const places = piece.texts.flatMap((text) => sidesFor(text).map((x) => ({ text, x, end: x + measure(text, SIZE) })));
+    const place = places.find(({ x, end }) => isFree(x, end));
+    if (!place) continue;
+    taken.push([place.x, place.end]);
+    labels.push(pill(place.x - 4, top, place.end + 4, bottom, "paper"), label(place.text, place.x, y, inkBeside, "left"));
+  }
+  yield* labels;
+}

@@ -1,0 +1,375 @@
+// The plot of the chart: the committed index over time, in the colour of the term that commits.
+//
+// Each pixel is a *column*, with a time and an index. What was lost is red. Of two histories, the one that
+// survives is solid, and the other one dashed. While the clock runs, only harm has a label. A close-up also has the peers that are behind.
+
+import { indexAt } from "./chart_layout.js";
+import { clamp, listNames } from "../base/drawing.js";
+import { BOLD, SIZE, Scale, area, arrowDown, colourOfTerm, dot, label, line, range } from "../base/shapes.js";
+
+/** @import {Bar, Branch, Chart, Commits, Fall, Steps} from "./chart_layout.js" */
+/** @import {Align, Point, Shape} from "../base/shapes.js" */
+/** @typedef {{branch: Branch | null, first: number, indexes: number[]}} History its index in each column from `first` on. The group's has no branch */
+/** @typedef {{names: string[], first: number, indexes: number[]}} Lag the index of peers that are behind, in each column from `first` on */
+/** @typedef {[x: number, y: number, align: Align]} Place of a label */
+
+// Pixels
+const LINE = 2;
+const STEP = 4; // lower steps become a slope
+const OFF = 9; // from a line to the middle of its label
+const LEAST_BRANCH = 8; // a shorter history is not drawn
+const [LAG_LENGTH, LAG_DEPTH] = [6, 4]; // a smaller lag would hide behind the line of the group
+
+const FEWEST_INDEXES = 3; // from the foot of the plot to its top
+const MOST_LABELS = 3; // outside a close-up
+
+/** @type {(history: History) => boolean} a level line, such as that of a dead peer, may be far away from the others */
+const rises = ({ indexes }) => indexes[0] < indexes[indexes.length - 1];
+
+/** @type {(branch: Branch, time: number) => string[]} */
+const holdersOf = ({ peers }, time) => peers.filter(([, until, since]) => since <= time && time < (until ?? Infinity)).map(([name]) => name);
+
+export class Plot {
+  lineWidth = LINE;
+  leastStep = STEP;
+
+  /**
+   * @param {Chart} chart
+   * @param {Commits} commits
+   */
+  constructor(chart, commits) {
+    this.chart = chart;
+    this.commits = commits;
+    this.times = chart.columns();
+    this.own = ownIndexes(commits, this.times);
+    const { original } = commits;
+    this.original = original ? this.times.filter((time) => time <= original[original.length - 1][0]).map((time) => indexAt(original, time)) : [];
+    this.others = otherHistories(commits, this.times);
+    const all = [...this.own, ...this.original, ...this.others.filter(rises).flatMap(({ indexes }) => indexes), ...chart.losses.flatMap(([, before, after]) => [before, after])];
+    const [least, high] = [Math.min(...all), Math.max(...all)];
+    const low = chart.detailed ? Math.max(0, least - Math.max(2, Math.round((high - least) / 4))) : least; // room for peers that are behind from the start
+    this.index = new Scale(low, Math.max(low + FEWEST_INDEXES, high), chart.bottom - 1, chart.top + 5);
+    this.leads = chart.leaderRows.flat().filter(({ look }) => look === "leads").sort((one, other) => one.start - other.start);
+    /** @type {Point[]} of the lines: no label covers them */
+    this.taken = [];
+    /** @type {[left: number, right: number, y: number][]} of the labels */
+    this.boxes = [];
+  }
+
+  /**
+   * `rates`: the periods that the headline compares. `explains`: also what is no harm has a label. The count is that
+   * of `shownTime`, the time of the ring.
+   * @type {(rates: [start: number, end: number, text: string][], explains: boolean, shownTime?: number) => Shape[]}
+   */
+  shapes(rates, explains, shownTime = Infinity) {
+    const { chart, own, times } = this;
+    const [last, total] = [times.length - 1, own[times.length - 1]];
+    const [count, all] = shownTime < chart.content.now ? ownIndexes(this.commits, [shownTime, chart.content.now]) : [total, total];
+    const shown = this.others.filter((other) => rises(other) || (chart.detailed && other.indexes[0] >= this.index.low));
+    const parting = this.original.findIndex((value, column) => value !== own[column]); // of a fork and its original
+    const lines = [
+      ...(parting >= 0 ? [this.line(this.path(this.original), "idle", 1.2, true)] : []),
+      ...[...shown, { branch: null, first: 0, indexes: own }].flatMap((history) => this.history(history)),
+    ];
+    const losses = chart.losses.toSorted((one, other) => other[1] - other[2] - (one[1] - one[2])); // the largest gets its label first
+    const totals = this.total(count, all);
+    const signs = [
+      ...dot(...this.point(last, total), 2.5, this.colourAt(times[last], null)),
+      ...losses.flatMap((fall) => this.fall(fall)),
+      ...this.violation(),
+      ...(explains || chart.detailed ? shown.flatMap((other) => this.historyLabels(other)) : []),
+      ...(parting >= 0 ? this.originalLabel(parting) : []),
+      ...(explains && !chart.detailed ? rates.flatMap((rate) => this.rateLabel(...rate)) : []),
+    ];
+    const lags = chart.detailed ? this.lagShapes() : []; // Their names get the room that is left.
+    const layer = (/** @type {string} */ wanted) => lines.filter(({ kind }) => kind === wanted);
+    return [...this.background(), ...totals, ...layer("area"), ...lags, ...layer("line"), ...signs];
+  }
+
+  /** @returns {Iterable<Shape>} what lies behind the lines. It is made last, when all labels have their places */
+  background() {
+    return [];
+  }
+
+  /** @type {(count: number, all: number) => Shape[]} `count` of `all` entries are committed at the time that is shown */
+  total(count, all) {
+    const { top } = this.chart;
+    return [
+      label("Commits", 0, top + 8, "quiet", "left"),
+      label(count.toLocaleString("en"), 0, top + 25, "ink", "left", all < 1e5 ? 17 : SIZE, true),
+      ...(count === all ? [] : [label(`of ${all.toLocaleString("en")}`, 0, top + 41, "quiet", "left")]),
+    ];
+  }
+
+  // -- lines and labels
+
+  /** @type {(column: number, value: number) => Point} */
+  point(column, value) {
+    return [this.chart.time.pixel(this.times[column]), this.index.clipped(value)];
+  }
+
+  /**
+   * The corners of a line. Steps that are too small to be counted become a slope. A standstill stays level.
+   * @type {(indexes: number[], first?: number) => Point[]}
+   */
+  path(indexes, first = 0) {
+    const points = indexes.map((value, column) => this.point(first + column, value));
+    const step = 1 / this.index.unit;
+    const usualWait = points.length / new Set(indexes).size; // pixels from one step to the next
+    if (step < this.leastStep) return simplified(points, Math.max(1.5, 1.3 * step), clamp(1.5 * usualWait, 4, 14));
+    return points.flatMap(([x, y], column) => [points[Math.max(0, column - 1)][1], y].map((height) => /** @type {Point} */ ([Math.round(x), Math.round(height)])));
+  }
+
+  /**
+   * A line that labels keep clear of.
+   * @type {(points: Point[], colour: string, width: number, dashed?: boolean) => Shape}
+   */
+  line(points, colour, width, dashed = false) {
+    for (const [place, [x, y]] of points.slice(1).entries()) {
+      const [fromX, fromY] = points[place];
+      const count = Math.ceil(Math.hypot(x - fromX, y - fromY) / 2);
+      for (let part = 0; part < count; part++) this.taken.push([fromX + ((x - fromX) * part) / count, fromY + ((y - fromY) * part) / count]);
+    }
+    return line(points, colour, width, dashed);
+  }
+
+  /**
+   * The first of the texts that has room at one of the places, or nothing.
+   * @type {(texts: string[], places: Place[], colour: string, bold?: boolean) => Shape[]}
+   */
+  place(texts, places, colour, bold = false) {
+    const { time, top, bottom, detailed, measure } = this.chart;
+    if (!detailed && this.boxes.length >= MOST_LABELS) return [];
+    for (const text of texts) {
+      const width = measure(text, SIZE) * (bold ? BOLD : 1);
+      for (const [x, y, align] of places) {
+        const left = align === "center" ? clamp(x - width / 2, time.first + 3, time.last - width) : align === "left" ? x : x - width;
+        const right = left + width;
+        if (left < time.first + 2 || right > time.last + 2 || y < top + 5 || y > bottom - 4) continue;
+        if (this.taken.some(([a, b]) => left - 2 < a && a < right + 2 && Math.abs(b - y) < 6.5)) continue;
+        if (this.boxes.some(([a, b, other]) => left - 7 < b && a < right + 7 && Math.abs(other - y) < 12)) continue;
+        this.boxes.push([left, right, y]);
+        return [label(text, left, y, colour, "left", SIZE, bold)];
+      }
+    }
+    return [];
+  }
+
+  /**
+   * Places for the label of a line, above or below it. Lines rise, so there is room above on the left, and below on the right.
+   * @type {(first: number, indexes: number[], isBelow: boolean) => Place[]}
+   */
+  placesAlong(first, indexes, isBelow) {
+    return [0.7, 0.8, 0.6, 0.9, 0.5, 0.4, 0.3].flatMap((part) => {
+      const column = Math.floor(indexes.length * part);
+      const [x, y] = this.point(first + column, indexes[column]);
+      return /** @type {Place[]} */ (isBelow ? [[x, y + OFF + 2, "center"], [x, y + OFF, "left"]] : [[x, y - OFF - 2, "center"], [x, y - OFF, "right"]]);
+    });
+  }
+
+  // -- histories
+
+  /**
+   * The colour of the last leader of a history by this time. Of several that lead at once, it is the one that has committed most.
+   * @type {(time: number, branch: Branch | null) => string}
+   */
+  colourAt(time, branch) {
+    if (!this.chart.content.leaders) return branch ? "idle" : colourOfTerm(null);
+    const apart = (branch ? [branch] : this.commits.branches.filter(({ line: [[start]] }) => start <= time)).flatMap((one) => holdersOf(one, time));
+    const led = this.leads.filter((bar) => bar.start <= time && apart.includes(bar.leader) === Boolean(branch));
+    const committedBy = (/** @type {Bar} */ { leader }) => indexAt(this.commits.peers.get(leader) ?? [], time);
+    const leading = led.filter(({ end }) => time <= end).sort((one, other) => committedBy(other) - committedBy(one));
+    const bar = leading.at(0) ?? led.at(-1);
+    return bar ? colourOfTerm(bar.colour ?? bar.term) : branch ? "idle" : "rule";
+  }
+
+  /**
+   * The falls that take writes of this history back. Those that fit no other history are the group's.
+   * @type {(branch: Branch | null) => Fall[]}
+   */
+  fallsOf(branch) {
+    /** @type {(other: Branch, fall: Fall) => boolean} */
+    const loses = (other, [time, before, after]) => other.shared === after && other.line[0][0] < time && other.line[0][1] < before && indexAt(other.line, time) === before;
+    return this.commits.falls.filter((fall) => (branch ? loses(branch, fall) : !this.commits.branches.some((other) => loses(other, fall))));
+  }
+
+  /**
+   * A history in stretches of one colour. Under the group's own is a tint, except in an outage, and under what was lost a red wedge.
+   * @type {(history: History) => Shape[]}
+   */
+  history({ branch, first, indexes }) {
+    const falls = this.fallsOf(branch);
+    /** @type {(column: number) => Fall | undefined} that which takes the writes of this column back */
+    const fallAt = (column) => falls.find(([time, , after]) => this.times[first + column] < time && (branch || indexes[column] > after));
+    const times = this.times.slice(first);
+    // What stands still in a band keeps its own stretch, so that no slope hides it.
+    const looks = indexes.map((_, column) => this.chart.bands.filter(({ start, end }) => start <= times[column] && times[column] < end).map(({ look }) => look));
+    const isOut = looks.map((some) => some.includes("outage"));
+    const colours = indexes.map((_, column) => (fallAt(column) ? "red" : isOut[column] ? "idle" : this.colourAt(times[column], branch)));
+    const keys = colours.map((colour, column) => `${colour} ${branch ? "" : [isOut[column], looks[column].length > 0]}`);
+    /** @type {Shape[]} */
+    const shapes = [];
+    for (let start = 0, end = 1; start < indexes.length - 1; start = end++) {
+      const [colour, fall] = [colours[start], fallAt(start)];
+      while (end < indexes.length - 1 && keys[end] === keys[start]) end++;
+      const hasFallen = indexes[end] < indexes[end - 1]; // its arrow draws that step
+      const points = [...this.path(indexes.slice(start, end), first + start), this.point(first + end, indexes[hasFallen ? end - 1 : end])];
+      const [[left], [right]] = [points[0], points[points.length - 1]];
+      const { bottom, detailed } = this.chart;
+      if (!branch && !isOut[start] && !detailed) shapes.push(area([[left, bottom], ...points, [right, bottom]], this.colourAt(times[start], null), 0.06));
+      if (fall) {
+        const floor = range(start, end + 1).map((column) => this.point(first + column, clamp(this.rivalAt(first + Math.min(column, end - 1), branch), fall[2], indexes[Math.min(column, end - 1)])));
+        const wedge = [...points, ...floor.reverse()];
+        shapes.push(area(wedge, "paper"), area(wedge, "red", 0.1));
+      }
+      const hasRival = Boolean(branch) || this.others.some((other) => rises(other) && other.first < end && start < other.first + other.indexes.length);
+      shapes.push(this.line(points, colour, branch && !rises({ branch, first, indexes }) ? 1.2 : this.lineWidth, Boolean(fall) && hasRival));
+    }
+    return shapes;
+  }
+
+  /**
+   * The highest index in a column of the histories other than this one. The wedge of a loss ends there.
+   * @type {(column: number, branch: Branch | null) => number}
+   */
+  rivalAt(column, branch) {
+    return branch ? this.own[column] : Math.max(0, ...this.others.map(({ first, indexes }) => indexes[column - first] ?? 0));
+  }
+
+  /**
+   * Says who holds another history, and who holds the group's meanwhile.
+   * @type {(history: History) => Shape[]}
+   */
+  historyLabels({ branch, first, indexes }) {
+    const column = Math.floor(indexes.length * 0.7);
+    const [time, own] = [this.times[first + column], this.own.slice(first, first + indexes.length)];
+    const isAway = (/** @type {string} */ name) => this.commits.absences.some(({ peer, start, end }) => peer === name && start <= time && time < end);
+    const isBelow = indexes[column] <= own[column];
+    /** @type {(names: string[], side: Branch | null, values: number[], below: boolean) => Shape[]} */
+    const labelOf = (names, side, values, below) => {
+      const [who, isLost] = [listNames(names.toSorted(), 3), this.fallsOf(side).some(([end, , after]) => time < end && values[column] > after)];
+      return names.length ? this.place([`history of ${who}`, who], this.placesAlong(first, values, below), isLost ? "red" : this.colourAt(time, side)) : [];
+    };
+    const others = rises({ branch, first, indexes }) ? [...this.commits.peers.keys()].filter((name) => !isAway(name)) : [];
+    return [...labelOf(branch ? holdersOf(branch, time) : [], branch, indexes, isBelow), ...labelOf(others, null, own, !isBelow)];
+  }
+
+  // -- broken safety
+
+  /** @type {(fall: Fall) => Shape[]} */
+  fall([time, before, after, texts]) {
+    const [x, top] = [this.chart.time.pixel(time), this.index.clipped(before)];
+    const tip = Math.max(this.index.clipped(after), top + 9);
+    this.line([[x, top], [x, tip]], "red", LINE);
+    /** @type {Place[]} */
+    const places = [[x + 8, top + 5, "left"], [x + 8, (top + tip) / 2, "left"], [x + 5, tip + OFF, "left"], [x - 4, top - OFF, "right"], [x - 5, tip + OFF, "right"], [x + 5, top - OFF, "left"]];
+    places.push([x - 7, (top + tip) / 2, "right"], [x - 7, tip - 6, "right"]);
+    return [...arrowDown(x, top, tip), ...this.place(texts.slice(-1), places, "red", true)];
+  }
+
+  /** @returns {Shape[]} */
+  violation() {
+    const { time, content, losses } = this.chart;
+    const mark = this.chart.visible(content.marks).find(({ look }) => look === "violation");
+    if (!mark || losses.some(([moment]) => Math.abs(time.apart(mark.start, moment)) < OFF)) return []; // the arrow marks that moment
+    const [x, y] = [time.pixel(mark.start), this.index.clipped(indexAt(this.commits.group, mark.start))];
+    /** @type {Place[]} */
+    const places = [[x + 6, y + OFF, "left"], [x - 6, y - OFF, "right"], [x - 6, y + OFF, "right"], [x + 6, y - OFF, "left"], [x, y + 2.5 * OFF, "center"]];
+    return [...dot(x, y, 3.5, "red"), ...dot(x, y, 0.5, "paper"), ...this.place(mark.labels.slice(-2), places, "red")];
+  }
+
+  // -- what else has a name
+
+  /** @type {(first: number) => Shape[]} */
+  originalLabel(first) {
+    const last = this.original.length - 1;
+    return this.place(["original"], this.placesAlong(first, this.original.slice(first), this.original[last] <= this.own[last]), "quiet");
+  }
+
+  /** @type {(start: number, end: number, text: string) => Shape[]} */
+  rateLabel(start, end, text) {
+    const [first, last] = [this.times.findIndex((time) => time >= start), this.times.findLastIndex((time) => time <= end)];
+    if (first < 0 || last <= first) return [];
+    const places = [false, true].flatMap((isBelow) => this.placesAlong(first, this.own.slice(first, last), isBelow));
+    return this.place([text], places, this.colourAt(this.times[last], null));
+  }
+
+  /** @returns {Shape[]} a line for each lag whose name has room */
+  lagShapes() {
+    return this.lags().flatMap(({ names, first, indexes }) => {
+      const places = [true, false].flatMap((isBelow) => this.placesAlong(first, indexes, isBelow));
+      const name = this.place([`${listNames(names, 3)} behind`], places, "quiet");
+      if (!name.length) return [];
+      return [this.line(this.path(indexes, first), "idle", 1, Math.min(...indexes) < this.index.low), ...name];
+    });
+  }
+
+  // The stretches in which peers can be seen to be behind, the longest first. Peers that fall behind together share one.
+  lags() {
+    const { own, times, index, commits } = this;
+    /** @type {Map<string, Lag>} */
+    const lags = new Map();
+    const hasLossyDisk = this.chart.faults.some(({ subject }) => subject === "fault" || subject === "unsynced disk"); // "fault": a wipe
+    const mayLose = hasLossyDisk || commits.falls.length + commits.branches.length > 0;
+    for (const [name, steps] of commits.peers) {
+      const away = commits.absences.filter(({ peer }) => peer === name);
+      // A restarted peer has its entries, although it does not know yet which of them are committed.
+      const reached = mayLose ? steps : withoutFalls(steps);
+      const indexes = times.map((time) => indexAt(reached, time));
+      const isBehind = (/** @type {number} */ column) => indexes[column] < own[column] && !away.some(({ start, end }) => start <= times[column] && times[column] < end);
+      for (let first = 0, end = 0; first < times.length; first = end + 1) {
+        for (end = first; end < times.length && isBehind(end); ) end++;
+        if (range(first, end).filter((column) => index.apart(indexes[column], own[column]) >= LAG_DEPTH).length < LAG_LENGTH) continue;
+        const key = `${Math.round(first / LAG_LENGTH)} ${Math.round(end / LAG_LENGTH)} ${indexes[end - 1]}`;
+        if (!lags.has(key)) lags.set(key, { names: [], first, indexes: indexes.slice(first, end) });
+        lags.get(key)?.names.push(name);
+      }
+    }
+    return [...lags.values()].sort((one, other) => other.indexes.length - one.indexes.length);
+  }
+}
+
+/**
+ * The committed index of the group at these times, without the rises that were moved to another history.
+ * @type {(commits: Commits, times: number[]) => number[]}
+ */
+export function ownIndexes({ group, branches }, times) {
+  const own = times.map((time) => indexAt(group, time));
+  for (const { moved, instead } of branches) {
+    if (!moved || !instead) continue;
+    for (const [column, time] of times.entries()) if (moved[0] <= time && time < moved[1]) own[column] = Math.min(own[column], indexAt(instead, time));
+  }
+  return own;
+}
+
+/** @type {(steps: Steps) => Steps} only the steps that reach a new height */
+function withoutFalls(steps) {
+  const rising = steps.slice(0, 1);
+  for (const step of steps) if (step[1] > rising[rising.length - 1][1]) rising.push(step);
+  return rising;
+}
+
+/** @type {(commits: Commits, times: number[]) => History[]} */
+function otherHistories({ branches }, times) {
+  return branches.flatMap((branch) => {
+    const during = times.filter((time) => branch.line[0][0] <= time && time < (branch.end ?? Infinity));
+    if (during.length < LEAST_BRANCH) return [];
+    const [first, indexes] = [times.indexOf(during[0]), during.map((time) => indexAt(branch.line, time))];
+    if (branch.moved && first) indexes[0] = branch.shared;
+    return [{ branch, first, indexes }];
+  });
+}
+
+/**
+ * The corners that a line needs to stay within `tolerance` pixels of these points (Douglas and Peucker), and
+ * within `sideways` pixels to the left and right.
+ * @type {(points: Point[], tolerance: number, sideways: number) => Point[]}
+ */
+function simplified(points, tolerance, sideways) {
+  const [[x, y], [endX, endY]] = [points[0], points[points.length - 1]];
+  const length = Math.hypot(endX - x, endY - y) || 1;
+  const distances = points.map(([a, b]) => Math.abs((endX - x) * (y - b) - (x - a) * (endY - y)) / length);
+  const corner = distances.indexOf(Math.max(...distances));
+  if (distances[corner] <= Math.min(tolerance, (sideways * Math.abs(endY - y)) / length)) return [[x, y], [endX, endY]];
+  return [...simplified(points.slice(0, corner + 1), tolerance, sideways).slice(0, -1), ...simplified(points.slice(corner), tolerance, sideways)];
+}

@@ -1,0 +1,191 @@
+// @ts-nocheck
+// The legend of a picture: each sign with a sentence. The samples are drawn by the code of the pictures.
+
+import { deepColour, drawArrow, drawChip, h, label, setAttribute, shorten, strokeLines, zoomOf } from "../base/drawing.js";
+import { drawEntries, drawStrike } from "../logs/logs.js";
+import { drawWord } from "../ring/message_words.js";
+import { drawCut, drawDart, drawPeer, drawPlaces } from "../ring/ring_drawing.js";
+import { arrowDown, colourOfTerm, dot, line, paint, pill } from "../base/shapes.js";
+
+const SAMPLE_WIDTH = 56;
+const SAMPLE_HEIGHT = 36;
+
+export class Legend {
+  constructor(store, requestDraw) {
+    Object.assign(this, { store, requestDraw });
+    this.list = h("ul", {});
+    this.element = h("section", { class: "gk-legend", "aria-label": "Legend", hidden: true },
+      h("div", { class: "gk-chart-line" }, h("strong", {}, "Legend"), h("button", { type: "button", class: "gk-link", onclick: () => this.toggle(false) }, "Close")), this.list);
+    this.button = h("button", { type: "button", class: "gk-quiet gk-help", "aria-label": "What the signs mean", title: "What the signs mean", "aria-expanded": "false", onclick: () => this.toggle() }, "?");
+    this.drawn = null;
+  }
+
+  toggle(open = this.element.hidden) {
+    this.element.hidden = !open;
+    setAttribute(this.button, "aria-expanded", open);
+    this.requestDraw();
+  }
+
+  // `shown`: the names of the panels that are visible now.
+  draw(theme, shown) {
+    if (this.element.hidden) return;
+    const ratio = window.devicePixelRatio * zoomOf(this.element);
+    const drawn = JSON.stringify([theme, ratio, shown, this.store.cluster().hasLeaders(), valueOf(this.store)?.[0], this.store.latest.clients.size]);
+    if (this.drawn === drawn) return;
+    this.drawn = drawn;
+    const signs = SIGNS.filter(([panels, , , needs]) => shown.some((name) => panels.includes(name)) && (!needs || needs(this.store)));
+    this.list.replaceChildren(...signs.map(([, draw, text]) => h("li", {}, sampleOf(draw, theme, this.store, ratio), h("span", {}, text))));
+  }
+}
+
+function sampleOf(draw, theme, store, ratio) {
+  const canvas = h("canvas", { width: SAMPLE_WIDTH * ratio, height: SAMPLE_HEIGHT * ratio, "aria-hidden": "true" });
+  const context = canvas.getContext("2d");
+  context.scale(ratio, ratio);
+  draw(context, theme, store);
+  return canvas;
+}
+
+function samplePeer(facts) {
+  return (context, theme) => {
+    const peer = { name: "", role: "follower", term: 2, ...facts };
+    const [x, y] = [SAMPLE_WIDTH / 2, SAMPLE_HEIGHT / 2 + (peer.role === "leader" ? 4 : 0)];
+    const ring = { radius: facts.value ? 15 : 10, spots: new Map([["", { x, y, angle: 0 }]]), big: true };
+    drawPeer(context, ring, theme, peer, { time: 0.35, timer: facts.timer && "urgent", leads: facts.leads, value: facts.value, named: facts.named });
+  };
+}
+
+// The first line of the machine of a peer, as the ring has it now.
+const valueOf = (store) => [...store.cluster().peers.values()].find(({ machine }) => machine?.length)?.machine[0];
+
+function sampleValue(context, theme, store) {
+  const [, text] = valueOf(store);
+  context.font = `12px ${theme.font}`;
+  label(context, shorten(context, text, SAMPLE_WIDTH), SAMPLE_WIDTH / 2, SAMPLE_HEIGHT / 2, context.font, theme.ink);
+}
+
+const sampleText = (text) => (context, theme) => label(context, text, SAMPLE_WIDTH / 2, SAMPLE_HEIGHT / 2, `12px ${theme.font}`, theme.faint);
+
+const sampleMessages = (...messages) => (context, theme) =>
+  messages.forEach((message, place) => {
+    const x = (SAMPLE_WIDTH * (place + 0.4)) / messages.length;
+    drawDart(context, theme, message, x, SAMPLE_HEIGHT / 2, deepColour(theme, 2), 0);
+  });
+
+const ENTRY = [12, 10, 32, 20];
+
+const sampleEntry = (look, text = "+3") => (context, theme) => {
+  drawEntries(context, theme, look, 2, ENTRY);
+  label(context, text, 28, 20.5, `12px ${theme.font}`, look === "committed" ? theme.onTerm : theme.ink);
+};
+
+function sampleFolded(context, theme) {
+  label(context, "4–9", 28, 7, `10px ${theme.font}`, theme.faint);
+  drawEntries(context, theme, "committed", 2, [1, 14, 54, 18]);
+  label(context, "6 entries", 28, 23.5, `11px ${theme.font}`, theme.onTerm);
+}
+
+function sampleDiscarded(context, theme) {
+  sampleEntry("down")(context, theme);
+  drawStrike(context, theme.ink, ENTRY);
+}
+
+function sampleProgress(context, theme) {
+  sampleEntry("uncommitted")(context, theme);
+  context.fillStyle = theme.accent;
+  context.fillRect(41, 31, 3, 3);
+  drawArrow(context, [50, 32], -Math.PI / 2, 3.5, theme.accent);
+}
+
+const sampleBar = (colour, opacity = 0.5) => (context, theme) => paint(context, theme, [pill(8, 10, 48, 26, colour, opacity)]);
+
+const sampleFall = (context, theme) =>
+  paint(context, theme, [line([[4, 28], [28, 6]], "red", 2, true), line([[28, 28], [52, 14]], colourOfTerm(2), 2), ...arrowDown(28, 6, 28)]);
+
+const sampleViolation = (context, theme) => paint(context, theme, [line([[4, 26], [52, 10]], colourOfTerm(2), 2), ...dot(28, 18, 3.5, "red"), ...dot(28, 18, 0.5, "paper")]);
+
+const sampleLines = (dashes) => (context, theme) => {
+  strokeLines(context, deepColour(theme, 2), 2, [[4, 30], [52, 8]]);
+  context.setLineDash(dashes);
+  strokeLines(context, theme.faint, 1, dashes.length ? [[17, 24], [30, 24], [52, 15]] : [[17, 24], [52, 24]]);
+};
+
+function sampleClient(context, theme) {
+  drawChip(context, theme, ["client"], 27, 18, theme.faint, theme.idle);
+}
+
+const sampleCut = (oneWay) => (context, theme) => drawCut(context, theme, { x: 4, y: 18 }, { x: 52, y: 18 }, oneWay, theme.harm);
+
+const sampleDashes = (from, to, width, dashes) => (context, theme) => {
+  context.setLineDash(dashes);
+  strokeLines(context, theme.harm, width, [from, to]);
+};
+
+function samplePlace(context, theme) {
+  const spots = new Map([["a", { x: 18, y: 18 }], ["b", { x: 38, y: 18 }]]);
+  drawPlaces(context, { radius: 7, spots }, theme, [["a", "b"]]);
+  for (const [name, { x, y }] of spots) label(context, name, x, y, `600 12px ${theme.font}`, theme.ink);
+}
+
+function sampleArrows(context, theme) {
+  context.fillStyle = theme.faint;
+  context.fillRect(4, 8, 48, 2);
+  context.fillRect(4, 32, 48, 2);
+  strokeLines(context, deepColour(theme, 2), 1.4, [[12, 9], [40, 31]]);
+  drawArrow(context, [37, 29], Math.atan2(22, 28), 5, deepColour(theme, 2));
+}
+
+const TIMER = [null, 1, 1];
+
+const hasLeaders = (store) => store.cluster().hasLeaders();
+const hasIndex = (store) => store.meta.has.includes("committed");
+const records = (kind) => (store) => store.meta.records.includes(kind);
+const sends = (kind) => (store) => store.meta.messages.includes(kind);
+
+// [the panels that have it, how its sample is drawn, text, what the protocol must have]
+const SIGNS = [
+  ["topology", samplePeer({ timer: TIMER }), "A follower. The arc is its election timer: faint in a pause or in slow motion, and strong once it hears no leader.", records("election")],
+  ["topology", samplePeer({ value: { text: "7" } }), "The counter of this peer, or with # its committed index. It is thin while a commit is on its way.", hasIndex],
+  ["topology", samplePeer({ value: { text: "4", look: "behind" } }), "A peer that stays behind. Of more than nine peers, only those that differ have a number.", hasIndex],
+  ["topology", sampleValue, "The state of the machine. Below the ring: the newest. Beside a peer: its own, if it stays behind.", (store) => store.meta.machine !== "Counter" && valueOf(store)],
+  ["topology", samplePeer({ role: "leader", leads: true }), "The leader. The colour is its term; five colours repeat.", hasLeaders],
+  ["topology", samplePeer({ role: "leader" }), "A former leader: it has no majority.", hasLeaders],
+  ["topology", samplePeer({ role: "candidate" }), "A candidate. Beside it: the votes that it has and needs. A pre-vote only asks whether it could win.", records("vote")],
+  ["topology", samplePeer({ role: "down" }), "A peer that is down. Click on a peer to stop it or to restart it."],
+  ["topology", samplePeer({ faults: { freeze: "frozen" } }), "A frozen peer. It does nothing until it is thawed."],
+  ["topology", samplePeer({ role: "observer" }), "An observer. It gets the log, but has no vote.", records("vote")],
+  ["topology", sampleText("voters"), "During a change of the voters: the names of those that this peer knows. A newcomer may not know yet that it is one.", records("vote")],
+  ["topology", sampleMessages({ kind: "request" }, { kind: "its_reply" }), "A request, and a reply. One that is lost turns amber. Messages that are too fast to follow only thicken their link."],
+  ["topology", (context, theme) => drawWord(context, theme, { word: "vote?", x: 24, y: 18, angle: 0, colour: deepColour(theme, 2) }), "A message that matters now, while it is slow enough to read. A reply is hollow. In a crowd it is a dot."],
+  ["topology", samplePeer({ named: true }), "A peer that the sentence of slow motion names.", (store) => store.story],
+  ["topology", sampleMessages({ kind: "heartbeat" }, { kind: "append" }), "The leader's messages: a heartbeat, and log entries.", sends("heartbeat")],
+  ["topology", samplePeer({ faults: { drift: "slow" } }), "A peer with a faulty disk or clock."],
+  ["topology", sampleClient, "A client, and the peer that it writes to. It says when it waits long or fails.", (store) => store.latest.clients.size],
+  ["topology", sampleCut(false), "A link that is cut. Click on a link to cut it or to repair it."],
+  ["topology", sampleCut(true), "A link that is cut one way: messages in the direction of the arrow are lost."],
+  ["topology", sampleDashes([4, 18], [52, 18], 1.5, [3, 4]), "A link that is slow, or loses messages. With an arrow: only in that direction."],
+  ["topology", sampleDashes([34, 2], [22, 34], 2, [5, 6]), "A partition. To make one, draw a loop around some peers."],
+  ["topology", samplePlace, "Peers in one place, such as a datacentre. Between two places stands the latency.", (store) => store.meta.places.length],
+  ["logs", sampleEntry("committed"), "A log entry that is committed, as far as this peer knows. Its text is its command, and its colour its term."],
+  ["logs", sampleEntry("uncommitted"), "An entry that is not committed yet."],
+  ["logs", sampleEntry("missing", ""), "An entry that only other peers have."],
+  ["logs", sampleEntry("down"), "An entry of a peer that is down (×)."],
+  ["logs", sampleEntry("unknown", ""), "An entry that this peer has in a snapshot, or that is too old to show."],
+  ["logs", sampleFolded, "Several entries in one cell. Arrow keys scroll through them."],
+  ["logs", sampleDiscarded, "An entry that the peer above it or beside it has discarded. A red line: it was committed."],
+  ["logs", sampleEntry("committed", "–"), "An entry without a command: with it, a new leader commits what earlier leaders left.", records("command")],
+  ["logs", sampleProgress, "The leader knows that this peer has the entry, and sends the next one.", sends("append_reply")],
+  ["leadership", sampleBar(colourOfTerm(2), 1), "A leader, in the colour of its term. Its followers are pale. A row of several peers shows what most of them do.", hasLeaders],
+  ["timeline", sampleBar(colourOfTerm(2), 0.1), "A pale bar: a peer believes that it leads, but has no majority.", hasLeaders],
+  ["timeline leadership", sampleBar("quiet", 0.85), "An outage: no leader has a majority. It is red while it lasts. Click on it to zoom.", hasLeaders],
+  ["timeline leadership", sampleBar("slate", 0.22), "A client is stuck: none of its calls succeeds. “Call stuck” is a single call, from a cell or a click."],
+  ["timeline leadership", sampleBar("amber"), "A fault. It has an arrowhead while it lasts."],
+  ["timeline", sampleLines([]), "The commits, in the colour of their term. A second line is another history, or a peer that is behind.", (store) => store.history.steps.size],
+  ["timeline leadership", sampleText("‹ now"), "Drag it to the left to see the group as it was.", (store) => store.isLive],
+  ["timeline", sampleFall, "Acknowledged writes were lost here. Of two histories, the lost one is dashed.", (store) => store.history.falls.length],
+  ["timeline", sampleViolation, "A safety property was violated here.", (store) => store.history.bars.some(({ look }) => look === "violation")],
+  ["timeline", sampleLines([4, 3]), "Grey and dashed: the commits of the original run.", (store) => store.meta.fork.committed.length],
+  ["spacetime", sampleBar("amber"), "A peer was frozen, or had a faulty disk or clock."],
+  ["spacetime", sampleBar("quiet"), "Links were cut."],
+  ["spacetime", sampleArrows, "A message between two peers. Time goes from left to right."],
+];

@@ -1,0 +1,32 @@
+// @ts-nocheck
+// Peers and links in words, for hints, menus and screen readers.
+
+import { hasValue, listNames } from "../base/drawing.js";
+import { faultLabels, isFrozen } from "../run/faults.js";
+import { latencyText } from "../ring/ring_drawing.js";
+
+// "link a – c, 40 ms"
+export function linkText(cluster, meta, a, b) {
+  const latency = latencyText(cluster, meta, [a], [b]);
+  return `link ${a} – ${b}${latency && `, ${latency}`}`;
+}
+
+// "b: follower of a, term 2, committed 5". Leaves out what the protocol does not have.
+export function peerText({ name, place, role, leader, term, committed, faults, ballot, machine = [], values = [] }) {
+  if (role === "down") return `${name}: down`;
+  const follows = role === "follower" ? (leader ? ` of ${leader}` : " without a leader") : "";
+  const facts = [`${!role || role === "peer" ? "up" : role}${follows}${ballot ? ` (${votesText(ballot)})` : ""}`];
+  if (hasValue(term)) facts.push(`term ${term}`);
+  if (hasValue(committed)) facts.push(`committed ${committed}`);
+  for (const [attribute, text] of machine) facts.push(`${attribute || "value"} ${text}`);
+  if (isFrozen({ faults })) facts.push("frozen");
+  facts.push(...faultLabels({ faults }));
+  if (place) facts.push(`in ${place}`);
+  for (const [attribute, text] of values) if (attribute !== "role" && attribute !== "term") facts.push(`${attribute} ${text}`);
+  return `${name}: ${facts.join(", ")}`;
+}
+
+// "votes of a, b; refused by c"
+function votesText([pre, granted, refused]) {
+  return `${pre ? "pre-votes" : "votes"} of ${listNames(granted)}${refused.length ? `; refused by ${listNames(refused)}` : ""}`;
+}

@@ -1,0 +1,215 @@
+// The role of each peer over time, and the rows of the widget Leadership. It has no pixels: peer_rows.js draws the rows.
+//
+// groupkit/timeline/content/roles.py finds the roles, and explains their kinds. A spell is a period with one role.
+// In a large group, peers with the same story share a row. role_rows.py has the same rule for the still picture.
+
+import { firstAfter } from "../base/drawing.js";
+
+/** @typedef {{kind: string, leader: string | null, term: number | null, title: string, isCutOff: boolean}} Role */
+/** @typedef {[time: number, kind: string, leader: string | null, term: number | null, title: string, isCutOff: boolean]} Change */
+/** @typedef {{start: number, end: number, role: Role}} Spell */
+/** @typedef {{names: string[], spells: Spell[]}} PeerRow */
+
+const MAX_CHANGES = 1000; // For each peer, as MAX_ROLE_CHANGES in roles.py.
+const MAX_SINGLE_ROWS = 9;
+const TOLERATED_TIMEOUTS = 2; // For so many election timeouts, the peers of one row may follow different leaders.
+export const ORDINARY_KINDS = new Set(["follows", "waits", "candidate"]);
+
+/** @type {Role} The role before the oldest change that the page has. */
+const UNKNOWN = { kind: "unknown", leader: null, term: null, title: "", isCutOff: false };
+
+/** @type {(change: Change) => Role} */
+const roleOf = ([, kind, leader, term, title, isCutOff]) => ({ kind, leader, term, title, isCutOff });
+
+/** @type {(one: Role, other: Role) => boolean} */
+export const isSameRole = (one, other) =>
+  one.kind === other.kind && one.leader === other.leader && one.term === other.term && one.title === other.title && one.isCutOff === other.isCutOff;
+
+export class PeerRoles {
+  /** @type {Map<string, Change[]>} */
+  changes = new Map();
+
+  /**
+   * Adds changes from the kernel. They replace what the page has for the same period.
+   * @param {Record<string, Change[]>} byPeer
+   */
+  add(byPeer) {
+    for (const [name, added] of Object.entries(byPeer)) {
+      const known = this.changes.get(name) ?? [];
+      const [[first], [last]] = [added[0], added[added.length - 1]];
+      this.changes.set(name, known.filter(([time]) => time < first).concat(added, known.slice(firstAfter(known, last))));
+    }
+  }
+
+  // Drops the oldest changes, so that a long run needs no more memory than a short one.
+  trim() {
+    for (const [name, changes] of this.changes) this.changes.set(name, changes.slice(-MAX_CHANGES));
+  }
+
+  /** @type {(name: string, time: number) => Role} */
+  at(name, time) {
+    return this.spells(name, time, time)[0].role;
+  }
+
+  /**
+   * The spells of a peer. They cover the time from `low` to `high` without a gap.
+   * @type {(name: string, low: number, high: number) => Spell[]}
+   */
+  spells(name, low, high) {
+    const changes = this.changes.get(name) ?? [];
+    const next = firstAfter(changes, low);
+    const spells = [{ start: low, end: high, role: next ? roleOf(changes[next - 1]) : UNKNOWN }];
+    for (const change of changes.slice(next, firstAfter(changes, high))) changeRole(spells, change[0], roleOf(change));
+    return spells;
+  }
+
+  /**
+   * The rows of the peers that were members between `low` and `high`. `election` is the election timeout.
+   * @type {(low: number, high: number, election: number) => PeerRow[]}
+   */
+  rows(low, high, election) {
+    const everyone = [...this.changes.keys()].map((name) => ({ names: [name], spells: this.spells(name, low, high) }));
+    const members = everyone.filter(({ spells }) => spells.some(({ role }) => role.kind !== "absent"));
+    if (members.length <= MAX_SINGLE_ROWS) return members;
+
+    /** @type {{story: string, rows: PeerRow[]}[]} */
+    const groups = [];
+    for (const row of members) {
+      const story = storyOf(row, election);
+      const group = groups.find((other) => other.story === story && longestDisagreement(row, other.rows[0]) <= TOLERATED_TIMEOUTS * election);
+      if (group) group.rows.push(row);
+      else groups.push({ story, rows: [row] });
+    }
+    return groups.map(({ rows }) => sharedRow(rows)).sort(compareRows);
+  }
+}
+
+/**
+ * Gives the last spell another role from `time` on.
+ * @type {(spells: Spell[], time: number, role: Role) => void}
+ */
+function changeRole(spells, time, role) {
+  const last = spells[spells.length - 1];
+  if (isSameRole(last.role, role)) return;
+  spells.push({ start: time, end: last.end, role });
+  last.end = time;
+}
+
+/** @type {(row: PeerRow, time: number) => Role} */
+const roleIn = ({ spells }, time) => spells[firstAfter(spells, time, (/** @type {Spell} */ spell) => spell.start) - 1].role;
+
+/**
+ * Peers that were cut off together are neighbours. Among them, the bars of the leaders form a staircase.
+ * @type {(one: PeerRow, other: PeerRow) => number}
+ */
+function compareRows(one, other) {
+  /** @type {(test: (role: Role) => boolean) => number} */
+  const byFirst = (test) => {
+    const [own, others] = [one, other].map(({ spells }) => spells.find(({ role }) => test(role))?.start ?? Number.MAX_VALUE);
+    return own - others;
+  };
+  return byFirst((role) => role.isCutOff) || one.names.length - other.names.length || byFirst((role) => role.kind === "leads");
+}
+
+/** @type {(rows: PeerRow[]) => number[]} the times at which a spell begins in any of the rows */
+function momentsOf(rows) {
+  const starts = rows.flatMap(({ spells }) => spells).map(({ start }) => start);
+  return [...new Set(starts)].sort((a, b) => a - b);
+}
+
+/**
+ * What must be equal for peers to share a row: when they led, were down, were cut off and so on.
+ * A change of the title counts without its time, since peers get the same message at different times.
+ * So does a long candidacy among the majority, which explains a slow election.
+ * @type {(row: PeerRow, election: number) => string}
+ */
+function storyOf({ spells }, election) {
+  const story = [];
+  let [lastState, lastTitle] = ["", ""];
+  for (const { start, end, role } of spells) {
+    const state = ORDINARY_KINDS.has(role.kind) ? `${role.isCutOff}` : `${role.isCutOff} ${role.kind} ${role.leader}`;
+    if (state !== lastState) story.push(start, state);
+    if (role.title !== lastTitle) story.push(role.title);
+    if (role.kind === "candidate" && !role.isCutOff && end - start > election / 2) story.push(role.kind);
+    [lastState, lastTitle] = [state, role.title];
+  }
+  return JSON.stringify(story);
+}
+
+/**
+ * The longest time in which two peers did not follow the same leader.
+ * @type {(one: PeerRow, other: PeerRow) => number}
+ */
+function longestDisagreement(one, other) {
+  const followed = (/** @type {Role} */ role) => (role.kind === "follows" ? role.leader : null);
+  const moments = [...momentsOf([one, other]), one.spells[one.spells.length - 1].end];
+  let [longest, current] = [0, 0];
+  for (const [place, start] of moments.slice(0, -1).entries()) {
+    if (followed(roleIn(one, start)) === followed(roleIn(other, start))) current = 0;
+    else current += moments[place + 1] - start;
+    longest = Math.max(longest, current);
+  }
+  return longest;
+}
+
+/**
+ * One row for several peers. At each time it has the role that most of them have.
+ * @type {(rows: PeerRow[]) => PeerRow}
+ */
+function sharedRow(rows) {
+  const [start, ...later] = momentsOf(rows);
+  const { end } = rows[0].spells[rows[0].spells.length - 1];
+  const roleAt = (/** @type {number} */ time) => mostCommon(rows.map((row) => roleIn(row, time)));
+  const spells = [{ start, end, role: roleAt(start) }];
+  for (const time of later) changeRole(spells, time, roleAt(time));
+  return { names: rows.flatMap(({ names }) => names), spells };
+}
+
+/** @param {Role[]} roles */
+function mostCommon(roles) {
+  /** @type {{role: Role, count: number}[]} */
+  const tallies = [];
+  for (const role of roles) {
+    const tally = tallies.find((other) => isSameRole(other.role, role));
+    if (tally) tally.count += 1;
+    else tallies.push({ role, count: 1 });
+  }
+  return tallies.sort((one, other) => other.count - one.count)[0].role;
+}
+
+/**
+ * The words for a role, the fullest first.
+ * @type {(role: Role) => string[]}
+ */
+export function roleTexts(role) {
+  const texts = activityTexts(role);
+  if (!role.isCutOff) return texts;
+  const full = texts.slice(0, 2).map((text) => `cut off, ${text}`);
+  if (role.kind === "leads") return [...full, ...texts];
+  if (role.kind === "believes") return [...full, ...texts, "cut off"];
+  if (role.kind === "candidate") return ["cut off, gets too few votes", ...full, "cut off"];
+  return [...full, "cut off"];
+}
+
+/** @type {(role: Role) => string[]} */
+function activityTexts({ kind, leader, term, title }) {
+  switch (kind) {
+    case "leads":
+      if (title) return term ? [`${title} in term ${term}`, title] : [title];
+      return term ? [`leads term ${term}`, "leads"] : ["leads"];
+    case "believes":
+      return [term ? `still believes it leads term ${term}` : "still believes it leads", "believes it leads", "no majority"];
+    case "follows":
+      return title ? [`${title}, follows ${leader}`, title] : [`follows ${leader}`];
+    case "waits":
+      return leader === null ? [title || "no leader"] : [`waits for peer ${leader}`, `waits for ${leader}`];
+    case "candidate":
+      return ["stands for election", "candidate"];
+    case "absent":
+      return ["not a member"];
+    case "unknown":
+      return ["earlier roles are not shown", "not shown"];
+    default:
+      return [title || kind];
+  }
+}

@@ -1,0 +1,189 @@
+// The panels of the widgets CommitPlot and Leadership. They take the headline, zooming and rewinding from chart.js,
+// and their shapes from tall_chart.js. Of a crowded run they show a summary (tall_summary.js), until the user picks a time.
+// Then they show a window of time, below an overview (chart_overview.js).
+
+import { ChartPanel, linkButton, timeAt } from "../chart/chart.js";
+import { overviewStart, windowSpan } from "./chart_overview.js";
+import { formatTime, h, listNames, pointIn, setAttribute, setText } from "../base/drawing.js";
+import { roleTexts } from "../run/peer_roles.js";
+import { CommitChart, LeadershipChart, TallChart, nothingSeen } from "./tall_chart.js";
+import { CommitSummary, LeadershipSummary } from "./tall_summary.js";
+
+/** @import {Band, Chart, Content} from "../chart/chart_layout.js" */
+/** @import {Measure} from "../base/shapes.js" */
+/** @import {Setting} from "./tall_chart.js" */
+
+const MAX_TOLD_SPELLS = 6; // For each row, in the text alternative.
+const MAX_TOLD_NAMES = 30;
+
+class TallPanel extends ChartPanel {
+  seen = nothingSeen();
+
+  /**
+   * @param {any} store
+   * @param {() => void} requestDraw
+   */
+  constructor(store, requestDraw) {
+    super(store, requestDraw);
+    this.element.classList.add("gk-tall");
+    this.watchButton = linkButton("", "watch", () => this.show({ span: this.span ?? 0, end: null }));
+    this.hint = this.element.appendChild(h("div", { class: "gk-summary-hint" }, "Click on a time to enlarge it, or ", this.watchButton));
+  }
+
+  // Whether the protocol has what the summary of this panel shows.
+  get canSumUp() {
+    return true;
+  }
+
+  get isSummary() {
+    return this.span !== null && !this.store.closeUp && this.store.viewTime === null && this.canSumUp;
+  }
+
+  // The first time of the summary, and of the overview.
+  get overviewFrom() {
+    return overviewStart(this.store.history.bands, this.store.history.first);
+  }
+
+  // The seconds in the window of a crowded run, or null.
+  get span() {
+    const { history, time } = this.store;
+    return windowSpan(history.bars.length, time - history.first);
+  }
+
+  get zoomOutText() {
+    return this.span === null ? super.zoomOutText : "End zoom";
+  }
+
+  /**
+   * There is room to say that failed calls have lost nothing, and how many peers there are. A crowded run leaves out the
+   * cause of its longest outage or wait: it would seem to describe the window below. The summary has it at its place.
+   * @param {{kind: string, protocol: string, cause: string, notes: string, safe: string, lasts: boolean}} headline
+   */
+  lineBelow({ kind, protocol, cause, notes, safe, lasts }) {
+    const isElsewhere = this.span !== null && ["outage", "stuck"].includes(kind) && !lasts;
+    const text = isElsewhere ? notes : cause;
+    const parts = [text, safe && `${safe}.`, protocol && `(${protocol.replace(/, (\d+) /, ",\u00a0$1\u00a0")})`];
+    return parts.filter(Boolean).join(" ").replace(/(\d) (m?s)\b/g, "$1\u00a0$2"); // No line begins with a unit.
+  }
+
+  stretch(present = this.now) {
+    const { store, span, shownTime } = this;
+    if (store.closeUp || span === null) return super.stretch(present);
+    if (this.isSummary) return [this.overviewFrom, present];
+    if (shownTime >= present - span) return [present - span, present];
+
+    // Earlier windows begin at round times, so they stand still while the handle moves within them.
+    const low = Math.max(store.history.first, Math.floor(shownTime / span) * span);
+    return [low, low + span];
+  }
+
+  showAll() {
+    if (this.span === null) super.showAll();
+    else this.show({ span: this.now - this.store.history.first, end: null });
+  }
+
+  /** @type {(content: Content, low: number, high: number, measure: Measure) => Setting} */
+  setting(content, low, high, measure) {
+    const { closeUp, meta, rate } = this.store;
+    const overviewFrom = this.span === null ? null : this.overviewFrom;
+    const seen = closeUp || this.isSummary ? nothingSeen() : this.seen;
+    return { content, bands: this.bandsUntil(content.now), low, high, election: meta.election, width: this.box.clientWidth, measure, overviewFrom, isZoomed: Boolean(closeUp), isPaused: !rate, seen };
+  }
+
+  // The box takes the height of the chart, before the canvas takes that of the box.
+  begin() {
+    this.hint.hidden = !this.isSummary;
+    setText(this.watchButton, this.isSummary ? `watch the last ${this.span} s` : "");
+    if (this.chart instanceof TallChart) setAttribute(this.box, "style", `height:${this.chart.height}px`);
+    return super.begin();
+  }
+
+  /** @param {Chart} chart */
+  shapesOf(chart) {
+    return [...chart.shapes()];
+  }
+
+  /** @type {(x: number, y: number) => number | null} the time at this point of the summary or the overview, or null outside them */
+  overviewTime(x, y) {
+    if (this.chart && this.isSummary) return timeAt(this.chart.time, x);
+    const overview = this.chart instanceof TallChart && this.chart.overview;
+    return overview && y < overview.height ? timeAt(overview.time, x) : null;
+  }
+
+  /** @type {(x: number, y: number) => Band | undefined} A click in the summary always goes to its time. */
+  bandAt(x, y) {
+    return this.isSummary ? undefined : super.bandAt(x, y);
+  }
+
+  /** @param {PointerEvent} event */
+  press(event) {
+    const [x, y] = pointIn(this.canvas, event);
+    const time = this.overviewTime(x, y);
+    if (time === null) super.press(event);
+    else if (event.button === 0) this.store.lookAt(time < this.store.time ? time : null);
+  }
+
+  /** @type {(chart: Chart, x: number, y: number) => string[]} */
+  factsAt(chart, x, y) {
+    const time = this.overviewTime(x, y);
+    return time === null ? super.factsAt(chart, x, y) : [`Click to look at ${formatTime(time)}`];
+  }
+}
+
+export class CommitPanel extends TallPanel {
+  get canSumUp() {
+    return this.store.history.steps.size > 0;
+  }
+
+  /** @type {(content: Content, low: number, high: number, measure: Measure) => Chart} */
+  layOut(content, low, high, measure) {
+    const setting = this.setting(content, low, high, measure);
+    return this.isSummary ? new CommitSummary(setting) : new CommitChart(setting, this.store.viewTime ?? Infinity);
+  }
+}
+
+export class LeadershipPanel extends TallPanel {
+  static kind = "leadership";
+  static subject = "The role of each peer";
+
+  get canSumUp() {
+    return this.store.history.leaderships.length > 0;
+  }
+
+  /** @type {(content: Content, low: number, high: number, measure: Measure) => Chart} */
+  layOut(content, low, high, measure) {
+    const { history, meta } = this.store;
+    const setting = this.setting(content, low, high, measure);
+    return this.isSummary ? new LeadershipSummary(setting) : new LeadershipChart(setting, history.roles.rows(low, high, meta.election), Boolean(meta.timeouts));
+  }
+
+  /**
+   * On a row, the tooltip has the exact role of each of its peers.
+   * @type {(chart: Chart, x: number, y: number) => string[]}
+   */
+  factsAt(chart, x, y) {
+    const row = chart instanceof LeadershipChart && chart.rowAt(y);
+    if (!row) return super.factsAt(chart, x, y);
+
+    const time = timeAt(chart.time, x);
+    /** @type {Map<string, string[]>} */
+    const namesByText = new Map();
+    for (const name of row.names) {
+      const [text] = roleTexts(this.store.history.roles.at(name, time));
+      namesByText.set(text, [...(namesByText.get(text) ?? []), name]);
+    }
+    const roles = [...namesByText].map(([text, names]) => `${listNames(names, MAX_TOLD_NAMES)}: ${text}`);
+    const outage = this.bandAt(x, y) ? super.factsAt(chart, x, y) : [];
+    return [`At ${formatTime(time)}, ${roles.join("; ")}`, ...outage];
+  }
+
+  /** @param {Chart} chart */
+  description(chart) {
+    const sentences = [super.description(chart)];
+    for (const { names, spells } of chart instanceof LeadershipChart ? chart.rows : []) {
+      const told = spells.slice(-MAX_TOLD_SPELLS).map(({ start, role }) => `${roleTexts(role)[0]} from ${formatTime(start)}`);
+      sentences.push(`${listNames(names, MAX_TOLD_NAMES)}: ${told.join("; ")}`);
+    }
+    return sentences.join(". ");
+  }
+}
