@@ -21,7 +21,7 @@ import { AXIS, CompactChart, GUTTER, MARGIN, indexAt } from "./chart_layout.js";
 import { Plot } from "./chart_plot.js";
 import { CanvasPanel, clamp, formatTime, h, listNames, pointIn, setAttribute, setData, setText } from "../base/drawing.js";
 import { healthText } from "../parts/health_line.js";
-import { firstDifference } from "../logs/log_columns.js";
+import { firstDifference } from "../run/log_facts.js";
 import { Menu } from "../parts/menu.js";
 import { SIZE, Scale, area, durationText, label, line, measureOn, paint, pill, rectangle, textsOf } from "../base/shapes.js";
 import { entryAt } from "../run/state.js";

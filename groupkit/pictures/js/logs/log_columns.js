@@ -4,11 +4,10 @@
 // differ and where each one ends, then where anything else changes. The room that is left goes to the newest entries, one
 // in each column. If there is no room for a split, a cell has several `Piece`s.
 
-import { firstAfter, hasValue } from "../base/drawing.js";
-import { entryAt } from "../run/state.js";
+import { hasValue } from "../base/drawing.js";
+import { termAt } from "../run/log_facts.js";
 
-/** @typedef {[first: number, term: number | null, leader?: string]} TermStart see `terms` in state.js */
-/** @typedef {{role?: string, committed?: number, base: number, entries: [number, string][], terms: TermStart[], last: number}} Log */
+/** @import {Log} from "../run/log_facts.js" */
 /** @typedef {{first: number, last: number}} Range of indexes, with both ends */
 /** @typedef {Range & {left: number, width: number}} Column */
 /** @typedef {{room: number, cell: number, folded: number}} Widths in pixels: of all columns, of one index, of a range */
@@ -16,44 +15,8 @@ import { entryAt } from "../run/state.js";
 
 const LEAST_UNFOLDED = 3; // entries at the end. Under a busy client the logs end at different ones of them all the time
 
-/** @type {(log: Log, index: number) => TermStart} */
-const termAt = ({ terms }, index) => terms[firstAfter(terms, index) - 1] ?? [1, null];
-
 /** @type {(numbers: Iterable<number>) => number[]} */
 const ascending = (numbers) => [...new Set(numbers)].sort((a, b) => a - b);
-
-/**
- * The first index at which two logs are known to have different entries, or null. Of old entries only the term is known.
- * @type {(logs: Log[]) => number | null}
- */
-export function firstDifference(logs) {
-  const indexes = new Set();
-  for (const { terms, base, entries } of logs) {
-    for (const [first] of terms) indexes.add(first);
-    for (let index = base + 1; index <= base + entries.length; index++) indexes.add(index);
-  }
-  for (const index of ascending(indexes)) {
-    const [terms, commands] = [new Set(), new Set()];
-    for (const log of logs) {
-      const [, term, leader] = termAt(log, index);
-      if (index > log.last || term === null) continue;
-      terms.add(leader ? `${term} ${leader}` : term);
-      const entry = entryAt(log, index);
-      if (entry) commands.add(entry[1]);
-    }
-    if (terms.size > 1 || commands.size > 1) return index;
-  }
-  return null;
-}
-
-/**
- * Whether two peers have committed different entries at one index.
- * @type {(one: Log, other: Log) => boolean}
- */
-export function haveDiverged(one, other) {
-  if (one === other || !one.entries || !other.entries) return false;
-  return (firstDifference([one, other]) ?? Infinity) <= Math.min(one.committed ?? 0, other.committed ?? 0);
-}
 
 /**
  * The columns from index 1 on. `difference`: see `firstDifference`. `struck`: the discarded entries that are shown.

@@ -2,7 +2,7 @@
 
 import { entryAt } from "../run/state.js";
 
-/** @import {Log} from "./log_columns.js" */
+/** @import {Log} from "../run/log_facts.js" */
 /** @typedef {Log & {name: string, discard?: {first: number, entries: unknown[]}}} Peer */
 /** @typedef {Peer & {names: string[], isCounted: boolean}} Row the shortest log of the peers `names`, under a name for all of them */
 

@@ -4,12 +4,13 @@
 // the end of its own row, so that no row moves.
 
 import { CanvasPanel, clamp, deepColour, drawArrow, formatTime, h, hasValue, label, setAttribute, setText, shorten, strokeLines, termColour } from "../base/drawing.js";
-import { columnsOf, firstDifference, piecesOf } from "./log_columns.js";
+import { columnsOf, piecesOf } from "./log_columns.js";
 import { MOST_SINGLE_ROWS, rowsOf } from "./log_rows.js";
-import { SLOW_MOTION, recentIndex } from "../ring/ring_labels.js";
+import { firstDifference, recentIndex } from "../run/log_facts.js";
 import { entryAt } from "../run/state.js";
 import { storyOf } from "../run/story.js";
 
+const SLOW_MOTION = 0.1; // below this pace, the logs show what is only one message behind
 const FLASH = 700; // milliseconds that a newly committed entry is bright
 const RECENT = 30; // seconds for which discarded entries stay when their indexes are no longer among the newest
 const HEADER = 18; // pixels above the first row

@@ -1,9 +1,9 @@
 // @ts-nocheck
 // Peers and links in words, for hints, menus and screen readers.
 
-import { hasValue, listNames } from "../base/drawing.js";
+import { formatMs, hasValue, listNames } from "../base/drawing.js";
 import { faultLabels, isFrozen } from "../run/faults.js";
-import { latencyText } from "../ring/ring_drawing.js";
+import { latencyOf } from "../run/state.js";
 
 // "link a – c, 40 ms"
 export function linkText(cluster, meta, a, b) {
@@ -29,4 +29,14 @@ export function peerText({ name, place, role, leader, term, committed, faults, b
 // "votes of a, b; refused by c"
 function votesText([pre, granted, refused]) {
   return `${pre ? "pre-votes" : "votes"} of ${listNames(granted)}${refused.length ? `; refused by ${listNames(refused)}` : ""}`;
+}
+
+// The latency of the links between two lists of peers, in both directions: "40 ms" or "10–15 ms". Empty if all of them are cut.
+export function latencyText(cluster, meta, one, other) {
+  const ways = one.flatMap((a) => other.flatMap((b) => [[a, b], [b, a]])).filter((ends) => !cluster.cut(...ends));
+  if (!ways.length) return "";
+  const latencies = ways.map((ends) => latencyOf(cluster, meta, ...ends));
+  const [low, high] = [Math.min(...latencies.map(([low]) => low)), Math.max(...latencies.map(([, high]) => high))];
+  const [shortest, longest] = [low, high].map(formatMs);
+  return shortest === longest ? `${longest} ms` : `${shortest}–${longest} ms`;
 }

@@ -7,12 +7,12 @@ import { faultLabels, isFrozen } from "../run/faults.js";
 import { Menu, cutItem, linkItems, messageTitle, openMessageMenu, pastItems, pastText, peerItems } from "../parts/menu.js";
 import { drawDot, drawWord, isCrowd, ofFirstCandidate, withRoomForWords, wordOf } from "./message_words.js";
 import {
-  CLICKABLE, FULL_SPEED, between, drawDart, drawLatencies, drawLink, drawPeer, drawPlaces, drawSlowLinks, drawTraffic, drawVeil, drawWalls, isReply, latencyText, middleOf,
+  CLICKABLE, FULL_SPEED, between, drawDart, drawLatencies, drawLink, drawPeer, drawPlaces, drawSlowLinks, drawTraffic, drawVeil, drawWalls, isReply, middleOf,
   placeMessages,
 } from "./ring_drawing.js";
 import { FreeRoom, MOST_WITH_FACTS, boxAround, drawWords, factText, factsOf, isOnlyName, overlap, voterTexts, votersAreChanging, wordsOf } from "./ring_labels.js";
 import { groupOf, layoutRing } from "./ring_layout.js";
-import { linkText, peerText } from "../parts/ring_texts.js";
+import { latencyText, linkText, peerText } from "../parts/ring_texts.js";
 import { LEAST_WITH_VALUE, valuesOf } from "./ring_values.js";
 import { cutDirections, isOdd, oddDirections, sidesOf, splitByPlace } from "../run/state.js";
 import { isFocused, isOfScene, namedPeers, storyOf } from "../run/story.js";

@@ -3,6 +3,7 @@
 
 import { TAU, clamp, deepColour, drawArrow, drawChip, drawCircle, drawCross, formatMs, label, pairsOf, strokeLines, termColour } from "../base/drawing.js";
 import { faultLabels, isFrozen } from "../run/faults.js";
+import { latencyText } from "../parts/ring_texts.js";
 import { progressOf } from "../run/messages.js";
 import { groupOf } from "./ring_layout.js";
 import { cutDirections, isOdd, latencyOf, oddDirections, usualLatency } from "../run/state.js";
@@ -75,16 +76,6 @@ function shortestLine(ring, one, other) {
 }
 
 export const between = (from, to, part) => ({ x: from.x + (to.x - from.x) * part, y: from.y + (to.y - from.y) * part });
-
-// The latency of the links between two lists of peers, in both directions: "40 ms" or "10–15 ms". Empty if all of them are cut.
-export function latencyText(cluster, meta, one, other) {
-  const ways = one.flatMap((a) => other.flatMap((b) => [[a, b], [b, a]])).filter((ends) => !cluster.cut(...ends));
-  if (!ways.length) return "";
-  const latencies = ways.map((ends) => latencyOf(cluster, meta, ...ends));
-  const [low, high] = [Math.min(...latencies.map(([low]) => low)), Math.max(...latencies.map(([, high]) => high))];
-  const [shortest, longest] = [low, high].map(formatMs);
-  return shortest === longest ? `${longest} ms` : `${shortest}–${longest} ms`;
-}
 
 // A dashed wall between the sides of a partition. Returns points along it.
 export function drawWalls(context, ring, theme, sides) {

@@ -11,11 +11,11 @@
 // second. `meta.election` is the shortest election timeout. `history.group` lists [time, committed index].
 // `history.absences` are the periods before a peer joins and after it leaves.
 
-import { TAU, clamp, firstAfter, hasValue, label, plural, shorten } from "../base/drawing.js";
-import { firstDifference, haveDiverged } from "../logs/log_columns.js";
+import { TAU, clamp, hasValue, label, plural, shorten } from "../base/drawing.js";
+import { firstDifference, haveDiverged, recentIndex } from "../run/log_facts.js";
 import { FULL_SPEED, crownOf } from "./ring_drawing.js";
 import { isChanging, sidesOf, votersOf } from "../run/state.js";
-import { isFocused, isRepairShown, namedPeers, storyOf } from "../run/story.js";
+import { isFocused, namedPeers, storyOf } from "../run/story.js";
 
 /** @import {Values} from "./ring_values.js" */
 /** @typedef {{x: number, y: number, angle: number}} Spot */
@@ -32,7 +32,6 @@ const MOST_ALIKE = 2; // peers with the same fault or count of votes beside them
 const MOST_WITH_ROOM = 5; // peers that have room for several lines each
 const MOST_WITH_TALLIES = 7; // peers; with more, the count of votes of a whole side stands below the ring
 const FEW_SIGNS = 3; // so many broken peers have their word also in a crowd
-export const SLOW_MOTION = 0.1; // below this pace, the logs show what is only one message behind
 const ROLES_WITH_SIGNS = new Set(["leader", "candidate", "follower", "observer", "down", "peer", "left"]); // "peer": without a role
 const TOUCH = 40; // the cost of a place whose corner touches something
 const DIRECTIONS = Array.from({ length: 24 }, (_, step) => (step * TAU) / 24);
@@ -80,18 +79,6 @@ function ballotLine(peer, meta) {
   const [[isPreVote], [has, needs]] = [peer.ballot, tallyOf(peer, meta)];
   const text = `${plural(has, isPreVote ? "pre-vote" : "vote")}${needs ? `, needs ${needs}` : ""}`;
   return { text, look: isPreVote ? "plain" : "votes", isBallot: true };
-}
-
-/**
- * The index that the group had committed a good while ago. A peer that has it is not behind: a moment's lag is no news.
- * A repair in slow motion takes only a few messages, so there the while is shorter.
- * @type {(store: any) => number}
- */
-export function recentIndex(store) {
-  const { group } = store.history;
-  const patience = Math.min(store.meta.election * 0.75, isRepairShown(store) ? 10 * store.meta.latency[1] : Infinity);
-  const [then, now] = [store.clock() - patience, store.clock()].map((time) => group[firstAfter(group, time) - 1]?.[1] ?? 0);
-  return Math.min(then, now);
 }
 
 /** @type {(store: any, peer: any) => boolean} */
