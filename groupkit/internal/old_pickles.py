@@ -6,6 +6,7 @@ classes. When you move something:
 
 - A module that goes gets a line in ``RENAMED``, or in ``SPLIT`` if its contents go to several modules. It needs none
   unless it defined a public name, or a class or function that a pickle can hold.
+- A package that goes also gets a line in ``EMPTIED``.
 - A module that stays goes on exporting each class that has left it, or has a new name, if a pickle can hold that class.
 """
 
@@ -45,6 +46,19 @@ class MovedModules:
                 vars(module).update({name: value for name, value in contents.items() if not name.startswith("__")})
         else:
             vars(module)["__getattr__"] = lambda name: _search(path, name)
+
+
+class MovedPackages:
+    """A finder for the start of ``sys.meta_path``, which answers only for the packages in ``EMPTIED``.
+
+    After ``git pull``, the folder of such a package stays if it has a ``__pycache__``. Python would take that folder
+    for an empty package, and never ask ``MovedModules``.
+    """
+
+    @staticmethod
+    def find_spec(name: str, path: Sequence[str] | None = None, target: ModuleType | None = None) -> ModuleSpec | None:
+        """Returns the specification of a package that is gone, or None for any other name."""
+        return MovedModules.find_spec(name) if name in EMPTIED else None
 
 
 def _search(module: str, name: str) -> Any:
@@ -93,6 +107,7 @@ HOMES: Final = (  # where the classes and functions of these packages and module
 
 # -- later versions: old path -> new path
 
+EMPTIED: Final = frozenset({"groupkit.timeline.figure", "groupkit.timeline.pictures"})
 SPLIT: Final[dict[str, tuple[str, ...]]] = {
     "groupkit.cluster.group": ("groupkit.cluster.groups.group", "groupkit.cluster.groups.bonds"),
     "groupkit.exercises.two_phase_commit_runs": (

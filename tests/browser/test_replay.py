@@ -7,7 +7,7 @@ import pytest
 from groupkit import Cluster, ConsensusConfig, Rules, Timeline, run
 from tests.browser.dashboards import x_of
 from tests.browser.notebook import WAIT_SECONDS
-from tests.timeline.pictures.test_health import Pair
+from tests.timeline.content.test_health import Pair
 
 pytestmark = pytest.mark.browser
 
