@@ -36,6 +36,7 @@ COPIES = ROOT / "my-lessons"
 FIRST = "01_first_group.ipynb"
 SITE = ROOT / "build" / "site"
 PINS = "constraints.txt"
+JAVASCRIPT = ("*.js", "groupkit", "widgets", "tests/js")
 # The extras of pyproject.toml that each command needs. "dev" includes all others.
 EXTRAS = {
     "demo": "",
@@ -356,7 +357,7 @@ def check(arguments: "list[str]") -> int:
     say("checking JavaScript")
     statuses = {
         "bundles": bundle([] if arguments else ["--check"]),
-        "JavaScript style": node("node_modules/eslint/bin/eslint.js", *arguments, "*.js", "groupkit", "widgets"),
+        "JavaScript style": node("node_modules/eslint/bin/eslint.js", *arguments, *JAVASCRIPT),
         "JavaScript types": node("node_modules/typescript/bin/tsc"),
     }
     failed += [name for name, status in statuses.items() if status]
