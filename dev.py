@@ -37,6 +37,7 @@ FIRST = "01_first_group.ipynb"
 SITE = ROOT / "build" / "site"
 PINS = "constraints.txt"
 JAVASCRIPT = ("*.js", "groupkit", "widgets", "tests/js")
+PRETTIER = ("node_modules/prettier/bin/prettier.cjs", "--log-level=warn", "*.js", "{groupkit,widgets,tests}/**/*.js")
 # The extras of pyproject.toml that each command needs. "dev" includes all others.
 EXTRAS = {
     "demo": "",
@@ -356,6 +357,7 @@ def check(arguments: "list[str]") -> int:
             failed.append(name)
     say("checking JavaScript")
     statuses = {
+        "JavaScript format": node(*PRETTIER, "--write" if arguments else "--check"),  # before the bundles are written
         "bundles": bundle([] if arguments else ["--check"]),
         "JavaScript style": node("node_modules/eslint/bin/eslint.js", *arguments, *JAVASCRIPT),
         "JavaScript types": node("node_modules/typescript/bin/tsc"),

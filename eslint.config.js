@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import js from "@eslint/js";
 import globals from "globals";
 
-const untyped = ["groupkit/pictures/js", "widgets/groupkit_widgets"]
+export const untyped = ["groupkit/pictures/js", "widgets/groupkit_widgets"]
   .flatMap((folder) => readdirSync(folder, { recursive: true, encoding: "utf-8" }).map((name) => `${folder}/${name.replaceAll("\\", "/")}`))
   .filter((path) => path.endsWith(".js") && readFileSync(path, "utf-8").startsWith("// @ts-nocheck"));
 
