@@ -66,19 +66,24 @@ const layoutOf = (wanted) => {
   return { ...ring, spots: Object.fromEntries(ring.spots) };
 };
 
-const pastOf = (store, [time, ...answers]) => at(store, time, () => {
-  const look = () => [store.cluster(), store.inFlight(time, 0)];
-  store.query = ({ do: name }, callback) => answers.filter(({ k }) => k === name).forEach(callback);
-  look(); // asks for the answers
-  const [cluster, messages] = look();
-  return {
-    roles: Object.fromEntries([...cluster.peers].map(([name, { role }]) => [name, role])),
-    messages: messages.map(({ number }) => number), changing: votersAreChanging(store, cluster),
-    shared: wordsOf(store, cluster, true, false).shared, peers: Object.fromEntries(cluster.peers),
-    inside: valuesIn(store, cluster),
-    timed: [...cluster.peers.values()].filter((peer) => timerLook(store, cluster, peer, time)).map(({ name }) => name),
-  };
-});
+const pastOf = (store, [time, ...answers]) =>
+  at(store, time, () => {
+    const look = () => [store.cluster(), store.inFlight(time, 0)];
+    store.query = ({ do: name }, callback) => answers.filter(({ k }) => k === name).forEach(callback);
+    look(); // asks for the answers
+    const [cluster, messages] = look();
+    return {
+      roles: Object.fromEntries([...cluster.peers].map(([name, { role }]) => [name, role])),
+      messages: messages.map(({ number }) => number),
+      changing: votersAreChanging(store, cluster),
+      shared: wordsOf(store, cluster, true, false).shared,
+      peers: Object.fromEntries(cluster.peers),
+      inside: valuesIn(store, cluster),
+      timed: [...cluster.peers.values()]
+        .filter((peer) => timerLook(store, cluster, peer, time))
+        .map(({ name }) => name),
+    };
+  });
 
 createInterface({ input: process.stdin }).on("line", (line) => {
   const { number, frame } = JSON.parse(line);
@@ -86,26 +91,39 @@ createInterface({ input: process.stdin }).on("line", (line) => {
   if (frame) store.receive(frame);
   const { latest, history, time } = store;
   const words = wordsOf(store, latest, true, frame?.changing);
-  console.log(JSON.stringify({
-    time, peers: Object.fromEntries(latest.peers), links: [...latest.links.values()],
-    menus: Object.fromEntries([...latest.peers].map(([name, peer]) => [name, menuOf(store, peer)])),
-    odd: pairsOf([...latest.peers.keys()]).filter((ends) => isOdd(latest, store.meta, ...ends)),
-    reset: frame?.reset && linkItems({ ...store, sendAction: (action) => action }, ...frame.reset).at(-1)[1](),
-    led: periods(history.leaderships), down: periods(history.downtimes),
-    failed: periods(history.listOf("failed").filter(({ start, end }) => start < end)),
-    signs: frame?.signs?.map((moment) => at(store, moment, signsOf)),
-    health: healthOf(store), healths: frame?.healths?.map((moment) => at(store, moment, healthOf)),
-    words: Object.fromEntries(words.beside), shared: words.shared, bands: history.bands, sentence: history.sentence,
-    feed: mergeWrites(store.sentences, 5), counted: mergeRepeated(store.sentences),
-    pasts: frame?.pasts?.map((question) => pastOf(store, question)),
-    inside: valuesIn(store, latest), layouts: frame?.layouts?.map(layoutOf),
-    said: store.inFlight(time, 0).map((message) => wordOf(message, store, latest)),
-    sides: sidesOf(latest), titled: history.titled, first: history.first,
-    indexes: frame?.indexes?.map((moment) => indexAt(history.group, moment)),
-    original: frame?.original?.map((moment) => indexAt(contentOf(store, time).commits.original, moment)),
-    logs: frame?.logs?.map((question) => logsOf(latest, question)),
-    roles: Object.fromEntries([...history.roles.changes.keys()].map((name) => [name, history.roles.at(name, time)])),
-    ...(frame?.tall && tallOf(store, frame.tall)),
-    ...(frame?.chart && chartOf(store, frame.chart)),
-  }));
+  console.log(
+    JSON.stringify({
+      time,
+      peers: Object.fromEntries(latest.peers),
+      links: [...latest.links.values()],
+      menus: Object.fromEntries([...latest.peers].map(([name, peer]) => [name, menuOf(store, peer)])),
+      odd: pairsOf([...latest.peers.keys()]).filter((ends) => isOdd(latest, store.meta, ...ends)),
+      reset: frame?.reset && linkItems({ ...store, sendAction: (action) => action }, ...frame.reset).at(-1)[1](),
+      led: periods(history.leaderships),
+      down: periods(history.downtimes),
+      failed: periods(history.listOf("failed").filter(({ start, end }) => start < end)),
+      signs: frame?.signs?.map((moment) => at(store, moment, signsOf)),
+      health: healthOf(store),
+      healths: frame?.healths?.map((moment) => at(store, moment, healthOf)),
+      words: Object.fromEntries(words.beside),
+      shared: words.shared,
+      bands: history.bands,
+      sentence: history.sentence,
+      feed: mergeWrites(store.sentences, 5),
+      counted: mergeRepeated(store.sentences),
+      pasts: frame?.pasts?.map((question) => pastOf(store, question)),
+      inside: valuesIn(store, latest),
+      layouts: frame?.layouts?.map(layoutOf),
+      said: store.inFlight(time, 0).map((message) => wordOf(message, store, latest)),
+      sides: sidesOf(latest),
+      titled: history.titled,
+      first: history.first,
+      indexes: frame?.indexes?.map((moment) => indexAt(history.group, moment)),
+      original: frame?.original?.map((moment) => indexAt(contentOf(store, time).commits.original, moment)),
+      logs: frame?.logs?.map((question) => logsOf(latest, question)),
+      roles: Object.fromEntries([...history.roles.changes.keys()].map((name) => [name, history.roles.at(name, time)])),
+      ...(frame?.tall && tallOf(store, frame.tall)),
+      ...(frame?.chart && chartOf(store, frame.chart)),
+    }),
+  );
 });

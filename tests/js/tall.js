@@ -17,7 +17,8 @@ export const tallOf = (store, [low, high, width, overviewFrom = null, isZoomed =
   const knowsTimers = Boolean(store.meta.timeouts);
   const shapesOf = (Summary) => [...new Summary({ ...setting, seen: nothingSeen() }).shapes()];
   return {
-    rows, commit_plot: [...new CommitChart({ ...setting, seen: nothingSeen() }, Infinity).shapes()],
+    rows,
+    commit_plot: [...new CommitChart({ ...setting, seen: nothingSeen() }, Infinity).shapes()],
     leadership: [...new LeadershipChart({ ...setting, seen: nothingSeen() }, rows, knowsTimers).shapes()],
     summaries: overviewFrom === low ? [CommitSummary, LeadershipSummary].map(shapesOf) : [],
   };

@@ -17,11 +17,34 @@ export class OriginLine {
   constructor(store) {
     this.store = store;
     this.text = h("p", { hidden: true, onclick: () => this.toggle() });
-    this.line = h("button", { type: "button", class: "gk-quiet", "data-do": "origin", "aria-expanded": "false", "aria-live": "polite", onclick: () => this.toggle() });
+    this.line = h("button", {
+      type: "button",
+      class: "gk-quiet",
+      "data-do": "origin",
+      "aria-expanded": "false",
+      "aria-live": "polite",
+      onclick: () => this.toggle(),
+    });
     // Asks the kernel to show the run that is hidden now. The arguments: name, text (set in `draw`), action, tooltip.
-    this.other = makeButton("original", "", () => store.sendAction({ do: store.kept ? "kept_fork" : "original" }), "The fork is kept, and waits");
-    this.close = makeButton("close-fork", "Close the fork", () => store.sendAction({ do: "close_fork" }), "End the fork for good");
-    this.element = h("div", { class: "gk-origin", hidden: true }, this.line, h("div", {}, this.other, this.close), this.text);
+    this.other = makeButton(
+      "original",
+      "",
+      () => store.sendAction({ do: store.kept ? "kept_fork" : "original" }),
+      "The fork is kept, and waits",
+    );
+    this.close = makeButton(
+      "close-fork",
+      "Close the fork",
+      () => store.sendAction({ do: "close_fork" }),
+      "End the fork for good",
+    );
+    this.element = h(
+      "div",
+      { class: "gk-origin", hidden: true },
+      this.line,
+      h("div", {}, this.other, this.close),
+      this.text,
+    );
   }
 
   toggle(open = Boolean(this.text.hidden)) {
@@ -31,14 +54,21 @@ export class OriginLine {
 
   draw() {
     const { origin, fork, kept, viewTime, meta } = this.store;
-    const sentences = [kept && "This is the original.", origin, fork !== null && "Calls from cells change the hidden original."];
+    const sentences = [
+      kept && "This is the original.",
+      origin,
+      fork !== null && "Calls from cells change the hidden original.",
+    ];
     const text = sentences.filter(Boolean).join(" ");
     if (fork !== this.fork) this.toggle(false);
     this.fork = fork;
     setText(this.text, text);
     // The line shows the first sentence of `text`, such as "A fork at 6 s, with seed 2." The warning is in a later
     // sentence and would be hidden. So with a warning, the line is "A fork at 6 s: counts can be wrong".
-    setText(this.line, meta.caveat && !kept ? `${text.split(/[,.] /)[0]}: counts can be wrong` : text.split(/(?<=\.) /)[0]);
+    setText(
+      this.line,
+      meta.caveat && !kept ? `${text.split(/[,.] /)[0]}: counts can be wrong` : text.split(/(?<=\.) /)[0],
+    );
     setAttribute(this.line, "title", text);
     setText(this.other, kept ? "Back to the fork" : "Back to the original");
     this.element.hidden = !text;

@@ -34,7 +34,8 @@ function svg(inside, attributes) {
 }
 
 /** @param {string} kind of an effect or of a choice */
-export const icon = (kind) => svg(`<path d="${ICONS[kind] ?? ICONS.state}"/>`, { class: "gk-icon", viewBox: "0 0 12 12", "aria-hidden": "true" });
+export const icon = (kind) =>
+  svg(`<path d="${ICONS[kind] ?? ICONS.state}"/>`, { class: "gk-icon", viewBox: "0 0 12 12", "aria-hidden": "true" });
 
 /**
  * A peer of Raft shows its role, term and log. A click on the role opens its other attributes.
@@ -46,21 +47,39 @@ export const icon = (kind) => svg(`<path d="${ICONS[kind] ?? ICONS.state}"/>`, {
 export function peerRow({ name, token, role, term, acted, log, values }, { peers, folded }, buttons, opened) {
   const longest = Math.max(1, ...peers.map((peer) => peer.log?.length ?? 0));
   const cells = log ? Array.from({ length: longest }, (_, place) => cell(log[place], folded + place + 1)) : [];
-  if (log && folded) cells.unshift(h("div", { "data-entry": "folded", title: `all logs are equal up to index ${folded}` }, `…${folded}`));
+  if (log && folded)
+    cells.unshift(
+      h("div", { "data-entry": "folded", title: `all logs are equal up to index ${folded}` }, `…${folded}`),
+    );
   const toggle = (/** @type {any} */ { currentTarget }) => {
     if (!opened.delete(name)) opened.add(name);
     currentTarget.setAttribute("aria-expanded", String(opened.has(name)));
     reveal(currentTarget.closest(".gk-rows"), currentTarget.closest(".gk-row"));
   };
-  const opens = { type: "button", "aria-expanded": String(opened.has(name)), title: `The other attributes of ${name}`, onclick: toggle };
+  const opens = {
+    type: "button",
+    "aria-expanded": String(opened.has(name)),
+    title: `The other attributes of ${name}`,
+    onclick: toggle,
+  };
   const folds = log && term !== null && values.length > 0;
-  const head = folds ? h("button", { class: "gk-role", ...opens }, role, icon("open")) : h("div", { class: "gk-role" }, role);
-  return h("div", { class: "gk-row", "data-name": name, "data-role": role, "data-acted": acted },
+  const head = folds
+    ? h("button", { class: "gk-role", ...opens }, role, icon("open"))
+    : h("div", { class: "gk-role" }, role);
+  return h(
+    "div",
+    { class: "gk-row", "data-name": name, "data-role": role, "data-acted": acted },
     h("strong", {}, name),
-    svg(token, { class: "gk-token", viewBox: "-12 -12 24 24", role: "img", "aria-label": term === null ? name : `term ${term}` }),
+    svg(token, {
+      class: "gk-token",
+      viewBox: "-12 -12 24 24",
+      role: "img",
+      "aria-label": term === null ? name : `term ${term}`,
+    }),
     h("div", { class: "gk-values" }, role ? head : null, ...values.map(attribute)),
     h("div", { class: "gk-cells" }, ...cells),
-    h("div", { class: "gk-crashes" }, ...buttons));
+    h("div", { class: "gk-crashes" }, ...buttons),
+  );
 }
 
 /** @param {Value} what */
@@ -79,7 +98,11 @@ function cell(entry, index) {
   if (!entry) return h("div", { "data-entry": "missing", title: `the log has no entry at index ${index}` });
   const state = entry.committed ? "committed" : "not committed";
   const title = `index ${index}, term ${entry.term}: ${entry.text} (${state})`;
-  return h("div", { class: entry.colour, "data-entry": state, title }, h("span", {}, entry.text === "no-op" ? "–" : entry.text));
+  return h(
+    "div",
+    { class: entry.colour, "data-entry": state, title },
+    h("span", {}, entry.text === "no-op" ? "–" : entry.text),
+  );
 }
 
 /**

@@ -19,9 +19,11 @@ export function toggleFullScreen(root) {
     document.exitFullscreen();
     return;
   }
-  const fit = () => root.style.setProperty("--gk-zoom", String(Math.max(1, Math.min(innerWidth / WIDTH, innerHeight / HEIGHT))));
+  const fit = () =>
+    root.style.setProperty("--gk-zoom", String(Math.max(1, Math.min(innerWidth / WIDTH, innerHeight / HEIGHT))));
   root.onfullscreenchange = () => {
-    if (isFullScreen(root)) addEventListener("resize", fit); // the window grows later
+    if (isFullScreen(root))
+      addEventListener("resize", fit); // the window grows later
     else removeEventListener("resize", fit);
     fit();
   };
@@ -30,7 +32,13 @@ export function toggleFullScreen(root) {
 
 // For a picture that has no menu.
 export function fullScreenButton() {
-  const button = h("button", { type: "button", class: "gk-quiet gk-enlarge", title: "Full screen", "aria-label": "Full screen", hidden: !hasFullScreen() });
+  const button = h("button", {
+    type: "button",
+    class: "gk-quiet gk-enlarge",
+    title: "Full screen",
+    "aria-label": "Full screen",
+    hidden: !hasFullScreen(),
+  });
   button.onclick = () => toggleFullScreen(button.closest(".gk"));
   return button;
 }

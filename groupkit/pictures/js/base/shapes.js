@@ -22,13 +22,28 @@ export const area = (points, colour, opacity = 1, radii = []) => ({ kind: "area"
 export const line = (points, colour, width, dashed = false) => ({ kind: "line", points, colour, width, dashed });
 
 /** @type {(text: string, x: number, y: number, colour: string, align?: Align, size?: number, bold?: boolean) => Label} */
-export const label = (text, x, y, colour, align = "center", size = SIZE, bold = false) => ({ kind: "label", text, x, y, colour, align, size, bold });
+export const label = (text, x, y, colour, align = "center", size = SIZE, bold = false) => ({
+  kind: "label",
+  text,
+  x,
+  y,
+  colour,
+  align,
+  size,
+  bold,
+});
 
 /** @type {(left: number, top: number, right: number, bottom: number) => Point[]} */
-export const rectangle = (left, top, right, bottom) => [[left, top], [right, top], [right, bottom], [left, bottom]];
+export const rectangle = (left, top, right, bottom) => [
+  [left, top],
+  [right, top],
+  [right, bottom],
+  [left, bottom],
+];
 
 /** @type {(left: number, top: number, right: number, bottom: number, colour: string, opacity?: number, radius?: number) => Area} */
-export const pill = (left, top, right, bottom, colour, opacity = 1, radius = 3) => area(rectangle(left, top, right, bottom), colour, opacity, Array(4).fill(radius));
+export const pill = (left, top, right, bottom, colour, opacity = 1, radius = 3) =>
+  area(rectangle(left, top, right, bottom), colour, opacity, Array(4).fill(radius));
 
 /** @type {(left: number, top: number, right: number, bottom: number) => Iterable<Shape>} the sign of a frozen peer */
 export function* stripes(left, top, right, bottom) {
@@ -36,15 +51,36 @@ export function* stripes(left, top, right, bottom) {
 }
 
 /** @type {(x: number, y: number, width: number) => Shape[]} covers the stripes behind a text */
-export const plainPatch = (x, y, width) => ["paper", "amber"].map((colour, place) => pill(x - width / 2 - 2, y - 7, x + width / 2 + 2, y + 7, colour, place ? 0.3 : 1));
+export const plainPatch = (x, y, width) =>
+  ["paper", "amber"].map((colour, place) =>
+    pill(x - width / 2 - 2, y - 7, x + width / 2 + 2, y + 7, colour, place ? 0.3 : 1),
+  );
 
 /** @type {(x: number, y: number, radius: number, colour: string) => Shape[]} with a rim of the background */
-export const dot = (x, y, radius, colour) => [radius + 1.5, radius].map((r, place) => pill(x - r, y - r, x + r, y + r, place ? colour : "paper", 1, r));
+export const dot = (x, y, radius, colour) =>
+  [radius + 1.5, radius].map((r, place) => pill(x - r, y - r, x + r, y + r, place ? colour : "paper", 1, r));
 
 /** @type {(x: number, top: number, end: number) => Shape[]} the red arrow of a committed index that goes back */
 export function arrowDown(x, top, end) {
   const tip = Math.max(end, top + ARROW_HEAD);
-  return [line([[x, top], [x, tip - 5]], "red", 2.4), area([[x - 4.5, tip - ARROW_HEAD], [x + 4.5, tip - ARROW_HEAD], [x, tip + 1]], "red")];
+  return [
+    line(
+      [
+        [x, top],
+        [x, tip - 5],
+      ],
+      "red",
+      2.4,
+    ),
+    area(
+      [
+        [x - 4.5, tip - ARROW_HEAD],
+        [x + 4.5, tip - ARROW_HEAD],
+        [x, tip + 1],
+      ],
+      "red",
+    ),
+  ];
 }
 
 /**
@@ -104,7 +140,9 @@ function roundValues(low, high, rough, least) {
   const power = 10 ** Math.floor(Math.log10(rough));
   const step = power * ([1, 2, 5].find((factor) => factor * power >= rough) ?? 10);
   const values = range(Math.ceil(low / step - 1e-9), Math.floor(high / step + 1e-9) + 1).map((number) => number * step);
-  const middles = [power, power / 10].filter((one) => one >= least).map((one) => Math.round((low + high) / 2 / one) * one);
+  const middles = [power, power / 10]
+    .filter((one) => one >= least)
+    .map((one) => Math.round((low + high) / 2 / one) * one);
   return values.length ? values : middles.filter((middle) => low <= middle && middle <= high).slice(0, 1);
 }
 
@@ -177,7 +215,11 @@ function paintPath(context, shape) {
   context.beginPath();
   const { points } = shape;
   const radii = shape.kind === "area" ? shape.radii : [];
-  if (radii.length) context.moveTo((points[0][0] + points[points.length - 1][0]) / 2, (points[0][1] + points[points.length - 1][1]) / 2);
+  if (radii.length)
+    context.moveTo(
+      (points[0][0] + points[points.length - 1][0]) / 2,
+      (points[0][1] + points[points.length - 1][1]) / 2,
+    );
   for (const [place, [x, y]] of points.entries()) {
     if (radii[place]) context.arcTo(x, y, ...points[(place + 1) % points.length], radii[place]);
     else context.lineTo(x, y);

@@ -19,11 +19,33 @@
 import { MOST_LISTED } from "./chart_lanes.js";
 import { AXIS, CompactChart, GUTTER, MARGIN, indexAt } from "./chart_layout.js";
 import { Plot } from "./chart_plot.js";
-import { CanvasPanel, clamp, formatTime, h, listNames, pointIn, setAttribute, setData, setText } from "../base/drawing.js";
+import {
+  CanvasPanel,
+  clamp,
+  formatTime,
+  h,
+  listNames,
+  pointIn,
+  setAttribute,
+  setData,
+  setText,
+} from "../base/drawing.js";
 import { healthText } from "../parts/health_line.js";
 import { firstDifference } from "../run/log_facts.js";
 import { Menu } from "../parts/menu.js";
-import { SIZE, Scale, area, durationText, label, line, measureOn, paint, pill, rectangle, textsOf } from "../base/shapes.js";
+import {
+  SIZE,
+  Scale,
+  area,
+  durationText,
+  label,
+  line,
+  measureOn,
+  paint,
+  pill,
+  rectangle,
+  textsOf,
+} from "../base/shapes.js";
 import { entryAt } from "../run/state.js";
 
 /** @import {Band, Bar, Branch, Chart, Content, Steps} from "./chart_layout.js" */
@@ -34,7 +56,8 @@ const AIM = 4; // pixels by which a click may miss a bar, or move while the butt
 const ELECTIONS = 6; // election timeouts in a close-up of the present
 const SHORTEST = 0.01; // seconds in a close-up
 const MOST_FACTS = 12; // bars in the text alternative
-const KEYS = "Arrow keys look back; Page keys go from outage to outage; End goes to now; plus and minus zoom; M opens the menu of the faults";
+const KEYS =
+  "Arrow keys look back; Page keys go from outage to outage; End goes to now; plus and minus zoom; M opens the menu of the faults";
 
 /**
  * What the chart shows, up to the time `now`.
@@ -42,19 +65,38 @@ const KEYS = "Arrow keys look back; Page keys go from outage to outage; End goes
  */
 export function contentOf({ history, latest, meta: { fork } }, now) {
   /** @type {Bar[]} */
-  const bars = history.bars.map((/** @type {Bar} */ bar) => ({ ...bar, end: Math.min(bar.end, now), lasts: bar.end > now }));
+  const bars = history.bars.map((/** @type {Bar} */ bar) => ({
+    ...bar,
+    end: Math.min(bar.end, now),
+    lasts: bar.end > now,
+  }));
   const { group, steps: peers, falls, branches, lingering } = history;
-  const diverged = branches.flatMap((/** @type {Branch} */ one) => one.peers.map(([peer, until, since]) => ({ peer, start: Math.max(since, one.line[0][0]), end: until ?? Infinity })));
+  const diverged = branches.flatMap((/** @type {Branch} */ one) =>
+    one.peers.map(([peer, until, since]) => ({ peer, start: Math.max(since, one.line[0][0]), end: until ?? Infinity })),
+  );
   const absences = [...history.absences, ...diverged]; // in these periods a peer is not behind
   const original = fork.committed.length ? (fork.steps ??= stepsOfOriginal(fork)) : null;
   const lane = (/** @type {string[]} */ ...looks) => bars.filter(({ look }) => looks.includes(look));
   /** @type {(fields: any[]) => Bar} */
-  const barOf = ([subject, start, end, look, term, labels, colour, leader = ""]) => ({ subject, start, end: end ?? now, look, term, labels, colour, leader, members: [] });
+  const barOf = ([subject, start, end, look, term, labels, colour, leader = ""]) => ({
+    subject,
+    start,
+    end: end ?? now,
+    look,
+    term,
+    labels,
+    colour,
+    leader,
+    members: [],
+  });
   return {
     leaders: latest.hasLeaders() ? lane("leads", "minority") : history.titled.length ? history.titled.map(barOf) : null,
     commits: peers.size ? { group, peers, original, absences, falls, branches, lingering } : null,
     faults: lane("down", "fault"),
-    marks: [...lane("mark", "violation"), ...fork.marks.map(barOf).filter((/** @type {Bar} */ bar) => bar.start <= now)],
+    marks: [
+      ...lane("mark", "violation"),
+      ...fork.marks.map(barOf).filter((/** @type {Bar} */ bar) => bar.start <= now),
+    ],
     original: fork.bars.map(barOf),
     first: history.first,
     now,
@@ -68,20 +110,24 @@ export function contentOf({ history, latest, meta: { fork } }, now) {
  */
 function stepsOfOriginal({ committed, exact }) {
   const [low, high] = exact ?? [-Infinity, Infinity];
-  return committed.map(([time, index], place) => (place && (time <= low || time > high) ? [time, index, committed[place - 1][0]] : [time, index]));
+  return committed.map(([time, index], place) =>
+    place && (time <= low || time > high) ? [time, index, committed[place - 1][0]] : [time, index],
+  );
 }
 
 /** @type {(band: Band, now: number) => Band} with an end also while it lasts */
 export const bandUntil = (band, now) => (band.open ? { ...band, end: Math.max(now, band.start) } : band);
 
 /** @type {(clause: [lead: string, band: Band | null], now: number) => string} a line of `history.sentence` */
-export const clauseText = ([lead, band], now) => (band ? `${textsOf({ ...bandUntil(band, now), labels: [lead] })[0]}: ${band.why}` : lead);
+export const clauseText = ([lead, band], now) =>
+  band ? `${textsOf({ ...bandUntil(band, now), labels: [lead] })[0]}: ${band.why}` : lead;
 
 /** @type {(bar: Bar) => string} */
 const faultText = (bar) => `${textsOf(bar)[0]}, from ${formatTime(bar.start)}`;
 
 /** @type {(text: string, name: string, onclick: () => void) => HTMLElement} */
-export const linkButton = (text, name, onclick) => h("button", { type: "button", class: "gk-link", "data-do": name, onclick }, text);
+export const linkButton = (text, name, onclick) =>
+  h("button", { type: "button", class: "gk-link", "data-do": name, onclick }, text);
 
 export class ChartPanel extends CanvasPanel {
   static kind = "timeline";
@@ -93,7 +139,10 @@ export class ChartPanel extends CanvasPanel {
    */
   constructor(store, requestDraw) {
     const attributes = { class: `gk-chart gk-${new.target.kind}`, role: "slider", tabindex: "0", "aria-valuemin": "0" };
-    super(store, requestDraw, { ...attributes, "aria-label": `${new.target.subject}, outages and faults over time. ${KEYS}` });
+    super(store, requestDraw, {
+      ...attributes,
+      "aria-label": `${new.target.subject}, outages and faults over time. ${KEYS}`,
+    });
     this.store = store;
     /** @type {Chart | null} at the last drawing */
     this.chart = null;
@@ -102,14 +151,18 @@ export class ChartPanel extends CanvasPanel {
     this.addTip();
     this.headline = h("strong", {});
     this.below = h("p", {});
-    this.zoomButton = linkButton("Zoom", "zoom", () => (store.closeUp ? this.show(null) : this.zoomTo(store.history.sentence[0]?.[1] ?? null)));
+    this.zoomButton = linkButton("Zoom", "zoom", () =>
+      store.closeUp ? this.show(null) : this.zoomTo(store.history.sentence[0]?.[1] ?? null),
+    );
     this.heading = h("div", { class: "gk-heading" }, this.headline, this.zoomButton, this.below);
     this.fitted = ""; // the words and the width for which the headline was chosen
     this.element = h("div", { class: `gk-chart-panel gk-${new.target.kind}-panel` }, this.heading, this.box);
     this.menu = new Menu(this.element, store);
     this.box.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => this.key(event));
     this.canvas.addEventListener("pointerdown", (/** @type {PointerEvent} */ event) => this.press(event));
-    this.canvas.addEventListener("pointermove", (/** @type {PointerEvent} */ event) => this.dragTo(pointIn(this.canvas, event)[0]));
+    this.canvas.addEventListener("pointermove", (/** @type {PointerEvent} */ event) =>
+      this.dragTo(pointIn(this.canvas, event)[0]),
+    );
     this.canvas.addEventListener("pointerup", (/** @type {PointerEvent} */ event) => this.release(event));
     this.canvas.addEventListener("lostpointercapture", () => {
       this.drag = this.pointer = null; // no tooltip until the pointer moves again
@@ -182,8 +235,10 @@ export class ChartPanel extends CanvasPanel {
     if (!store.closeUp) return [first, now];
     const { span, end } = store.closeUp;
     let high = clamp(end ?? now, Math.min(first + span, now), now);
-    const handleMoved = this.drawnTime !== undefined && this.drawnTime !== shownTime && (store.viewTime !== null || !store.isLive);
-    if (handleMoved && (shownTime > high || shownTime < high - span)) store.closeUp.end = high = clamp(high, shownTime, shownTime + span);
+    const handleMoved =
+      this.drawnTime !== undefined && this.drawnTime !== shownTime && (store.viewTime !== null || !store.isLive);
+    if (handleMoved && (shownTime > high || shownTime < high - span))
+      store.closeUp.end = high = clamp(high, shownTime, shownTime + span);
     return [Math.max(first, high - span), high];
   }
 
@@ -209,7 +264,8 @@ export class ChartPanel extends CanvasPanel {
     const [x, y] = pointIn(this.canvas, event);
     const [faults, band] = [this.faultsAt(x, y), this.store.closeUp ? undefined : this.bandAt(x, y)];
     if (band) return this.zoomTo(band);
-    if (faults.length > MOST_LISTED) { // too many for a menu
+    if (faults.length > MOST_LISTED) {
+      // too many for a menu
       const [start, end] = [Math.min(...faults.map((bar) => bar.start)), Math.max(...faults.map((bar) => bar.end))];
       return this.show({ span: Math.max(SHORTEST, (end - start) * 1.2), end: end + (end - start) * 0.1 });
     }
@@ -234,7 +290,8 @@ export class ChartPanel extends CanvasPanel {
     const middles = this.bandsUntil(this.now).map(({ start, end }) => (start + end) / 2);
     if (event.key === "+" || event.key === "=") this.zoom(0.5);
     else if (event.key === "-") this.zoom(2);
-    else if (!store.isLive) return; // a replay handles the other keys for all panels
+    else if (!store.isLive)
+      return; // a replay handles the other keys for all panels
     else if (event.key === "ArrowLeft") store.lookAt(from - step);
     else if (event.key === "ArrowRight") store.lookAt(shownTime + step >= this.now ? null : shownTime + step);
     else if (event.key === "PageUp") store.lookAt(middles.findLast((time) => time < shownTime) ?? store.viewTime);
@@ -242,7 +299,9 @@ export class ChartPanel extends CanvasPanel {
     else if (event.key === "End") store.backToNow();
     else if (event.key === "Home") store.lookAt(store.oldest);
     else if (["m", "M", "ContextMenu"].includes(event.key)) {
-      const faults = chart.content.faults.filter((bar) => this.canLeaveOut(bar) && bar.start <= shownTime && Math.min(shownTime, chart.content.now) <= bar.end);
+      const faults = chart.content.faults.filter(
+        (bar) => this.canLeaveOut(bar) && bar.start <= shownTime && Math.min(shownTime, chart.content.now) <= bar.end,
+      );
       if (faults.length) this.openMenu(faults, [chart.time.clipped(shownTime), this.box.offsetTop + chart.bottom]);
     } else return;
     event.preventDefault();
@@ -253,7 +312,11 @@ export class ChartPanel extends CanvasPanel {
     const { chart } = this;
     if (!chart || y < chart.ceiling) return undefined;
     const look = y <= chart.bottom ? "outage" : chart.laneAt(y)?.look;
-    return nearest(chart, chart.bands.filter((band) => band.look === look), x);
+    return nearest(
+      chart,
+      chart.bands.filter((band) => band.look === look),
+      x,
+    );
   }
 
   /** @type {(x: number, y: number) => Bar[]} */
@@ -270,7 +333,10 @@ export class ChartPanel extends CanvasPanel {
   /** @type {(bars: Bar[], point: number[]) => void} */
   openMenu(bars, [x, y]) {
     const title = bars.map(faultText).join("\n");
-    const items = bars.map((bar) => [`Without this${bars.length > 1 ? `: ${textsOf(bar)[0]}` : ""}`, () => this.store.forkWithout(bar)]);
+    const items = bars.map((bar) => [
+      `Without this${bars.length > 1 ? `: ${textsOf(bar)[0]}` : ""}`,
+      () => this.store.forkWithout(bar),
+    ]);
     this.menu.open(title, x, Math.max(0, y - 24 - 40 * bars.length), items); // above the bar
   }
 
@@ -290,8 +356,13 @@ export class ChartPanel extends CanvasPanel {
     this.menu.update();
     const handle = this.handle(chart);
     const isOnAxis = (/** @type {number} */ y) => chart.axis < y && y < chart.axis + AXIS;
-    const isCovered = (/** @type {Shape} */ shape) => shape.kind === "label" && isOnAxis(shape.y) && handle.covers(shape.x, measure(shape.text, SIZE));
-    paint(context, theme, this.shapesOf(chart).filter((shape) => !isCovered(shape)));
+    const isCovered = (/** @type {Shape} */ shape) =>
+      shape.kind === "label" && isOnAxis(shape.y) && handle.covers(shape.x, measure(shape.text, SIZE));
+    paint(
+      context,
+      theme,
+      this.shapesOf(chart).filter((shape) => !isCovered(shape)),
+    );
     paint(context, theme, handle.shapes);
     this.showTip(chart);
     this.describe(chart);
@@ -302,7 +373,15 @@ export class ChartPanel extends CanvasPanel {
     const { store, box } = this;
     const time = new Scale(low, high, GUTTER, Math.max(GUTTER + 40, box.clientWidth - MARGIN));
     const seen = store.closeUp ? [] : (store.seenLanes[store.fork ?? 0] ??= []);
-    return new CompactChart(content, this.bandsUntil(content.now), time, box.clientHeight, measure, Boolean(store.closeUp), seen);
+    return new CompactChart(
+      content,
+      this.bandsUntil(content.now),
+      time,
+      box.clientHeight,
+      measure,
+      Boolean(store.closeUp),
+      seen,
+    );
   }
 
   /** @type {(chart: Chart) => Shape[]} */
@@ -311,7 +390,10 @@ export class ChartPanel extends CanvasPanel {
     const { commits } = chart.content;
     if (!commits) return [...chart.shapes()];
     const countedAt = store.isLive ? (store.viewTime ?? Infinity) : this.shownTime;
-    return [...chart.shapes(), ...new Plot(chart, commits).shapes(store.history.headline.rates, !store.rate, countedAt)];
+    return [
+      ...chart.shapes(),
+      ...new Plot(chart, commits).shapes(store.history.headline.rates, !store.rate, countedAt),
+    ];
   }
 
   /**
@@ -331,12 +413,22 @@ export class ChartPanel extends CanvasPanel {
       const inside = sentence.find(([, band]) => band && band.start <= high && bandUntil(band, now).end >= low);
       // Both times end in " s". Only the second keeps that unit.
       const stretch = `${formatTime(low).replace(" s", "")} to ${formatTime(high)}`;
-      this.fitHeadline([isLive && high >= now ? `The last ${durationText(high - low)}` : `${isLive ? "Past" : "Close-up"}: ${stretch}`], "");
+      this.fitHeadline(
+        [
+          isLive && high >= now
+            ? `The last ${durationText(high - low)}`
+            : `${isLive ? "Past" : "Close-up"}: ${stretch}`,
+        ],
+        "",
+      );
       setText(this.below, inside ? clauseText(inside, now) : "");
     } else {
       const isEarlier = isLive ? viewTime !== null : this.shownTime < now; // the ring shows another time than the headline
       const isPart = isEarlier || low > history.first;
-      this.fitHeadline(texts.map((/** @type {string} */ text) => (isPart ? `Whole run: ${text}` : text)), red);
+      this.fitHeadline(
+        texts.map((/** @type {string} */ text) => (isPart ? `Whole run: ${text}` : text)),
+        red,
+      );
       setText(this.below, this.lineBelow(history.headline));
     }
     setAttribute(this.heading, "title", [closeUp ? "" : texts[0], this.below.textContent].filter(Boolean).join("\n"));
@@ -358,7 +450,9 @@ export class ChartPanel extends CanvasPanel {
     this.fitted = wanted;
     for (const text of texts.length ? texts : [""]) {
       const start = red ? text.indexOf(red) : -1;
-      headline.replaceChildren(...(start < 0 ? [text] : [text.slice(0, start), h("em", {}, red), text.slice(start + red.length)]));
+      headline.replaceChildren(
+        ...(start < 0 ? [text] : [text.slice(0, start), h("em", {}, red), text.slice(start + red.length)]),
+      );
       if (headline.scrollWidth <= headline.clientWidth) break;
     }
   }
@@ -375,10 +469,28 @@ export class ChartPanel extends CanvasPanel {
     const text = looksBack ? `‹ ${formatTime(shownTime)} ›` : "‹ now";
     const [x, half] = [looksBack ? time.clipped(shownTime) : time.last + MARGIN, measure(text, SIZE) / 2 + 5];
     const [middle, y] = [clamp(x, half, time.last + MARGIN - half), axis + 11];
-    const knob = (/** @type {string} */ colour, /** @type {number} */ opacity) => pill(middle - half, y - 7, middle + half, y + 7, colour, opacity, 7);
-    const cursor = looksBack ? [area(rectangle(x, ceiling, time.last + MARGIN, axis), "paper", store.isLive ? 0.4 : 0), line([[x, ceiling], [x, y]], "accent", 2)] : [];
+    const knob = (/** @type {string} */ colour, /** @type {number} */ opacity) =>
+      pill(middle - half, y - 7, middle + half, y + 7, colour, opacity, 7);
+    const cursor = looksBack
+      ? [
+          area(rectangle(x, ceiling, time.last + MARGIN, axis), "paper", store.isLive ? 0.4 : 0),
+          line(
+            [
+              [x, ceiling],
+              [x, y],
+            ],
+            "accent",
+            2,
+          ),
+        ]
+      : [];
     return {
-      shapes: [...cursor, knob("paper", 1), looksBack ? knob("accent", 0.6) : knob("slate", 0.14), label(text, middle, y, "ink", "center", SIZE - 1)],
+      shapes: [
+        ...cursor,
+        knob("paper", 1),
+        looksBack ? knob("accent", 0.6) : knob("slate", 0.14),
+        label(text, middle, y, "ink", "center", SIZE - 1),
+      ],
       covers: (/** @type {number} */ at, /** @type {number} */ width) => Math.abs(at - middle) < half + width / 2 + 3,
     };
   }
@@ -408,14 +520,18 @@ export class ChartPanel extends CanvasPanel {
 
     const faults = this.faultsAt(x, y);
     if (faults.length > MOST_LISTED) return [`${faults.length} faults and events, from ${formatTime(faults[0].start)}`];
-    if (faults.length) return [faults.map(faultText).join("; "), this.canLeaveOut(faults[0]) ? "Click to try the run without this" : ""];
+    if (faults.length)
+      return [faults.map(faultText).join("; "), this.canLeaveOut(faults[0]) ? "Click to try the run without this" : ""];
 
     const band = this.bandAt(x, y);
     if (band) return [`${formatTime(band.start)}: ${factsOf([band])}, ${band.why}`];
 
     const moment = timeAt(time, x);
     const leaders = (content.leaders ?? []).filter(({ start, end }) => start <= moment && moment < end);
-    return [`${formatTime(moment)}${leaders.length ? `: ${factsOf(leaders)}` : ""}`, content.commits ? describeCommit(this.store, moment) : ""];
+    return [
+      `${formatTime(moment)}${leaders.length ? `: ${factsOf(leaders)}` : ""}`,
+      content.commits ? describeCommit(this.store, moment) : "",
+    ];
   }
 
   /**
@@ -446,10 +562,16 @@ export class ChartPanel extends CanvasPanel {
 
   /** @type {(chart: Chart) => string} what the chart shows, in words */
   description({ content, time, bands, losses, faults }) {
-    const leaders = (content.leaders ?? []).filter(({ start, end, look }) => look === "leads" && start <= time.high && end >= time.low);
+    const leaders = (content.leaders ?? []).filter(
+      ({ start, end, look }) => look === "leads" && start <= time.high && end >= time.low,
+    );
     const lost = losses.map(([start, , , labels]) => ({ start, end: start, labels }));
     const diverged = (content.commits?.branches ?? [])
-      .map(({ line: [[start]], end, peers }) => ({ start, end: end ?? content.now, labels: [`${listNames(peers.map(([name]) => name))} diverged`] }))
+      .map(({ line: [[start]], end, peers }) => ({
+        start,
+        end: end ?? content.now,
+        labels: [`${listNames(peers.map(([name]) => name))} diverged`],
+      }))
       .filter(({ start, end }) => start <= time.high && end >= time.low);
     const seen = [...leaders, ...bands, ...diverged, ...lost, ...faults].sort((one, other) => one.start - other.start);
     return `From ${formatTime(time.low)} to ${formatTime(time.high)}: ${factsOf(seen.slice(-MOST_FACTS))}`;
@@ -472,7 +594,8 @@ export const timeAt = (time, x) => clamp(time.low + (x - time.first) * time.unit
  * @param {number} x
  */
 function nearest(chart, bars, x) {
-  const within = (/** @type {number} */ miss) => bars.find(({ start, end }) => chart.ends(start, end)[0] - miss <= x && x <= chart.ends(start, end)[1] + miss);
+  const within = (/** @type {number} */ miss) =>
+    bars.find(({ start, end }) => chart.ends(start, end)[0] - miss <= x && x <= chart.ends(start, end)[1] + miss);
   return within(0) ?? within(AIM);
 }
 
@@ -495,10 +618,14 @@ export function describeCommit(store, time) {
   /** @type {Branch[]} */
   const branches = store.history.branches;
   const others = branches.filter(({ line, moved }) => (moved?.[1] ?? line[0][0]) <= since).flatMap((one) => one.peers);
-  const hasDiverged = (/** @type {any} */ peer) => others.some(([name, until, from]) => name === peer.name && from <= since && since < (until ?? Infinity));
+  const hasDiverged = (/** @type {any} */ peer) =>
+    others.some(([name, until, from]) => name === peer.name && from <= since && since < (until ?? Infinity));
   const committer = peers.find((peer) => peer.committed === index && !hasDiverged(peer));
-  const hasEntry = (/** @type {any} */ peer) => peer.last >= index && (firstDifference([peer, committer]) ?? Infinity) > index;
-  const holders = committer?.entries ? peers.filter((peer) => peer.role !== "down" && hasEntry(peer)).map((peer) => peer.name) : [];
+  const hasEntry = (/** @type {any} */ peer) =>
+    peer.last >= index && (firstDifference([peer, committer]) ?? Infinity) > index;
+  const holders = committer?.entries
+    ? peers.filter((peer) => peer.role !== "down" && hasEntry(peer)).map((peer) => peer.name)
+    : [];
   const entry = committer?.entries ? entryAt(committer, index) : null;
   const what = entry ? `: ${entry[1]} of term ${entry[0]}` : "";
   return `Index ${index}${what}, committed at ${formatTime(since)}${holders.length ? `; by then it had reached ${listNames(holders)}` : ""}`;

@@ -36,7 +36,13 @@ const MOST_BESIDE = 6; // in a lane with more pieces, no text stands beside one
 /** @type {Record<string, string>} */
 const BY_MEMBERS = { down: "Down", frozen: "Frozen", isolated: "Isolated", cut: "Cut links" };
 /** @type {Record<string, string>} */
-const BY_VALUE = { split: "Split", loss: "Packet loss", latency: "Latency", duplicate: "Duplicates", reorder: "Reordering" };
+const BY_VALUE = {
+  split: "Split",
+  loss: "Packet loss",
+  latency: "Latency",
+  duplicate: "Duplicates",
+  reorder: "Reordering",
+};
 /** @type {Record<string, string>} The pieces in these lanes have their whole labels. */
 const BY_DEVICE = { "slow disk": "Disks", "unsynced disk": "Disks", "fail disk": "Disks", drift: "Clocks" };
 export const OLD_LEADER = "Old leader"; // the name, and so the key, of the lane of leaders without a majority
@@ -54,7 +60,11 @@ export function leaderLane(bars, row) {
   const pieces = bars.map((bar) => {
     const [peer, colour] = [bar.leader, isOriginal ? "quiet" : colourOfTerm(bar.colour ?? bar.term)];
     const isPale = bar.look === "minority";
-    const texts = isPale ? [`${peer}: no majority`] : bar.term ? [`${peer} · term ${bar.term}`] : bar.labels.slice(0, 1);
+    const texts = isPale
+      ? [`${peer}: no majority`]
+      : bar.term
+        ? [`${peer} · term ${bar.term}`]
+        : bar.labels.slice(0, 1);
     /** @type {Tone} */
     const tone = [colour, isPale ? 0.1 : 0.15, isPale ? "quiet" : colour];
     return { start: bar.start, end: bar.end, tone, texts: [...texts, peer], bars: [] };
@@ -67,16 +77,32 @@ export function leaderLane(bars, row) {
  * @type {(bands: Band[], time: Scale) => Lane[]}
  */
 export function harmLanes(bands, time) {
-  const outages = bands.filter(({ look }) => look === "outage").map((band) => pieceOfBand(band, band.open ? TONES.lastingOutage : TONES.outage));
+  const outages = bands
+    .filter(({ look }) => look === "outage")
+    .map((band) => pieceOfBand(band, band.open ? TONES.lastingOutage : TONES.outage));
   const waits = bands.filter(({ look }) => look === "stuck");
-  const name = waits.every(({ word }) => word === "failing") ? "Calls fail" : waits.every(({ noun }) => noun === "call") ? "Call stuck" : "Client stuck";
-  return [{ name: "Outage", look: "outage", pieces: outages }, { name, look: "stuck", pieces: waitPieces(waits, time) }].filter(({ pieces }) => pieces.length);
+  const name = waits.every(({ word }) => word === "failing")
+    ? "Calls fail"
+    : waits.every(({ noun }) => noun === "call")
+      ? "Call stuck"
+      : "Client stuck";
+  return [
+    { name: "Outage", look: "outage", pieces: outages },
+    { name, look: "stuck", pieces: waitPieces(waits, time) },
+  ].filter(({ pieces }) => pieces.length);
 }
 
 /** @type {(band: Band, tone: Tone) => Piece} */
 function pieceOfBand(band, tone) {
   const atLeast = band.began_earlier ? "≥ " : ""; // the recording lacks its beginning
-  return { start: band.start, end: band.end, tone, texts: [atLeast + durationText(lengthOf(band))], bars: [], lasts: band.open };
+  return {
+    start: band.start,
+    end: band.end,
+    tone,
+    texts: [atLeast + durationText(lengthOf(band))],
+    bars: [],
+    lasts: band.open,
+  };
 }
 
 /**
@@ -98,7 +124,13 @@ function waitPieces(waits, time) {
     const [start, end] = [chain[0].start, Math.max(...chain.map((wait) => wait.end))];
     if (time.apart(lengthOf(longest), end - start) < 1) return piece; // the others lie within it
     const count = `${chain.length} waits`;
-    return { ...piece, start, end, texts: [`${count}, up to ${piece.texts[0]}`, count], lasts: chain.some(({ open }) => open) };
+    return {
+      ...piece,
+      start,
+      end,
+      texts: [`${count}, up to ${piece.texts[0]}`, count],
+      lasts: chain.some(({ open }) => open),
+    };
   });
 }
 
@@ -115,7 +147,8 @@ export function faultLanes(bars, time, room) {
     kinds.get(name)?.push(bar);
   }
   const lanes = [...kinds];
-  const shared = lanes.length > Math.max(1, room) ? lanes.splice(Math.max(0, room - 1)).flatMap(([, some]) => some) : [];
+  const shared =
+    lanes.length > Math.max(1, room) ? lanes.splice(Math.max(0, room - 1)).flatMap(([, some]) => some) : [];
   const named = lanes.map(([name, some]) => ({ name, pieces: faultPieces(some, time, true) }));
   const rest = shared.some(({ look }) => look === "mark") ? "Events" : named.length ? "Other faults" : "Faults";
   return shared.length ? [...named, { name: rest, pieces: faultPieces(shared, time, false) }] : named;
@@ -160,7 +193,8 @@ function faultPieces(bars, time, isNamed) {
 export function faultPiece(start, end, bars, isNamed) {
   const [{ look }] = bars;
   const lasts = bars.some((bar) => bar.lasts && bar.end === end);
-  const tone = look === "violation" ? TONES.violation : look === "mark" ? TONES.stuck : lasts ? TONES.lastingFault : TONES.fault;
+  const tone =
+    look === "violation" ? TONES.violation : look === "mark" ? TONES.stuck : lasts ? TONES.lastingFault : TONES.fault;
   return { start, end, tone, texts: faultTexts(bars, isNamed), bars, lasts };
 }
 
@@ -175,7 +209,9 @@ function faultTexts(bars, isNamed) {
   if (isNamed && subject in BY_MEMBERS && !bars.some((bar) => bar.isPartlyHealed)) {
     const members = [...new Set(bars.flatMap((bar) => bar.members))].sort();
     const counted = members.length > 1 ? [`${members.length} ${subject === "cut" ? "links" : "peers"}`] : [];
-    return members.length > MOST_NAMES ? counted : [`${members.join(", ")} ${subject}`, members.join(", "), members.join(" "), ...counted];
+    return members.length > MOST_NAMES
+      ? counted
+      : [`${members.join(", ")} ${subject}`, members.join(", "), members.join(" "), ...counted];
   }
   return bars.length > 1 ? [listed(bars.map((bar) => untimed(bar)[0])), ...count] : untimed(bars[0]);
 }
@@ -198,9 +234,21 @@ export function* laneShapes(chart, { name, pieces, hasRoomForTexts }, top, botto
     const hasHead = piece.lasts && piece.end <= time.high && right - left > 2 * HEAD;
     const last = isWide && right < time.last - 0.5 ? right - 1 : right; // a gap between two pieces
     /** @type {(fill: string, strength: number) => Shape} */
-    const body = (fill, strength) => hasHead
-      ? area([[left, top], [right - HEAD, top], [right, y], [right - HEAD, bottom], [left, bottom]], fill, strength, [3, 1, 0, 1, 3])
-      : pill(left, top, last, bottom, fill, strength, Math.min(3, (last - left) / 3));
+    const body = (fill, strength) =>
+      hasHead
+        ? area(
+            [
+              [left, top],
+              [right - HEAD, top],
+              [right, y],
+              [right - HEAD, bottom],
+              [left, bottom],
+            ],
+            fill,
+            strength,
+            [3, 1, 0, 1, 3],
+          )
+        : pill(left, top, last, bottom, fill, strength, Math.min(3, (last - left) / 3));
     yield body("paper", 1);
     yield body(colour, isWide ? opacity : Math.max(opacity, 0.6));
     if (piece.isStriped) yield* stripes(left, top, hasHead ? right - HEAD : last, bottom);
@@ -210,14 +258,28 @@ export function* laneShapes(chart, { name, pieces, hasRoomForTexts }, top, botto
     if (inside) labels.push(label(inside, middle, y, ink));
     if (inside || !inkBeside || (pieces.length > MOST_BESIDE && !hasRoomForTexts)) continue;
     /** @type {(first: number, end: number) => boolean} */
-    const isFree = (first, end) => first > time.first && end < time.last && taken.every(([a, b]) => end + (a === left ? 0 : APART) < a || b + (b === right || (piece.isSequel && b < right) ? 0 : APART) < first);
+    const isFree = (first, end) =>
+      first > time.first &&
+      end < time.last &&
+      taken.every(
+        ([a, b]) =>
+          end + (a === left ? 0 : APART) < a || b + (b === right || (piece.isSequel && b < right) ? 0 : APART) < first,
+      );
     // Before a fault, its text would seem to say when it began. So it stands there only at the end of the chart.
-    const sidesFor = (/** @type {string} */ text) => (piece.bars.length && right + 5 + measure(text, SIZE) < time.last ? [right + 5] : [right + 5, left - 5 - measure(text, SIZE)]);
-    const places = piece.texts.flatMap((text) => sidesFor(text).map((x) => ({ text, x, end: x + measure(text, SIZE) })));
+    const sidesFor = (/** @type {string} */ text) =>
+      piece.bars.length && right + 5 + measure(text, SIZE) < time.last
+        ? [right + 5]
+        : [right + 5, left - 5 - measure(text, SIZE)];
+    const places = piece.texts.flatMap((text) =>
+      sidesFor(text).map((x) => ({ text, x, end: x + measure(text, SIZE) })),
+    );
     const place = places.find(({ x, end }) => isFree(x, end));
     if (!place) continue;
     taken.push([place.x, place.end]);
-    labels.push(pill(place.x - 4, top, place.end + 4, bottom, "paper"), label(place.text, place.x, y, inkBeside, "left"));
+    labels.push(
+      pill(place.x - 4, top, place.end + 4, bottom, "paper"),
+      label(place.text, place.x, y, inkBeside, "left"),
+    );
   }
   yield* labels;
 }

@@ -133,12 +133,18 @@ export class Chart {
     if (!leaders) return [];
     const leading = (/** @type {Bar[]} */ bars) => this.visible(bars).filter(({ look }) => look === "leads");
     const outages = this.bands.filter(({ look }) => look === "outage");
-    const bars = this.visible(withoutShortBreaks(withOutages(leaders, outages), this.time)).sort((one, other) => one.start - other.start);
-    const overlap = (/** @type {Bar} */ one, /** @type {Bar} */ other) => this.time.apart(Math.max(one.start, other.start), Math.min(one.end, other.end)) > THINNEST;
-    const pale = bars.filter((bar) => bar.look === "minority" && this.time.apart(bar.start, bar.end) > (hasPale ? 0 : NAMED_BAR));
+    const bars = this.visible(withoutShortBreaks(withOutages(leaders, outages), this.time)).sort(
+      (one, other) => one.start - other.start,
+    );
+    const overlap = (/** @type {Bar} */ one, /** @type {Bar} */ other) =>
+      this.time.apart(Math.max(one.start, other.start), Math.min(one.end, other.end)) > THINNEST;
+    const pale = bars.filter(
+      (bar) => bar.look === "minority" && this.time.apart(bar.start, bar.end) > (hasPale ? 0 : NAMED_BAR),
+    );
     /** @type {Bar[][]} */
     const rows = range(0, MOST_LEADER_ROWS).map(() => []);
-    for (const bar of leading(bars)) (rows.find((row) => !row.some((other) => overlap(bar, other))) ?? rows[rows.length - 1]).push(bar);
+    for (const bar of leading(bars))
+      (rows.find((row) => !row.some((other) => overlap(bar, other))) ?? rows[rows.length - 1]).push(bar);
     const stale = pale.filter((bar, place) => !pale.slice(0, place).some((other) => overlap(bar, other)));
     const before = leading(original).map((bar) => ({ ...bar, look: "original" }));
     return [...rows, stale, before].filter((row) => row.length);
@@ -150,7 +156,9 @@ export class Chart {
   columns() {
     const { time } = this;
     const count = Math.max(1, Math.ceil(time.last - time.first));
-    return range(0, count + 1).map((step) => time.low + ((Math.min(time.high, this.content.now) - time.low) * step) / count);
+    return range(0, count + 1).map(
+      (step) => time.low + ((Math.min(time.high, this.content.now) - time.low) * step) / count,
+    );
   }
 
   *timeAxis() {
@@ -158,7 +166,14 @@ export class Chart {
     for (const tick of timeTicks(time, this.measure)) {
       const [x, text] = [time.pixel(tick), timeText(tick)];
       const half = this.measure(text, SIZE - 1) / 2;
-      yield line([[Math.round(x) + 0.5, axis], [Math.round(x) + 0.5, axis + 3]], "idle", 1);
+      yield line(
+        [
+          [Math.round(x) + 0.5, axis],
+          [Math.round(x) + 0.5, axis + 3],
+        ],
+        "idle",
+        1,
+      );
       yield label(text, clamp(x, time.first + half, time.last - half), axis + 11, "quiet", "center", SIZE - 1);
     }
   }
@@ -178,15 +193,23 @@ export class CompactChart extends Chart {
   constructor(content, bands, time, height, measure, detailed, seen = []) {
     super(content, bands, time, measure, detailed, seen.includes(OLD_LEADER));
     // A discarded entry has harmed nobody, so only a close-up has it. A violation stands in the plot, if there is one.
-    const hasLane = (/** @type {Bar} */ { look, subject }) => (look === "violation" ? !content.commits : subject !== "discard" || detailed);
+    const hasLane = (/** @type {Bar} */ { look, subject }) =>
+      look === "violation" ? !content.commits : subject !== "discard" || detailed;
     this.top = SPACE;
     this.axis = height - AXIS;
     const room = this.axis - 2 * SPACE - (content.commits ? LEAST_PLOT : 0);
     const lanes = [...this.leaderRows.map(leaderLane), ...harmLanes(this.bands, time)];
     const row = Math.floor(clamp(room / USUAL_LANES, LEAST_ROW, ROW));
-    lanes.push(...faultLanes(this.faults.filter(hasLane), time, Math.floor(room / row) - (content.leaders ? OTHER_LANES : 1)));
+    lanes.push(
+      ...faultLanes(this.faults.filter(hasLane), time, Math.floor(room / row) - (content.leaders ? OTHER_LANES : 1)),
+    );
     const keyOf = (/** @type {Lane} */ { look, name }) => look ?? name;
-    seen.push(...lanes.map(keyOf).filter((key) => !seen.includes(key)).reverse());
+    seen.push(
+      ...lanes
+        .map(keyOf)
+        .filter((key) => !seen.includes(key))
+        .reverse(),
+    );
     this.lanes = lanes.toSorted((one, other) => seen.indexOf(keyOf(other)) - seen.indexOf(keyOf(one)));
     this.row = Math.floor(clamp((room + (content.commits ? LEAST_PLOT / 2 : 0)) / lanes.length, LEAST_ROW, row));
     this.bottom = this.axis - this.row * this.lanes.length - SPACE;
@@ -229,7 +252,10 @@ function withOutages(leaders, outages) {
   for (const bar of leaders) {
     const [outage, place] = [outages.find(({ end }) => end >= bar.end), pale.get(`${bar.subject} ${bar.start}`)];
     if (bar.look === "leads" && outage && bar.start <= outage.start && outage.start < bar.end) {
-      bars.push({ ...bar, end: outage.start }, { ...bar, start: outage.start, look: "minority", labels: [`${bar.labels[0]} without a majority`] });
+      bars.push(
+        { ...bar, end: outage.start },
+        { ...bar, start: outage.start, look: "minority", labels: [`${bar.labels[0]} without a majority`] },
+      );
       pale.set(`${bar.subject} ${bar.end}`, bars.length - 1);
     } else if (bar.look === "minority" && place !== undefined) bars[place] = { ...bar, start: bars[place].start };
     else bars.push(bar);

@@ -27,7 +27,8 @@ const MOST_LABELS = 3; // outside a close-up
 const rises = ({ indexes }) => indexes[0] < indexes[indexes.length - 1];
 
 /** @type {(branch: Branch, time: number) => string[]} */
-const holdersOf = ({ peers }, time) => peers.filter(([, until, since]) => since <= time && time < (until ?? Infinity)).map(([name]) => name);
+const holdersOf = ({ peers }, time) =>
+  peers.filter(([, until, since]) => since <= time && time < (until ?? Infinity)).map(([name]) => name);
 
 export class Plot {
   lineWidth = LINE;
@@ -43,13 +44,23 @@ export class Plot {
     this.times = chart.columns();
     this.own = ownIndexes(commits, this.times);
     const { original } = commits;
-    this.original = original ? this.times.filter((time) => time <= original[original.length - 1][0]).map((time) => indexAt(original, time)) : [];
+    this.original = original
+      ? this.times.filter((time) => time <= original[original.length - 1][0]).map((time) => indexAt(original, time))
+      : [];
     this.others = otherHistories(commits, this.times);
-    const all = [...this.own, ...this.original, ...this.others.filter(rises).flatMap(({ indexes }) => indexes), ...chart.losses.flatMap(([, before, after]) => [before, after])];
+    const all = [
+      ...this.own,
+      ...this.original,
+      ...this.others.filter(rises).flatMap(({ indexes }) => indexes),
+      ...chart.losses.flatMap(([, before, after]) => [before, after]),
+    ];
     const [least, high] = [Math.min(...all), Math.max(...all)];
     const low = chart.detailed ? Math.max(0, least - Math.max(2, Math.round((high - least) / 4))) : least; // room for peers that are behind from the start
     this.index = new Scale(low, Math.max(low + FEWEST_INDEXES, high), chart.bottom - 1, chart.top + 5);
-    this.leads = chart.leaderRows.flat().filter(({ look }) => look === "leads").sort((one, other) => one.start - other.start);
+    this.leads = chart.leaderRows
+      .flat()
+      .filter(({ look }) => look === "leads")
+      .sort((one, other) => one.start - other.start);
     /** @type {Point[]} of the lines: no label covers them */
     this.taken = [];
     /** @type {[left: number, right: number, y: number][]} of the labels */
@@ -64,7 +75,8 @@ export class Plot {
   shapes(rates, explains, shownTime = Infinity) {
     const { chart, own, times } = this;
     const [last, total] = [times.length - 1, own[times.length - 1]];
-    const [count, all] = shownTime < chart.content.now ? ownIndexes(this.commits, [shownTime, chart.content.now]) : [total, total];
+    const [count, all] =
+      shownTime < chart.content.now ? ownIndexes(this.commits, [shownTime, chart.content.now]) : [total, total];
     const shown = this.others.filter((other) => rises(other) || (chart.detailed && other.indexes[0] >= this.index.low));
     const parting = this.original.findIndex((value, column) => value !== own[column]); // of a fork and its original
     const lines = [
@@ -117,7 +129,11 @@ export class Plot {
     const step = 1 / this.index.unit;
     const usualWait = points.length / new Set(indexes).size; // pixels from one step to the next
     if (step < this.leastStep) return simplified(points, Math.max(1.5, 1.3 * step), clamp(1.5 * usualWait, 4, 14));
-    return points.flatMap(([x, y], column) => [points[Math.max(0, column - 1)][1], y].map((height) => /** @type {Point} */ ([Math.round(x), Math.round(height)])));
+    return points.flatMap(([x, y], column) =>
+      [points[Math.max(0, column - 1)][1], y].map(
+        (height) => /** @type {Point} */ ([Math.round(x), Math.round(height)]),
+      ),
+    );
   }
 
   /**
@@ -128,7 +144,8 @@ export class Plot {
     for (const [place, [x, y]] of points.slice(1).entries()) {
       const [fromX, fromY] = points[place];
       const count = Math.ceil(Math.hypot(x - fromX, y - fromY) / 2);
-      for (let part = 0; part < count; part++) this.taken.push([fromX + ((x - fromX) * part) / count, fromY + ((y - fromY) * part) / count]);
+      for (let part = 0; part < count; part++)
+        this.taken.push([fromX + ((x - fromX) * part) / count, fromY + ((y - fromY) * part) / count]);
     }
     return line(points, colour, width, dashed);
   }
@@ -143,7 +160,12 @@ export class Plot {
     for (const text of texts) {
       const width = measure(text, SIZE) * (bold ? BOLD : 1);
       for (const [x, y, align] of places) {
-        const left = align === "center" ? clamp(x - width / 2, time.first + 3, time.last - width) : align === "left" ? x : x - width;
+        const left =
+          align === "center"
+            ? clamp(x - width / 2, time.first + 3, time.last - width)
+            : align === "left"
+              ? x
+              : x - width;
         const right = left + width;
         if (left < time.first + 2 || right > time.last + 2 || y < top + 5 || y > bottom - 4) continue;
         if (this.taken.some(([a, b]) => left - 2 < a && a < right + 2 && Math.abs(b - y) < 6.5)) continue;
@@ -163,7 +185,17 @@ export class Plot {
     return [0.7, 0.8, 0.6, 0.9, 0.5, 0.4, 0.3].flatMap((part) => {
       const column = Math.floor(indexes.length * part);
       const [x, y] = this.point(first + column, indexes[column]);
-      return /** @type {Place[]} */ (isBelow ? [[x, y + OFF + 2, "center"], [x, y + OFF, "left"]] : [[x, y - OFF - 2, "center"], [x, y - OFF, "right"]]);
+      return /** @type {Place[]} */ (
+        isBelow
+          ? [
+              [x, y + OFF + 2, "center"],
+              [x, y + OFF, "left"],
+            ]
+          : [
+              [x, y - OFF - 2, "center"],
+              [x, y - OFF, "right"],
+            ]
+      );
     });
   }
 
@@ -175,7 +207,9 @@ export class Plot {
    */
   colourAt(time, branch) {
     if (!this.chart.content.leaders) return branch ? "idle" : colourOfTerm(null);
-    const apart = (branch ? [branch] : this.commits.branches.filter(({ line: [[start]] }) => start <= time)).flatMap((one) => holdersOf(one, time));
+    const apart = (branch ? [branch] : this.commits.branches.filter(({ line: [[start]] }) => start <= time)).flatMap(
+      (one) => holdersOf(one, time),
+    );
     const led = this.leads.filter((bar) => bar.start <= time && apart.includes(bar.leader) === Boolean(branch));
     const committedBy = (/** @type {Bar} */ { leader }) => indexAt(this.commits.peers.get(leader) ?? [], time);
     const leading = led.filter(({ end }) => time <= end).sort((one, other) => committedBy(other) - committedBy(one));
@@ -189,8 +223,14 @@ export class Plot {
    */
   fallsOf(branch) {
     /** @type {(other: Branch, fall: Fall) => boolean} */
-    const loses = (other, [time, before, after]) => other.shared === after && other.line[0][0] < time && other.line[0][1] < before && indexAt(other.line, time) === before;
-    return this.commits.falls.filter((fall) => (branch ? loses(branch, fall) : !this.commits.branches.some((other) => loses(other, fall))));
+    const loses = (other, [time, before, after]) =>
+      other.shared === after &&
+      other.line[0][0] < time &&
+      other.line[0][1] < before &&
+      indexAt(other.line, time) === before;
+    return this.commits.falls.filter((fall) =>
+      branch ? loses(branch, fall) : !this.commits.branches.some((other) => loses(other, fall)),
+    );
   }
 
   /**
@@ -200,30 +240,57 @@ export class Plot {
   history({ branch, first, indexes }) {
     const falls = this.fallsOf(branch);
     /** @type {(column: number) => Fall | undefined} that which takes the writes of this column back */
-    const fallAt = (column) => falls.find(([time, , after]) => this.times[first + column] < time && (branch || indexes[column] > after));
+    const fallAt = (column) =>
+      falls.find(([time, , after]) => this.times[first + column] < time && (branch || indexes[column] > after));
     const times = this.times.slice(first);
     // What stands still in a band keeps its own stretch, so that no slope hides it.
-    const looks = indexes.map((_, column) => this.chart.bands.filter(({ start, end }) => start <= times[column] && times[column] < end).map(({ look }) => look));
+    const looks = indexes.map((_, column) =>
+      this.chart.bands
+        .filter(({ start, end }) => start <= times[column] && times[column] < end)
+        .map(({ look }) => look),
+    );
     const isOut = looks.map((some) => some.includes("outage"));
-    const colours = indexes.map((_, column) => (fallAt(column) ? "red" : isOut[column] ? "idle" : this.colourAt(times[column], branch)));
-    const keys = colours.map((colour, column) => `${colour} ${branch ? "" : [isOut[column], looks[column].length > 0]}`);
+    const colours = indexes.map((_, column) =>
+      fallAt(column) ? "red" : isOut[column] ? "idle" : this.colourAt(times[column], branch),
+    );
+    const keys = colours.map(
+      (colour, column) => `${colour} ${branch ? "" : [isOut[column], looks[column].length > 0]}`,
+    );
     /** @type {Shape[]} */
     const shapes = [];
     for (let start = 0, end = 1; start < indexes.length - 1; start = end++) {
       const [colour, fall] = [colours[start], fallAt(start)];
       while (end < indexes.length - 1 && keys[end] === keys[start]) end++;
       const hasFallen = indexes[end] < indexes[end - 1]; // its arrow draws that step
-      const points = [...this.path(indexes.slice(start, end), first + start), this.point(first + end, indexes[hasFallen ? end - 1 : end])];
+      const points = [
+        ...this.path(indexes.slice(start, end), first + start),
+        this.point(first + end, indexes[hasFallen ? end - 1 : end]),
+      ];
       const [[left], [right]] = [points[0], points[points.length - 1]];
       const { bottom, detailed } = this.chart;
-      if (!branch && !isOut[start] && !detailed) shapes.push(area([[left, bottom], ...points, [right, bottom]], this.colourAt(times[start], null), 0.06));
+      if (!branch && !isOut[start] && !detailed)
+        shapes.push(area([[left, bottom], ...points, [right, bottom]], this.colourAt(times[start], null), 0.06));
       if (fall) {
-        const floor = range(start, end + 1).map((column) => this.point(first + column, clamp(this.rivalAt(first + Math.min(column, end - 1), branch), fall[2], indexes[Math.min(column, end - 1)])));
+        const floor = range(start, end + 1).map((column) =>
+          this.point(
+            first + column,
+            clamp(this.rivalAt(first + Math.min(column, end - 1), branch), fall[2], indexes[Math.min(column, end - 1)]),
+          ),
+        );
         const wedge = [...points, ...floor.reverse()];
         shapes.push(area(wedge, "paper"), area(wedge, "red", 0.1));
       }
-      const hasRival = Boolean(branch) || this.others.some((other) => rises(other) && other.first < end && start < other.first + other.indexes.length);
-      shapes.push(this.line(points, colour, branch && !rises({ branch, first, indexes }) ? 1.2 : this.lineWidth, Boolean(fall) && hasRival));
+      const hasRival =
+        Boolean(branch) ||
+        this.others.some((other) => rises(other) && other.first < end && start < other.first + other.indexes.length);
+      shapes.push(
+        this.line(
+          points,
+          colour,
+          branch && !rises({ branch, first, indexes }) ? 1.2 : this.lineWidth,
+          Boolean(fall) && hasRival,
+        ),
+      );
     }
     return shapes;
   }
@@ -233,7 +300,9 @@ export class Plot {
    * @type {(column: number, branch: Branch | null) => number}
    */
   rivalAt(column, branch) {
-    return branch ? this.own[column] : Math.max(0, ...this.others.map(({ first, indexes }) => indexes[column - first] ?? 0));
+    return branch
+      ? this.own[column]
+      : Math.max(0, ...this.others.map(({ first, indexes }) => indexes[column - first] ?? 0));
   }
 
   /**
@@ -243,15 +312,30 @@ export class Plot {
   historyLabels({ branch, first, indexes }) {
     const column = Math.floor(indexes.length * 0.7);
     const [time, own] = [this.times[first + column], this.own.slice(first, first + indexes.length)];
-    const isAway = (/** @type {string} */ name) => this.commits.absences.some(({ peer, start, end }) => peer === name && start <= time && time < end);
+    const isAway = (/** @type {string} */ name) =>
+      this.commits.absences.some(({ peer, start, end }) => peer === name && start <= time && time < end);
     const isBelow = indexes[column] <= own[column];
     /** @type {(names: string[], side: Branch | null, values: number[], below: boolean) => Shape[]} */
     const labelOf = (names, side, values, below) => {
-      const [who, isLost] = [listNames(names.toSorted(), 3), this.fallsOf(side).some(([end, , after]) => time < end && values[column] > after)];
-      return names.length ? this.place([`history of ${who}`, who], this.placesAlong(first, values, below), isLost ? "red" : this.colourAt(time, side)) : [];
+      const [who, isLost] = [
+        listNames(names.toSorted(), 3),
+        this.fallsOf(side).some(([end, , after]) => time < end && values[column] > after),
+      ];
+      return names.length
+        ? this.place(
+            [`history of ${who}`, who],
+            this.placesAlong(first, values, below),
+            isLost ? "red" : this.colourAt(time, side),
+          )
+        : [];
     };
-    const others = rises({ branch, first, indexes }) ? [...this.commits.peers.keys()].filter((name) => !isAway(name)) : [];
-    return [...labelOf(branch ? holdersOf(branch, time) : [], branch, indexes, isBelow), ...labelOf(others, null, own, !isBelow)];
+    const others = rises({ branch, first, indexes })
+      ? [...this.commits.peers.keys()].filter((name) => !isAway(name))
+      : [];
+    return [
+      ...labelOf(branch ? holdersOf(branch, time) : [], branch, indexes, isBelow),
+      ...labelOf(others, null, own, !isBelow),
+    ];
   }
 
   // -- broken safety
@@ -260,9 +344,23 @@ export class Plot {
   fall([time, before, after, texts]) {
     const [x, top] = [this.chart.time.pixel(time), this.index.clipped(before)];
     const tip = Math.max(this.index.clipped(after), top + 9);
-    this.line([[x, top], [x, tip]], "red", LINE);
+    this.line(
+      [
+        [x, top],
+        [x, tip],
+      ],
+      "red",
+      LINE,
+    );
     /** @type {Place[]} */
-    const places = [[x + 8, top + 5, "left"], [x + 8, (top + tip) / 2, "left"], [x + 5, tip + OFF, "left"], [x - 4, top - OFF, "right"], [x - 5, tip + OFF, "right"], [x + 5, top - OFF, "left"]];
+    const places = [
+      [x + 8, top + 5, "left"],
+      [x + 8, (top + tip) / 2, "left"],
+      [x + 5, tip + OFF, "left"],
+      [x - 4, top - OFF, "right"],
+      [x - 5, tip + OFF, "right"],
+      [x + 5, top - OFF, "left"],
+    ];
     places.push([x - 7, (top + tip) / 2, "right"], [x - 7, tip - 6, "right"]);
     return [...arrowDown(x, top, tip), ...this.place(texts.slice(-1), places, "red", true)];
   }
@@ -274,7 +372,13 @@ export class Plot {
     if (!mark || losses.some(([moment]) => Math.abs(time.apart(mark.start, moment)) < OFF)) return []; // the arrow marks that moment
     const [x, y] = [time.pixel(mark.start), this.index.clipped(indexAt(this.commits.group, mark.start))];
     /** @type {Place[]} */
-    const places = [[x + 6, y + OFF, "left"], [x - 6, y - OFF, "right"], [x - 6, y + OFF, "right"], [x + 6, y - OFF, "left"], [x, y + 2.5 * OFF, "center"]];
+    const places = [
+      [x + 6, y + OFF, "left"],
+      [x - 6, y - OFF, "right"],
+      [x - 6, y + OFF, "right"],
+      [x + 6, y - OFF, "left"],
+      [x, y + 2.5 * OFF, "center"],
+    ];
     return [...dot(x, y, 3.5, "red"), ...dot(x, y, 0.5, "paper"), ...this.place(mark.labels.slice(-2), places, "red")];
   }
 
@@ -283,12 +387,19 @@ export class Plot {
   /** @type {(first: number) => Shape[]} */
   originalLabel(first) {
     const last = this.original.length - 1;
-    return this.place(["original"], this.placesAlong(first, this.original.slice(first), this.original[last] <= this.own[last]), "quiet");
+    return this.place(
+      ["original"],
+      this.placesAlong(first, this.original.slice(first), this.original[last] <= this.own[last]),
+      "quiet",
+    );
   }
 
   /** @type {(start: number, end: number, text: string) => Shape[]} */
   rateLabel(start, end, text) {
-    const [first, last] = [this.times.findIndex((time) => time >= start), this.times.findLastIndex((time) => time <= end)];
+    const [first, last] = [
+      this.times.findIndex((time) => time >= start),
+      this.times.findLastIndex((time) => time <= end),
+    ];
     if (first < 0 || last <= first) return [];
     const places = [false, true].flatMap((isBelow) => this.placesAlong(first, this.own.slice(first, last), isBelow));
     return this.place([text], places, this.colourAt(this.times[last], null));
@@ -316,10 +427,15 @@ export class Plot {
       // A restarted peer has its entries, although it does not know yet which of them are committed.
       const reached = mayLose ? steps : withoutFalls(steps);
       const indexes = times.map((time) => indexAt(reached, time));
-      const isBehind = (/** @type {number} */ column) => indexes[column] < own[column] && !away.some(({ start, end }) => start <= times[column] && times[column] < end);
+      const isBehind = (/** @type {number} */ column) =>
+        indexes[column] < own[column] && !away.some(({ start, end }) => start <= times[column] && times[column] < end);
       for (let first = 0, end = 0; first < times.length; first = end + 1) {
-        for (end = first; end < times.length && isBehind(end); ) end++;
-        if (range(first, end).filter((column) => index.apart(indexes[column], own[column]) >= LAG_DEPTH).length < LAG_LENGTH) continue;
+        for (end = first; end < times.length && isBehind(end);) end++;
+        if (
+          range(first, end).filter((column) => index.apart(indexes[column], own[column]) >= LAG_DEPTH).length <
+          LAG_LENGTH
+        )
+          continue;
         const key = `${Math.round(first / LAG_LENGTH)} ${Math.round(end / LAG_LENGTH)} ${indexes[end - 1]}`;
         if (!lags.has(key)) lags.set(key, { names: [], first, indexes: indexes.slice(first, end) });
         lags.get(key)?.names.push(name);
@@ -337,7 +453,8 @@ export function ownIndexes({ group, branches }, times) {
   const own = times.map((time) => indexAt(group, time));
   for (const { moved, instead } of branches) {
     if (!moved || !instead) continue;
-    for (const [column, time] of times.entries()) if (moved[0] <= time && time < moved[1]) own[column] = Math.min(own[column], indexAt(instead, time));
+    for (const [column, time] of times.entries())
+      if (moved[0] <= time && time < moved[1]) own[column] = Math.min(own[column], indexAt(instead, time));
   }
   return own;
 }
@@ -370,6 +487,13 @@ function simplified(points, tolerance, sideways) {
   const length = Math.hypot(endX - x, endY - y) || 1;
   const distances = points.map(([a, b]) => Math.abs((endX - x) * (y - b) - (x - a) * (endY - y)) / length);
   const corner = distances.indexOf(Math.max(...distances));
-  if (distances[corner] <= Math.min(tolerance, (sideways * Math.abs(endY - y)) / length)) return [[x, y], [endX, endY]];
-  return [...simplified(points.slice(0, corner + 1), tolerance, sideways).slice(0, -1), ...simplified(points.slice(corner), tolerance, sideways)];
+  if (distances[corner] <= Math.min(tolerance, (sideways * Math.abs(endY - y)) / length))
+    return [
+      [x, y],
+      [endX, endY],
+    ];
+  return [
+    ...simplified(points.slice(0, corner + 1), tolerance, sideways).slice(0, -1),
+    ...simplified(points.slice(corner), tolerance, sideways),
+  ];
 }

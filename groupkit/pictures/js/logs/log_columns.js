@@ -26,7 +26,12 @@ const ascending = (numbers) => [...new Set(numbers)].sort((a, b) => a - b);
 export function columnsOf(logs, difference, struck, widths, focus, snapshot = 0) {
   const last = Math.max(0, ...[...logs, ...struck].map((one) => one.last));
   const most = Math.max(1, Math.floor(widths.room / widths.cell));
-  if (last <= most) return place(Array.from({ length: most }, (_, number) => number + 1), most, widths);
+  if (last <= most)
+    return place(
+      Array.from({ length: most }, (_, number) => number + 1),
+      most,
+      widths,
+    );
 
   let starts = [1];
   /** @type {(index: number) => boolean} Lets a column begin at `index`. Returns false if there is no room for that. */
@@ -74,7 +79,8 @@ function place(starts, end, { cell, folded }) {
       left += folded;
       continue;
     }
-    for (let index = first; index <= last; index++, left += cell) columns.push({ first: index, last: index, left, width: cell });
+    for (let index = first; index <= last; index++, left += cell)
+      columns.push({ first: index, last: index, left, width: cell });
   }
   return columns;
 }

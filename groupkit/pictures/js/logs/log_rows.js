@@ -28,7 +28,12 @@ export function rowsOf(peers, difference, recent) {
     const listed = names.join(", ");
     const [shortest] = group.toSorted((one, other) => one.last - other.last);
     const isCounted = names.length > 1 && listed.length > LONGEST_NAMES;
-    return { ...shortest, names, isCounted, name: isCounted ? `${names.length} ${shortest.role === "down" ? "down" : "peers"}` : listed };
+    return {
+      ...shortest,
+      names,
+      isCounted,
+      name: isCounted ? `${names.length} ${shortest.role === "down" ? "down" : "peers"}` : listed,
+    };
   });
 }
 
@@ -40,7 +45,15 @@ function signatureOf(peer, difference, recent) {
   const { role, terms, last, committed = -1, discard } = peer;
   const keepsUp = role !== "down" && committed >= recent;
   const disputed = []; // without Raft's log matching, entries of one term may have different commands
-  for (let index = Math.max(difference ?? Infinity, peer.base + 1); index <= last && !keepsUp; index++) disputed.push(entryAt(peer, index));
+  for (let index = Math.max(difference ?? Infinity, peer.base + 1); index <= last && !keepsUp; index++)
+    disputed.push(entryAt(peer, index));
   const firstDisputed = difference === null ? null : entryAt(peer, difference);
-  return [role === "down", terms, keepsUp || [last, role === "down" || committed, disputed], firstDisputed, discard?.first, discard?.entries.length];
+  return [
+    role === "down",
+    terms,
+    keepsUp || [last, role === "down" || committed, disputed],
+    firstDisputed,
+    discard?.first,
+    discard?.entries.length,
+  ];
 }

@@ -17,7 +17,10 @@ import { isFocused } from "../run/story.js";
  * The bands of the chart at the time that is shown.
  * @type {(store: any) => Band[]}
  */
-const lastingBands = (store) => store.history.bands.filter((/** @type {Band} */ { start, end, open }) => start <= store.clock() && (open || store.clock() < end));
+const lastingBands = (store) =>
+  store.history.bands.filter(
+    (/** @type {Band} */ { start, end, open }) => start <= store.clock() && (open || store.clock() < end),
+  );
 
 /**
  * No row says that a client is stuck, or that the first election is overdue. That comes with the bands of the chart.
@@ -66,7 +69,10 @@ export class HealthLine {
     const { store } = this;
     const { level, present } = healthOf(store);
     const phrases = shownPhrases(store);
-    const { health: { leaders }, peers } = store.cluster();
+    const {
+      health: { leaders },
+      peers,
+    } = store.cluster();
     setData(this.element, { level });
     this.writeHead(present, leaders);
     setData(this.head, { leader: leaders[0] });
@@ -88,7 +94,9 @@ export class HealthLine {
   writeHead(present, [name, ...others]) {
     if (this.head.textContent === present) return;
     const beginsWithName = name && !others.length && present.startsWith(`${name} `);
-    this.head.replaceChildren(...(beginsWithName ? [h("span", { class: "gk-name" }, name), present.slice(name.length)] : [present]));
+    this.head.replaceChildren(
+      ...(beginsWithName ? [h("span", { class: "gk-name" }, name), present.slice(name.length)] : [present]),
+    );
   }
 
   /** @param {Phrase[]} phrases */
@@ -99,7 +107,13 @@ export class HealthLine {
     const others = phrases.slice(first).filter(([, kind]) => kind !== "fine");
     // The ring shows the faults too, but not the warnings. So all faults but one go first.
     const further = others.filter(([, kind]) => kind === "fault").slice(1);
-    fillWith(this.second, this.second, others, [...others.filter((phrase) => !further.includes(phrase)), ...further], 1);
+    fillWith(
+      this.second,
+      this.second,
+      others,
+      [...others.filter((phrase) => !further.includes(phrase)), ...further],
+      1,
+    );
     if (settings) appendSettings(this.second, settings, this.store.story ? 1 : 2);
     setAttribute(this.second, "title", [...others.map(([text]) => text), settings].filter(Boolean).join(", "));
   }
@@ -123,7 +137,11 @@ function appendSettings(line, settings, rows) {
 function fillWith(element, line, phrases, byImportance, fewest) {
   for (let count = phrases.length; ; count--) {
     const kept = phrases.filter((phrase) => byImportance.indexOf(phrase) < count);
-    element.replaceChildren(...kept.map(([text, kind], place) => h("span", { "data-kind": kind }, place < count - 1 ? `${text}${kind === "warning" ? ";" : ","} ` : text)));
+    element.replaceChildren(
+      ...kept.map(([text, kind], place) =>
+        h("span", { "data-kind": kind }, place < count - 1 ? `${text}${kind === "warning" ? ";" : ","} ` : text),
+      ),
+    );
     const isOneRow = line.scrollHeight < 1.5 * parseFloat(getComputedStyle(line).lineHeight);
     if (count <= fewest || (isOneRow && line.scrollWidth <= line.clientWidth)) return count;
   }

@@ -34,15 +34,20 @@ export function signsOf(store) {
     const runs = number > 0 && !(store.stops.get(number) <= time);
     const failsSince = number > 0 ? fails : undefined;
     for (const [peer, since] of Object.entries(open ?? (runs ? { [last]: time } : {}))) {
-      atPeers.set(peer, [...(atPeers.get(peer) ?? []), { number, since: Math.min(since, failsSince ?? since), fails: failsSince !== undefined }]);
+      atPeers.set(peer, [
+        ...(atPeers.get(peer) ?? []),
+        { number, since: Math.min(since, failsSince ?? since), fails: failsSince !== undefined },
+      ]);
     }
   }
-  return [...atPeers].sort(([a], [b]) => (a < b ? -1 : 1)).map(([peer, clients]) => ({
-    peer,
-    name: clients.length > 1 ? `${clients.length} clients` : clients[0].number ? "client" : "call",
-    waited: time - Math.min(...clients.map(({ since }) => since)),
-    fails: clients.some(({ fails }) => fails),
-  }));
+  return [...atPeers]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([peer, clients]) => ({
+      peer,
+      name: clients.length > 1 ? `${clients.length} clients` : clients[0].number ? "client" : "call",
+      waited: time - Math.min(...clients.map(({ since }) => since)),
+      fails: clients.some(({ fails }) => fails),
+    }));
 }
 
 export class ClientSigns {
@@ -74,12 +79,18 @@ export class ClientSigns {
       const lines = (fails || isLong) && hasRoom ? [noun, status] : [noun];
       const [width, height] = chipSize(context, theme, lines);
       const wanted = ring.spots.size > 8 ? spot.angle : Math.cos(spot.angle) > 0.1 ? 0 : Math.PI;
-      const take = (/** @type {object} */ limits) => room.take(peer, width, height, LEAD, wanted, { withLine: true, ...limits });
-      const [left, top, right, bottom] = /** @type {number[]} */ (take({ readable: true, most: width * height }) ?? take({ readable: true }) ?? take({}));
+      const take = (/** @type {object} */ limits) =>
+        room.take(peer, width, height, LEAD, wanted, { withLine: true, ...limits });
+      const [left, top, right, bottom] = /** @type {number[]} */ (
+        take({ readable: true, most: width * height }) ?? take({ readable: true }) ?? take({})
+      );
       const [x, y] = [clamp((left + right) / 2, width / 2 + 4, ring.width - width / 2 - 4), (top + bottom) / 2];
       const part = 1 - (ring.radius + 2) / Math.hypot(spot.x - x, spot.y - y);
       const [ink, edge] = lines.length > 1 ? [theme.soft, theme.slate] : [theme.faint, theme.idle];
-      strokeLines(context, edge, 1, [[x, y], [x + (spot.x - x) * part, y + (spot.y - y) * part]]);
+      strokeLines(context, edge, 1, [
+        [x, y],
+        [x + (spot.x - x) * part, y + (spot.y - y) * part],
+      ]);
       drawChip(context, theme, lines, x, y, ink, edge);
       texts.push(`${name} at ${peer}${status && `: ${status}`}`);
     }

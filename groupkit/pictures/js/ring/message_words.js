@@ -52,7 +52,10 @@ function candidateOf({ kind, src, dst }) {
  */
 export function ofFirstCandidate(drawn) {
   const worded = drawn.filter(({ word }) => word);
-  const [first] = worded.map(({ message }) => candidateOf(message)).filter(Boolean).sort();
+  const [first] = worded
+    .map(({ message }) => candidateOf(message))
+    .filter(Boolean)
+    .sort();
   const examples = worded.filter(({ message }) => candidateOf(message) === first);
   return examples.length <= MOST_EXAMPLES ? examples : [];
 }

@@ -45,9 +45,13 @@ const DIRECTIONS = Array.from({ length: 24 }, (_, step) => (step * TAU) / 24);
 export function factsOf(peer) {
   /** @type {Fact[]} */
   const machine = (peer.machine ?? []).map((/** @type {Fact} */ [name, ...value]) => [name || "value", ...value]);
-  const drawn = (/** @type {Fact} */ [name, text]) => name === "role" || (name === "term" && String(peer.term) === text);
+  const drawn = (/** @type {Fact} */ [name, text]) =>
+    name === "role" || (name === "term" && String(peer.term) === text);
   const isOld = (/** @type {Fact} */ [name]) => name === "vote" && peer.term > 0 && peer.leader; // its election is over
-  return [...machine, ...(peer.values ?? []).filter((/** @type {Fact} */ fact) => !drawn(fact) && !isOld(fact))].slice(0, 4);
+  return [...machine, ...(peer.values ?? []).filter((/** @type {Fact} */ fact) => !drawn(fact) && !isOld(fact))].slice(
+    0,
+    4,
+  );
 }
 
 /**
@@ -55,7 +59,9 @@ export function factsOf(peer) {
  * @type {(peer: any, meta: any) => string[]}
  */
 export function voterTexts(peer, meta) {
-  const texts = votersOf(peer, meta).map((/** @type {string[]} */ names) => names.join(names.every((name) => name.length === 1) ? "" : " "));
+  const texts = votersOf(peer, meta).map((/** @type {string[]} */ names) =>
+    names.join(names.every((name) => name.length === 1) ? "" : " "),
+  );
   return texts.reverse().filter(Boolean);
 }
 
@@ -65,8 +71,13 @@ export function voterTexts(peer, meta) {
  */
 function tallyOf(peer, meta) {
   const [, granted] = peer.ballot;
-  const countsOf = (/** @type {string[]} */ names) => [names.filter((name) => granted.includes(name)).length, (names.length >> 1) + 1];
-  const counts = votersOf(peer, meta).filter((/** @type {string[]} */ names) => names.length).map(countsOf);
+  const countsOf = (/** @type {string[]} */ names) => [
+    names.filter((name) => granted.includes(name)).length,
+    (names.length >> 1) + 1,
+  ];
+  const counts = votersOf(peer, meta)
+    .filter((/** @type {string[]} */ names) => names.length)
+    .map(countsOf);
   const [worst] = counts.sort((/** @type {number[]} */ a, /** @type {number[]} */ b) => a[0] - a[1] - (b[0] - b[1]));
   return worst ?? [granted.length]; // a bonded quorum names no voters
 }
@@ -99,7 +110,8 @@ function lagText(peer, furthest) {
  * @template T
  * @param {T[]} values
  */
-export const usualOf = (values) => values.find((one) => 2 * values.filter((other) => other === one).length > values.length);
+export const usualOf = (values) =>
+  values.find((one) => 2 * values.filter((other) => other === one).length > values.length);
 
 /**
  * The names of the peers that join later than the time that is shown, or have left by then.
@@ -107,7 +119,11 @@ export const usualOf = (values) => values.find((one) => 2 * values.filter((other
  */
 function absentPeers(store) {
   const time = store.clock();
-  return new Set(store.history.absences.filter((/** @type {any} */ { start, end }) => start <= time && time < end).map((/** @type {any} */ { peer }) => peer));
+  return new Set(
+    store.history.absences
+      .filter((/** @type {any} */ { start, end }) => start <= time && time < end)
+      .map((/** @type {any} */ { peer }) => peer),
+  );
 }
 
 /**
@@ -133,7 +149,9 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
   const peers = [...cluster.peers.values()];
   const { leaders, signs, title, removed } = cluster.health;
   const absent = absentPeers(store);
-  const up = peers.filter(({ name, role }) => role !== "down" && role !== "left" && !absent.has(name) && !removed.includes(name));
+  const up = peers.filter(
+    ({ name, role }) => role !== "down" && role !== "left" && !absent.has(name) && !removed.includes(name),
+  );
   const crowd = peers.length > MOST_WITH_FACTS;
   const [sides, isSlow] = [sidesOf(cluster), store.rate < FULL_SPEED];
   const labels = new Map(Object.entries(storyOf(store)?.labels ?? {}));
@@ -144,16 +162,21 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
   const furthest = leaders.length ? first : up.toSorted((one, other) => other.committed - one.committed)[0];
   const term = leaders.length ? first.term : usualOf(up.map((peer) => peer.term));
   // To compare, not to show: it has the variant too.
-  const textOf = (/** @type {any} */ peer, /** @type {string} */ name) => factsOf(peer).find(([other]) => other === name)?.join("\n");
+  const textOf = (/** @type {any} */ peer, /** @type {string} */ name) =>
+    factsOf(peer)
+      .find(([other]) => other === name)
+      ?.join("\n");
 
   // Under a steady client, a running machine is nearly always one message behind that of its leader. That is no difference.
   /** @type {(peer: any, name: string) => "same" | "late" | "other"} */
   function compare(peer, name) {
     const ofMachine = peer.machine?.length > 0;
-    const model = leaders.includes(peer.name) || !leaders.includes(peer.leader) ? first : cluster.peers.get(peer.leader);
+    const model =
+      leaders.includes(peer.name) || !leaders.includes(peer.leader) ? first : cluster.peers.get(peer.leader);
     const usual = ofMachine && leaders.length ? textOf(model, name) : usualOf(up.map((other) => textOf(other, name)));
     if (usual === undefined ? !ofMachine : textOf(peer, name) === usual) return "same";
-    if (!ofMachine || isBehind(store, peer) || peer.committed === model.committed || haveDiverged(peer, model)) return "other";
+    if (!ofMachine || isBehind(store, peer) || peer.committed === model.committed || haveDiverged(peer, model))
+      return "other";
     return "late";
   }
 
@@ -164,18 +187,21 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
   const shared = hasMachine ? factsOf(furthest) : up.length > 1 ? factsOf(first).filter(isShared) : [];
 
   /** @type {(peer: any, name: string) => boolean} */
-  const differs = (peer, name) => (hasMachine ? textOf(peer, name) !== textOf(furthest, name) : !shared.some(([other]) => other === name));
+  const differs = (peer, name) =>
+    hasMachine ? textOf(peer, name) !== textOf(furthest, name) : !shared.some(([other]) => other === name);
   const unlike = up.filter((peer) => factsOf(peer).some(([name]) => differs(peer, name)));
   const showsLate = leaders.length !== 1 || (isSlow && unlike.length <= MOST_ALIKE); // otherwise they would flicker, or crowd the ring
 
   /** @type {(peer: any) => Line[]} */
   function factLines(peer) {
-    return factsOf(peer).toSorted(([a], [b]) => (hasMachine ? a.localeCompare(b) : 0)).flatMap(([name, text, ...variant]) => {
-      const isOther = compare(peer, name) === "other";
-      const isInside = inside?.isCounter && peer.committed !== furthest.committed; // at one index, a difference is news
-      const isShown = !isInside && differs(peer, name) && (isOther || showsLate || !hasMachine);
-      return isShown ? [{ text: factText([name, text]), look: isOther ? "bold" : "quiet", variant }] : [];
-    });
+    return factsOf(peer)
+      .toSorted(([a], [b]) => (hasMachine ? a.localeCompare(b) : 0))
+      .flatMap(([name, text, ...variant]) => {
+        const isOther = compare(peer, name) === "other";
+        const isInside = inside?.isCounter && peer.committed !== furthest.committed; // at one index, a difference is news
+        const isShown = !isInside && differs(peer, name) && (isOther || showsLate || !hasMachine);
+        return isShown ? [{ text: factText([name, text]), look: isOther ? "bold" : "quiet", variant }] : [];
+      });
   }
 
   /** @type {(peer: any) => Line[]} */
@@ -187,24 +213,37 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
     if (up.includes(peer) && (!crowd || peer === first)) {
       const role = ROLES_WITH_SIGNS.has(peer.role) ? (leads ? title : "") : peer.role;
       if (role) lines.push({ text: role, look: "quiet" });
-      if (peer.role === "leader" && !leads && !signs[peer.name]) lines.push({ text: isFocused(store) && peer.term < term ? "old leader" : "no majority", look: "quiet" });
+      if (peer.role === "leader" && !leads && !signs[peer.name])
+        lines.push({ text: isFocused(store) && peer.term < term ? "old leader" : "no majority", look: "quiet" });
       const isAboutIt = store.slowPhase === "notice" && namedPeers(store).has(peer.name) && !labels.has(peer.name);
       const isOvertaken = isElection && peer.ballot?.[0] && up.some((other) => other.ballot?.[0] === false); // a pre-vote, by a real one
-      if (peer.ballot && !crowd && !isOvertaken && (isAboutIt || !isFocused(store))) lines.push(ballotLine(peer, store.meta));
-      const isAsItsLeader = leaders.length > 1 && !leads && leaders.includes(peer.leader) && factsOf(peer).every(([name]) => compare(peer, name) !== "other");
+      if (peer.ballot && !crowd && !isOvertaken && (isAboutIt || !isFocused(store)))
+        lines.push(ballotLine(peer, store.meta));
+      const isAsItsLeader =
+        leaders.length > 1 &&
+        !leads &&
+        leaders.includes(peer.leader) &&
+        factsOf(peer).every(([name]) => compare(peer, name) !== "other");
       const facts = factLines(peer);
       const lacksRoom = hasMachine && peers.length > MOST_WITH_ROOM && facts.length > 1;
       if (!isAsItsLeader) lines.push(...(lacksRoom ? facts.slice(0, signs[peer.name] ? 0 : 1) : facts)); // a fault explains the difference
       const isTold = peer.ballot && isElection; // the sentence has its term and its lag
-      if (peer.term > 0 && peer.term !== term && !isElection && (peer.ballot ? peer.term > (term ?? 0) : isSlow)) lines.push({ text: `term ${peer.term}`, look: "quiet" });
-      if (changing) voterTexts(peer, store.meta).forEach((text, place) => lines.push({ text: `${place ? "and" : "voters"} ${text}`, look: "quiet" }));
-      if (!signs[peer.name] && leaders.length < 2 && !isTold && isBehind(store, peer)) lines.push({ text: lagText(peer, furthest), look: "quiet" });
+      if (peer.term > 0 && peer.term !== term && !isElection && (peer.ballot ? peer.term > (term ?? 0) : isSlow))
+        lines.push({ text: `term ${peer.term}`, look: "quiet" });
+      if (changing)
+        voterTexts(peer, store.meta).forEach((text, place) =>
+          lines.push({ text: `${place ? "and" : "voters"} ${text}`, look: "quiet" }),
+        );
+      if (!signs[peer.name] && leaders.length < 2 && !isTold && isBehind(store, peer))
+        lines.push({ text: lagText(peer, furthest), look: "quiet" });
     }
     const news = labels.get(peer.name);
     if (news && (!crowd || (labels.size <= FEW_SIGNS && !hasTraffic))) lines.unshift({ text: news, look: "bold" });
     const hasSign = peer.role === "down" || (hasWall && signs[peer.name] === "cut off"); // the cross or the wall says that
-    if (signs[peer.name] && !hasSign && (!crowd || Object.keys(signs).length <= FEW_SIGNS)) lines.push({ text: signs[peer.name], look: "harm" });
-    if (absent.has(peer.name) && !crowd) lines.push({ text: peer.role === "left" ? "has left" : "joins later", look: "quiet" });
+    if (signs[peer.name] && !hasSign && (!crowd || Object.keys(signs).length <= FEW_SIGNS))
+      lines.push({ text: signs[peer.name], look: "harm" });
+    if (absent.has(peer.name) && !crowd)
+      lines.push({ text: peer.role === "left" ? "has left" : "joins later", look: "quiet" });
     else if (removed.includes(peer.name) && !crowd) lines.push({ text: "no voter", look: "quiet" });
     return lines;
   }
@@ -212,13 +251,21 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
   const beside = new Map(peers.map((peer) => [peer.name, linesOf(peer)]));
   const showsEachTally = storyOf(store) && store.slowPhase === "votes"; // they are what that scene is about
   const tallies = showsEachTally ? [] : takeRepeated(beside, hasWall && peers.length <= MOST_WITH_TALLIES ? sides : []);
-  const front = up.filter(({ ballot }) => crowd && ballot && !isFocused(store)).sort((one, other) => one.ballot[0] - other.ballot[0] || other.ballot[1].length - one.ballot[1].length);
+  const front = up
+    .filter(({ ballot }) => crowd && ballot && !isFocused(store))
+    .sort((one, other) => one.ballot[0] - other.ballot[0] || other.ballot[1].length - one.ballot[1].length);
   tallies.push(...front.slice(0, 1).map((peer) => `${peer.name}: ${ballotLine(peer, store.meta).text}`)); // a crowd has no room beside it
   const isCommon = !hasMachine || !unlike.some((peer) => isSlow || factLines(peer).length);
-  const state = shared.length && !inside?.isCounter ? [`State${isCommon ? "" : ` at ${furthest.name}`}: ${shared.map(factText).sort().join(", ")}`] : [];
+  const state =
+    shared.length && !inside?.isCounter
+      ? [`State${isCommon ? "" : ` at ${furthest.name}`}: ${shared.map(factText).sort().join(", ")}`]
+      : [];
   const shareTerm = term > 0 && up.every((peer) => peer.term === term);
   const ofTerm = storyOf(store) && !leaders.length && shareTerm ? [`term ${term}`] : []; // with a leader, the health line names it
-  return { beside, shared: [...ofTerm, ...tallies, ...state, ...takeEqualBlocks(beside), ...(inside?.key ? [inside.key] : [])] };
+  return {
+    beside,
+    shared: [...ofTerm, ...tallies, ...state, ...takeEqualBlocks(beside), ...(inside?.key ? [inside.key] : [])],
+  };
 }
 
 /**
@@ -228,7 +275,11 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
 function keepOneTally(beside, side) {
   const tallies = side.map((name) => beside.get(name)?.find(({ isBallot }) => isBallot)?.text);
   if (new Set(tallies).size > 1) return;
-  for (const name of side.slice(0, -1)) beside.set(name, (beside.get(name) ?? []).filter(({ isBallot }) => !isBallot));
+  for (const name of side.slice(0, -1))
+    beside.set(
+      name,
+      (beside.get(name) ?? []).filter(({ isBallot }) => !isBallot),
+    );
 }
 
 /**
@@ -246,10 +297,23 @@ function takeRepeated(beside, sides) {
   }
   for (const side of sides) keepOneTally(beside, side);
   const left = [...beside.values()].flat();
-  const repeated = new Map([...peersOf].filter(([text]) => left.filter((line) => line.text === text).length > MOST_ALIKE));
-  const ballots = new Set([...beside.values()].flat().filter(({ isBallot }) => isBallot).map(({ text }) => text));
-  for (const [name, lines] of beside) beside.set(name, lines.filter(({ text }) => !repeated.has(text)));
-  return [...repeated].filter(([text]) => ballots.has(text)).map(([text, some]) => `${whoText(some, beside.size)}: ${text}`);
+  const repeated = new Map(
+    [...peersOf].filter(([text]) => left.filter((line) => line.text === text).length > MOST_ALIKE),
+  );
+  const ballots = new Set(
+    [...beside.values()]
+      .flat()
+      .filter(({ isBallot }) => isBallot)
+      .map(({ text }) => text),
+  );
+  for (const [name, lines] of beside)
+    beside.set(
+      name,
+      lines.filter(({ text }) => !repeated.has(text)),
+    );
+  return [...repeated]
+    .filter(([text]) => ballots.has(text))
+    .map(([text, some]) => `${whoText(some, beside.size)}: ${text}`);
 }
 
 /**
@@ -268,8 +332,17 @@ function takeEqualBlocks(beside) {
   const taken = [];
   for (const { names, block } of groups.values()) {
     if (names.length <= MOST_ALIKE || taken.length) continue; // there is room for one block
-    taken.push(`${whoText(names.map((name) => ({ name })), beside.size)}: ${block.map(({ text }) => text).join(", ")}`);
-    for (const name of names) beside.set(name, (beside.get(name) ?? []).filter(({ text, look }) => text === name || look === "harm"));
+    taken.push(
+      `${whoText(
+        names.map((name) => ({ name })),
+        beside.size,
+      )}: ${block.map(({ text }) => text).join(", ")}`,
+    );
+    for (const name of names)
+      beside.set(
+        name,
+        (beside.get(name) ?? []).filter(({ text, look }) => text === name || look === "harm"),
+      );
   }
   return taken;
 }
@@ -287,10 +360,16 @@ function whoText(some, all) {
 // -- Where they stand ----------------------------------------------------------------------------------------------
 
 /** @type {(a: Box, b: Box) => number} the area that two boxes share */
-export const overlap = (a, b) => Math.max(0, Math.min(a[2], b[2]) - Math.max(a[0], b[0])) * Math.max(0, Math.min(a[3], b[3]) - Math.max(a[1], b[1]));
+export const overlap = (a, b) =>
+  Math.max(0, Math.min(a[2], b[2]) - Math.max(a[0], b[0])) * Math.max(0, Math.min(a[3], b[3]) - Math.max(a[1], b[1]));
 
 /** @type {(x: number, y: number, width: number, height?: number) => Box} */
-export const boxAround = (x, y, width, height = width) => [x - width / 2, y - height / 2, x + width / 2, y + height / 2];
+export const boxAround = (x, y, width, height = width) => [
+  x - width / 2,
+  y - height / 2,
+  x + width / 2,
+  y + height / 2,
+];
 
 /** @type {(a: number, b: number) => number} the angle between two directions */
 const turn = (a, b) => Math.acos(Math.cos(a - b));
@@ -309,7 +388,9 @@ export class FreeRoom {
     const r = ring.radius;
     this.ring = ring;
     this.bodies = new Map([...ring.spots].map(([name, { x, y }]) => [name, boxAround(x, y, 2 * r + 12)]));
-    this.crowns = crowned.map((name) => crownOf(ring, name)).map(({ x, y, size }) => boxAround(x, y, 2.6 * size, 1.6 * size));
+    this.crowns = crowned
+      .map((name) => crownOf(ring, name))
+      .map(({ x, y, size }) => boxAround(x, y, 2.6 * size, 1.6 * size));
     this.taken = [...taken, ...this.crowns];
     /** @type {Box[]} those of `taken` that have text */
     this.texts = [];
@@ -329,13 +410,20 @@ export class FreeRoom {
     let best = { cost: most, boxes: /** @type {Box[]} */ ([]) };
     for (const angle of [wanted, ...DIRECTIONS]) {
       const [cos, sin, out] = [Math.cos(angle), Math.sin(angle), ring.radius + far];
-      const [midX, midY] = [x + cos * out + (clamp(cos * 2, -1, 1) * width) / 2, y + sin * out + (clamp(sin * 1.2, -1, 1) * height) / 2];
-      const way = withLine ? [0.45, 0.6, 0.75].map((part) => boxAround(x + (midX - x) * part, y + (midY - y) * part, 14)) : [];
+      const [midX, midY] = [
+        x + cos * out + (clamp(cos * 2, -1, 1) * width) / 2,
+        y + sin * out + (clamp(sin * 1.2, -1, 1) * height) / 2,
+      ];
+      const way = withLine
+        ? [0.45, 0.6, 0.75].map((part) => boxAround(x + (midX - x) * part, y + (midY - y) * part, 14))
+        : [];
       const boxes = [boxAround(midX, midY, width, height), ...way];
       const outside = width * height - overlap(boxes[0], [8, 0, ring.width - 8, ring.height]);
       if (readable && (outside > TOUCH || this.texts.some((text) => overlap(boxes[0], text) > 0))) continue;
-      const amongLinks = Math.hypot((midX - ring.cx) / ring.rx, (midY - ring.cy) / ring.ry) < 0.95 && ring.spots.size > 2;
-      let cost = 3 * outside + (amongLinks ? (withLine && ring.spots.size <= 8 ? 1e5 : 400) : 0) + 12 * turn(angle, wanted);
+      const amongLinks =
+        Math.hypot((midX - ring.cx) / ring.rx, (midY - ring.cy) / ring.ry) < 0.95 && ring.spots.size > 2;
+      let cost =
+        3 * outside + (amongLinks ? (withLine && ring.spots.size <= 8 ? 1e5 : 400) : 0) + 12 * turn(angle, wanted);
       for (const box of boxes) for (const other of others) cost += 3 * overlap(box, other);
       if (withLine) cost += 12 * peers.reduce((hidden, peer) => hidden + overlap(boxes[0], peer), outside); // it would not be seen whole
       if (cost < best.cost - 1e-6) best = { cost, boxes };
@@ -374,11 +462,22 @@ export function drawWords(context, room, theme, name, lines, aside) {
   });
   const wanted = ring.spots.size > 8 ? angle : Math.cos(angle) < -0.1 ? Math.PI : 0;
   const most = !ring.big && isOnlyName(name, lines) ? TOUCH : Infinity;
-  const take = (/** @type {boolean} */ readable) => room.take(name, Math.max(...set.map(({ width }) => width)), set.length * LINE, (ring.big ? 12 : 6) + aside, wanted, { most, readable });
+  const take = (/** @type {boolean} */ readable) =>
+    room.take(
+      name,
+      Math.max(...set.map(({ width }) => width)),
+      set.length * LINE,
+      (ring.big ? 12 : 6) + aside,
+      wanted,
+      { most, readable },
+    );
   let box = take(ring.spots.size > MOST_WITH_ROOM || aside > 0);
   // Without a free place, the last lines go, but not a fault. The hint at the peer has them all.
   while (!box && set.length > 1) {
-    set.splice(set.findLastIndex(({ look }) => look !== "harm"), 1);
+    set.splice(
+      set.findLastIndex(({ look }) => look !== "harm"),
+      1,
+    );
     box = take(true);
   }
   box ??= take(false);
@@ -386,5 +485,7 @@ export function drawWords(context, room, theme, name, lines, aside) {
   const inwards = Math.max(0, 4 - box[0]) - Math.max(0, box[2] + 4 - ring.width); // the edge would cut a digit off
   const [left, top, right] = [box[0] + inwards, box[1], box[2] + inwards];
   const [at, align] = left > x ? [left, "left"] : right < x ? [right, "right"] : [(left + right) / 2, "center"];
-  set.forEach(({ shown, font, colour }, row) => label(context, shown, at, top + LINE * (row + 0.5) + 0.5, font, colour, align, theme.card));
+  set.forEach(({ shown, font, colour }, row) =>
+    label(context, shown, at, top + LINE * (row + 0.5) + 0.5, font, colour, align, theme.card),
+  );
 }

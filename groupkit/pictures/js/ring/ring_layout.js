@@ -21,12 +21,16 @@ export function layoutRing({ width, height, names, groups, widest, widestName, h
   const big = count <= 12;
   const size = Math.min(width * 0.66, height);
   const seat = (Math.PI * Math.hypot(width - (big ? 150 : 50), Math.min(width, height) - 50)) / Math.SQRT2 / count; // about its length
-  const radius = count <= 5 && height >= 130 ? clamp(size * 0.11, LEAST_RADIUS, 30) : clamp(Math.min(seat * (big ? 0.31 : count > 20 ? 0.39 : 0.36), size * (big ? 0.115 : 0.1)), 3, 24);
+  const radius =
+    count <= 5 && height >= 130
+      ? clamp(size * 0.11, LEAST_RADIUS, 30)
+      : clamp(Math.min(seat * (big ? 0.31 : count > 20 ? 0.39 : 0.36), size * (big ? 0.115 : 0.1)), 3, 24);
   const nameSize = Math.min(clamp(radius * 0.95, 9, 21), (1.7 * radius) / widestName);
   const namesInside = radius >= 5.5 && nameSize >= (big ? 10 : 8);
   const above = radius + (!big && !namesInside ? 36 : height < 200 || !big ? 18 : 25); // for a crown or words
   const below = radius + (hasPlaces ? 12 : 9);
-  const beside = radius + (big ? 10 + clamp(widest, width * (count > 5 ? 0.1 : 0.115), width * 0.2) : namesInside ? 16 : 40);
+  const beside =
+    radius + (big ? 10 + clamp(widest, width * (count > 5 ? 0.1 : 0.115), width * 0.2) : namesInside ? 16 : 40);
   const first = count === 2 ? -0.25 : hasPlaces ? -Math.max(0, groups[0].length - 1) / 2 / count : 0; // a pair, or the first place, lies level
   const turns = names.map((_, number) => first + number / count); // clockwise from the top
   const room = height - above - below;
@@ -38,11 +42,16 @@ export function layoutRing({ width, height, names, groups, widest, widestName, h
   const [cx, cy] = [width / 2, above + ry * highest + (room - ry * (highest + lowest)) / 2];
   const far = count > 1 ? 1 : 0; // a single peer stands in the middle
   const order = seated(names, groups, hasPlaces);
-  const spots = new Map(order.map((name, number) => {
-    const angle = angleAt(turns[number]);
-    return [name, { angle, x: cx + far * rx * Math.cos(angle), y: cy + far * ry * Math.sin(angle) }];
+  const spots = new Map(
+    order.map((name, number) => {
+      const angle = angleAt(turns[number]);
+      return [name, { angle, x: cx + far * rx * Math.cos(angle), y: cy + far * ry * Math.sin(angle) }];
+    }),
+  );
+  const gaps = order.map((name, number) => ({
+    angle: angleAt(turns[number] + 0.5 / count),
+    between: [name, order[(number + 1) % count]],
   }));
-  const gaps = order.map((name, number) => ({ angle: angleAt(turns[number] + 0.5 / count), between: [name, order[(number + 1) % count]] }));
   return { cx, cy, rx, ry, radius, spots, gaps, big, nameSize, namesInside, width, height };
 }
 
@@ -73,7 +82,9 @@ function seated(names, groups, hasPlaces) {
   if (changes <= groups.length) return names;
   if (hasPlaces) return groups.flat(); // a place has one background, from its first peer to its last
   const round = wanted.toSorted((one, other) => one - other);
-  const plans = [round, round.toReversed()].flatMap((plan) => plan.map((_, first) => [...plan.slice(first), ...plan.slice(0, first)]));
+  const plans = [round, round.toReversed()].flatMap((plan) =>
+    plan.map((_, first) => [...plan.slice(first), ...plan.slice(0, first)]),
+  );
   const moves = plans.map((plan) => plan.filter((group, seat) => group !== wanted[seat]).length);
   const plan = plans[moves.indexOf(Math.min(...moves))];
   const movers = groups.map((_, group) => names.filter((_, seat) => wanted[seat] === group && plan[seat] !== group));

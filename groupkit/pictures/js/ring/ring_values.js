@@ -12,17 +12,20 @@ const MOST_WITH_VALUES = 9; // peers; with more, only those that differ have one
 export const LEAST_WITH_VALUE = 10; // the radius of a peer
 
 /** @type {(peer: any) => string | undefined} the state of a machine that is one short number */
-const counterOf = ({ machine = [] }) => (machine.length === 1 && !machine[0][0] && /^-?[\d.]{1,7}$/.test(machine[0][1]) ? machine[0][1] : undefined);
+const counterOf = ({ machine = [] }) =>
+  machine.length === 1 && !machine[0][0] && /^-?[\d.]{1,7}$/.test(machine[0][1]) ? machine[0][1] : undefined;
 
 /** @type {(cluster: any) => any[]} */
-const runningOf = ({ peers }) => [...peers.values()].filter(({ role, committed }) => role !== "down" && role !== "left" && hasValue(committed));
+const runningOf = ({ peers }) =>
+  [...peers.values()].filter(({ role, committed }) => role !== "down" && role !== "left" && hasValue(committed));
 
 /** @type {(store: any, cluster: any) => Values} */
 export function valuesOf(store, cluster) {
   const running = runningOf(cluster);
   const [newest, ...others] = running.toSorted((one, other) => other.committed - one.committed);
   // The present decides, since the machines of the past arrive a moment later.
-  const isCounter = runningOf(store.latest).some(counterOf) && running.every((peer) => counterOf(peer) || !peer.machine?.length);
+  const isCounter =
+    runningOf(store.latest).some(counterOf) && running.every((peer) => counterOf(peer) || !peer.machine?.length);
   const textOf = (/** @type {any} */ peer) => (isCounter ? (counterOf(peer) ?? "") : `#${peer.committed}`);
   /** @type {Map<string, Value>} */
   const values = new Map();
@@ -31,16 +34,25 @@ export function valuesOf(store, cluster) {
   const usual = usualOf(others.filter((peer) => !isBehind(store, peer)).map(textOf)) ?? textOf(newest);
   for (const peer of running.filter(textOf)) {
     const look = isBehind(store, peer) ? "behind" : isSlow && peer.committed < newest.committed ? "late" : "newest";
-    const differs = look === "behind" || (isSlow ? textOf(peer) !== usual : peer.committed === newest.committed && textOf(peer) !== textOf(newest)); // a lag would flicker
+    const differs =
+      look === "behind" ||
+      (isSlow ? textOf(peer) !== usual : peer.committed === newest.committed && textOf(peer) !== textOf(newest)); // a lag would flicker
     if (differs || !isCrowd) values.set(peer.name, { text: textOf(peer), look });
   }
   const noun = isCounter ? (store.meta.machine === "Counter" ? "counter" : "value") : "committed index";
   // Entries without a command count as commits, and a command may add more than 1.
-  const index = isCounter && !storyOf(store) && textOf(newest) !== String(newest.committed) ? ` (${textOf(newest)} after ${plural(newest.committed, "commit")})` : "";
-  const amber = isFocused(store) && [...values.values()].some(({ look }) => look === "behind") ? " (amber: out of date)" : "";
+  const index =
+    isCounter && !storyOf(store) && textOf(newest) !== String(newest.committed)
+      ? ` (${textOf(newest)} after ${plural(newest.committed, "commit")})`
+      : "";
+  const amber =
+    isFocused(store) && [...values.values()].some(({ look }) => look === "behind") ? " (amber: out of date)" : "";
   const each = (isCounter ? `in each peer: its ${noun}${index}` : `#: ${noun}`) + amber;
   const why = !store.isLive && store.meta.records.includes("applied") ? " (a recording holds no values)" : "";
   const areAllBehind = values.size > 0 && [...values.values()].every(({ look }) => look === "behind");
-  const ofCrowd = areAllBehind && storyOf(store) ? `amber: an old ${noun}; the other peers have ${usual}` : `${noun}: ${usual} in ${values.size ? "the other peers" : "every peer"}`;
+  const ofCrowd =
+    areAllBehind && storyOf(store)
+      ? `amber: an old ${noun}; the other peers have ${usual}`
+      : `${noun}: ${usual} in ${values.size ? "the other peers" : "every peer"}`;
   return { values, isCounter, key: (isCrowd ? ofCrowd : each) + why };
 }

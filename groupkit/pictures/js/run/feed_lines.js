@@ -13,7 +13,8 @@ const BESIDE_WRITES = new Set(["values", "print", ...VOTING]);
  * What two lines have in common if one repeats the other. Two writes of the same command differ only in `where`.
  * @param {Line} line
  */
-export const headline = ([, , , text, , , parts]) => (parts ? JSON.stringify([parts.what, parts.why, parts.commands]) : text);
+export const headline = ([, , , text, , , parts]) =>
+  parts ? JSON.stringify([parts.what, parts.why, parts.commands]) : text;
 
 /**
  * Between two other events, makes one line of the writes with one summary, if there are more than `few` of them.
@@ -59,9 +60,19 @@ const countOf = ([, , , , , writes]) => writes?.[1] ?? 1;
 function merged(group) {
   const [time, kind, peers, text, term, [summary] = [""], parts] = group[0];
   const last = group[group.length - 1];
-  const alike = group.every((one) => headline(one) === headline(group[0]) && (countOf(one) === 1 || untilOf(one) !== null));
+  const alike = group.every(
+    (one) => headline(one) === headline(group[0]) && (countOf(one) === 1 || untilOf(one) !== null),
+  );
   const count = group.reduce((sum, one) => sum + countOf(one), 0);
-  return [time, kind, peers, alike ? text : summary, term, [summary, count, untilOf(last) ?? last[0]], alike || text === summary ? parts : { what: summary }];
+  return [
+    time,
+    kind,
+    peers,
+    alike ? text : summary,
+    term,
+    [summary, count, untilOf(last) ?? last[0]],
+    alike || text === summary ? parts : { what: summary },
+  ];
 }
 
 /**
@@ -80,4 +91,5 @@ export function newestLines(lines, most) {
  * What a live page keeps of its lines.
  * @param {Line[]} lines
  */
-export const trimmedLines = (lines) => (lines.length > 600 ? newestLines([...mergeWrites(lines.slice(0, -200), 1), ...lines.slice(-200)], 400) : lines);
+export const trimmedLines = (lines) =>
+  lines.length > 600 ? newestLines([...mergeWrites(lines.slice(0, -200), 1), ...lines.slice(-200)], 400) : lines;

@@ -51,6 +51,8 @@ export function haveDiverged(one, other) {
 export function recentIndex(store) {
   const { group } = store.history;
   const patience = Math.min(store.meta.election * 0.75, isRepairShown(store) ? 10 * store.meta.latency[1] : Infinity);
-  const [then, now] = [store.clock() - patience, store.clock()].map((time) => group[firstAfter(group, time) - 1]?.[1] ?? 0);
+  const [then, now] = [store.clock() - patience, store.clock()].map(
+    (time) => group[firstAfter(group, time) - 1]?.[1] ?? 0,
+  );
   return Math.min(then, now);
 }

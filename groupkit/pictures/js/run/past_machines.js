@@ -26,7 +26,8 @@ export class PastMachines {
     for (const peer of cluster.peers.values()) {
       const steps = known?.[peer.name];
       // `machine` is a list of [name, text]. `machineAt` is the committed index that the peer had when it was set.
-      if (steps && peer.role !== "down") cluster.apply([time, "machine", peer.name, steps[firstAfter(steps, time) - 1]?.[1] ?? []]);
+      if (steps && peer.role !== "down")
+        cluster.apply([time, "machine", peer.name, steps[firstAfter(steps, time) - 1]?.[1] ?? []]);
       else if (peer.machineAt !== peer.committed) peer.machine = [];
     }
     // `ended` is the reason why the run or the connection has ended, or "".

@@ -23,7 +23,11 @@ const roleOf = ([, kind, leader, term, title, isCutOff]) => ({ kind, leader, ter
 
 /** @type {(one: Role, other: Role) => boolean} */
 export const isSameRole = (one, other) =>
-  one.kind === other.kind && one.leader === other.leader && one.term === other.term && one.title === other.title && one.isCutOff === other.isCutOff;
+  one.kind === other.kind &&
+  one.leader === other.leader &&
+  one.term === other.term &&
+  one.title === other.title &&
+  one.isCutOff === other.isCutOff;
 
 export class PeerRoles {
   /** @type {Map<string, Change[]>} */
@@ -37,7 +41,10 @@ export class PeerRoles {
     for (const [name, added] of Object.entries(byPeer)) {
       const known = this.changes.get(name) ?? [];
       const [[first], [last]] = [added[0], added[added.length - 1]];
-      this.changes.set(name, known.filter(([time]) => time < first).concat(added, known.slice(firstAfter(known, last))));
+      this.changes.set(
+        name,
+        known.filter(([time]) => time < first).concat(added, known.slice(firstAfter(known, last))),
+      );
     }
   }
 
@@ -76,7 +83,9 @@ export class PeerRoles {
     const groups = [];
     for (const row of members) {
       const story = storyOf(row, election);
-      const group = groups.find((other) => other.story === story && longestDisagreement(row, other.rows[0]) <= TOLERATED_TIMEOUTS * election);
+      const group = groups.find(
+        (other) => other.story === story && longestDisagreement(row, other.rows[0]) <= TOLERATED_TIMEOUTS * election,
+      );
       if (group) group.rows.push(row);
       else groups.push({ story, rows: [row] });
     }
@@ -96,7 +105,8 @@ function changeRole(spells, time, role) {
 }
 
 /** @type {(row: PeerRow, time: number) => Role} */
-const roleIn = ({ spells }, time) => spells[firstAfter(spells, time, (/** @type {Spell} */ spell) => spell.start) - 1].role;
+const roleIn = ({ spells }, time) =>
+  spells[firstAfter(spells, time, (/** @type {Spell} */ spell) => spell.start) - 1].role;
 
 /**
  * Peers that were cut off together are neighbours. Among them, the bars of the leaders form a staircase.
@@ -105,10 +115,16 @@ const roleIn = ({ spells }, time) => spells[firstAfter(spells, time, (/** @type 
 function compareRows(one, other) {
   /** @type {(test: (role: Role) => boolean) => number} */
   const byFirst = (test) => {
-    const [own, others] = [one, other].map(({ spells }) => spells.find(({ role }) => test(role))?.start ?? Number.MAX_VALUE);
+    const [own, others] = [one, other].map(
+      ({ spells }) => spells.find(({ role }) => test(role))?.start ?? Number.MAX_VALUE,
+    );
     return own - others;
   };
-  return byFirst((role) => role.isCutOff) || one.names.length - other.names.length || byFirst((role) => role.kind === "leads");
+  return (
+    byFirst((role) => role.isCutOff) ||
+    one.names.length - other.names.length ||
+    byFirst((role) => role.kind === "leads")
+  );
 }
 
 /** @type {(rows: PeerRow[]) => number[]} the times at which a spell begins in any of the rows */
@@ -198,7 +214,11 @@ function activityTexts({ kind, leader, term, title }) {
       if (title) return term ? [`${title} in term ${term}`, title] : [title];
       return term ? [`leads term ${term}`, "leads"] : ["leads"];
     case "believes":
-      return [term ? `still believes it leads term ${term}` : "still believes it leads", "believes it leads", "no majority"];
+      return [
+        term ? `still believes it leads term ${term}` : "still believes it leads",
+        "believes it leads",
+        "no majority",
+      ];
     case "follows":
       return title ? [`${title}, follows ${leader}`, title] : [`follows ${leader}`];
     case "waits":

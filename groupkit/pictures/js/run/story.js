@@ -25,7 +25,8 @@ export function namedPeers(store) {
  * A pause brings them back.
  * @type {(store: any) => boolean}
  */
-export const isFocused = (store) => storyOf(store) !== null && store.running && ["write", "repair", "notice"].includes(store.slowPhase);
+export const isFocused = (store) =>
+  storyOf(store) !== null && store.running && ["write", "repair", "notice"].includes(store.slowPhase);
 
 /** @type {(store: any, message: {number: number}) => boolean} */
 export const isOfScene = (store, { number }) => storyOf(store)?.words?.[number] !== undefined;

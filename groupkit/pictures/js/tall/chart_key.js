@@ -20,7 +20,10 @@ export function layOutKey(signs, { left, right, top }, measure) {
   for (const { text, draw } of signs) {
     const width = SAMPLE + BEFORE_TEXT + measure(text, SIZE);
     if (x > left && x + width > right) [x, y] = [left, y + LINE];
-    shapes.push(...draw({ left: x, right: x + SAMPLE, y, half: 5 }), label(text, x + SAMPLE + BEFORE_TEXT, y, "quiet", "left"));
+    shapes.push(
+      ...draw({ left: x, right: x + SAMPLE, y, half: 5 }),
+      label(text, x + SAMPLE + BEFORE_TEXT, y, "quiet", "left"),
+    );
     x += Math.round(width + AFTER_TEXT);
   }
   return { shapes, bottom: y + LINE / 2 };

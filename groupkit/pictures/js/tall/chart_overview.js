@@ -5,7 +5,21 @@
 import { ownIndexes } from "../chart/chart_plot.js";
 import { clamp, formatTime } from "../base/drawing.js";
 import { rowName } from "./peer_rows.js";
-import { BOLD, SIZE, Scale, area, durationText, fitting, label, line, pill, range, rectangle, timeText, timeTicks } from "../base/shapes.js";
+import {
+  BOLD,
+  SIZE,
+  Scale,
+  area,
+  durationText,
+  fitting,
+  label,
+  line,
+  pill,
+  range,
+  rectangle,
+  timeText,
+  timeTicks,
+} from "../base/shapes.js";
 
 /** @import {Band, Bar, Commits} from "../chart/chart_layout.js" */
 /** @import {Point, Shape} from "../base/shapes.js" */
@@ -38,7 +52,11 @@ export function overviewStart(bands, first) {
 }
 
 /** @type {(commits: Commits, time: Scale) => number[]} the committed index of the group, for each pixel */
-export const curveOf = (commits, time) => ownIndexes(commits, range(0, time.last - time.first + 1).map((column) => time.low + column * time.unit));
+export const curveOf = (commits, time) =>
+  ownIndexes(
+    commits,
+    range(0, time.last - time.first + 1).map((column) => time.low + column * time.unit),
+  );
 
 /** @type {(leaderships: Bar[]) => string[][]} the names in each row of the peers that have led */
 export function leadersOf(leaderships) {
@@ -72,7 +90,10 @@ export class Overview {
   /** @returns {Iterable<Shape>} */
   *shapes() {
     const { time, axis, chart } = this;
-    const title = time.low > 0 ? `${this.subject} since ${timeText(Math.round(time.low))} (the start is left out)` : `${this.subject} in the whole run`;
+    const title =
+      time.low > 0
+        ? `${this.subject} since ${timeText(Math.round(time.low))} (the start is left out)`
+        : `${this.subject} in the whole run`;
     yield label(title, 0, TITLE - 15, "ink", "left", SIZE, true);
     yield* this.window();
 
@@ -83,7 +104,14 @@ export class Overview {
     const violations = chart.content.marks.filter(({ look }) => look === "violation").map(({ start }) => start);
     const losses = (chart.content.commits?.falls ?? []).map(([moment]) => moment);
     for (const moment of [...violations, ...losses].filter((one) => one >= time.low)) {
-      yield line([[time.pixel(moment), TITLE], [time.pixel(moment), axis]], "red", 1.5);
+      yield line(
+        [
+          [time.pixel(moment), TITLE],
+          [time.pixel(moment), axis],
+        ],
+        "red",
+        1.5,
+      );
     }
 
     yield* this.timeAxis();
@@ -104,7 +132,14 @@ export class Overview {
       const middle = (Math.max(time.low, longest.start) + longest.end) / 2;
       const { text, x, half } = centred(`longest outage, ${durationText(longest.end - longest.start)}`, middle);
       const tip = time.pixel(middle);
-      yield area([[tip, axis - 3], [tip + 4, axis + 3], [tip - 4, axis + 3]], "ink");
+      yield area(
+        [
+          [tip, axis - 3],
+          [tip + 4, axis + 3],
+          [tip - 4, axis + 3],
+        ],
+        "ink",
+      );
       yield label(text, x, axis + 10, "ink", "center", SIZE - 1, true);
       ticks = ticks.filter((tick) => Math.abs(tick.x - x) > tick.half + BOLD * half + TICK_GAP);
     }
@@ -117,10 +152,24 @@ export class Overview {
     const { low, high } = chart.time;
     const [left, right] = [time.clipped(low), time.clipped(high)];
     const frame = rectangle(left, TITLE - 3, right, axis);
-    yield area([[left, axis + AXIS - 2], frame[0], frame[1], [right, axis + AXIS - 2], [time.last, height - 2], [time.first, height - 2]], "accent", 0.14);
+    yield area(
+      [
+        [left, axis + AXIS - 2],
+        frame[0],
+        frame[1],
+        [right, axis + AXIS - 2],
+        [time.last, height - 2],
+        [time.first, height - 2],
+      ],
+      "accent",
+      0.14,
+    );
     yield line([...frame, frame[0]], "accent", 1.5);
 
-    const title = high >= time.high ? `The last ${Number((high - low).toPrecision(3))} s` : `${formatTime(low)} to ${formatTime(high)}`;
+    const title =
+      high >= time.high
+        ? `The last ${Number((high - low).toPrecision(3))} s`
+        : `${formatTime(low)} to ${formatTime(high)}`;
     const hint = chart.isWide ? "Click above to enlarge another time" : "";
     const room = (time.last - chart.measure(hint, SIZE) - TICK_GAP) / BOLD;
     const texts = [...this.windowSummaries().map((summary) => `${title}, enlarged: ${summary}`), `${title}, enlarged`];
@@ -165,7 +214,8 @@ export class CommitOverview extends Overview {
     const points = indexes.map((value, column) => [time.first + column, index.pixel(value)]);
     yield area([[time.first, index.first], ...points, [time.last, index.first]], "slate", 0.08);
     yield line(points, "soft", 1.5);
-    for (const value of new Set([least, most])) yield label(value.toLocaleString("en"), time.first - 10, index.pixel(value) - 1, "quiet", "right");
+    for (const value of new Set([least, most]))
+      yield label(value.toLocaleString("en"), time.first - 10, index.pixel(value) - 1, "quiet", "right");
   }
 }
 
@@ -183,7 +233,14 @@ export class LeaderOverview extends Overview {
       const y = TITLE + ROW * (place + 0.5);
       const bars = this.leaderships.filter(({ leader }) => names.includes(leader));
       yield label(rowName(names, time.first - 12, chart.measure), time.first - 10, y, "soft", "right");
-      yield line([[time.first, y], [time.last, y]], "grid", 1);
+      yield line(
+        [
+          [time.first, y],
+          [time.last, y],
+        ],
+        "grid",
+        1,
+      );
       for (const bar of bars) yield this.bar(bar, y, "accent");
     }
   }

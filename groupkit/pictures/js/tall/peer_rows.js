@@ -6,7 +6,19 @@
 
 import { clamp } from "../base/drawing.js";
 import { ORDINARY_KINDS, isSameRole, roleTexts } from "../run/peer_roles.js";
-import { BOLD, SIZE, area, colourOfTerm, fitting, label, line, pill, plainPatch, rectangle, stripes } from "../base/shapes.js";
+import {
+  BOLD,
+  SIZE,
+  area,
+  colourOfTerm,
+  fitting,
+  label,
+  line,
+  pill,
+  plainPatch,
+  rectangle,
+  stripes,
+} from "../base/shapes.js";
 
 /** @import {Chart} from "../chart/chart_layout.js" */
 /** @import {Sign} from "./chart_key.js" */
@@ -39,8 +51,10 @@ export function* rowShapes(chart, rows) {
   for (const [place, row] of rows.entries()) {
     const y = Math.round(chart.top + height * (place + 0.5));
     yield* nameShapes(chart, row, y, height, place > 0 && place === rows.length - 1);
-    for (const spell of visibleSpells(chart, row)) yield* spellShapes(chart, spell, textOn(chart, spell, row, half), y, half);
-    for (const { start, role } of victoriesIn(row)) yield* diamond(chart.time.pixel(start), y, Math.min(7, 0.7 * half), colourOf(chart, role));
+    for (const spell of visibleSpells(chart, row))
+      yield* spellShapes(chart, spell, textOn(chart, spell, row, half), y, half);
+    for (const { start, role } of victoriesIn(row))
+      yield* diamond(chart.time.pixel(start), y, Math.min(7, 0.7 * half), colourOf(chart, role));
   }
 }
 
@@ -53,12 +67,27 @@ export function* sideBrackets({ time, top }, rows) {
   if (boundary < 1 || rows.every(({ names }) => names.length === 1)) return;
 
   const [x, height] = [Math.round(time.last) + 8.5, rowHeight(rows.length)];
-  for (const [first, end] of [[0, boundary], [boundary, rows.length]]) {
+  for (const [first, end] of [
+    [0, boundary],
+    [boundary, rows.length],
+  ]) {
     const [upper, lower] = [top + height * first + 4, top + height * end - 4];
     const count = rows.slice(first, end).flatMap(({ names }) => names).length;
-    const [colour, ...lines] = first ? ["quiet", "the", `other ${count}`] : ["amber_text", count > 1 ? `${count} were` : "1 was", "cut off"];
-    yield line([[x - 4, upper], [x, upper], [x, lower], [x - 4, lower]], colour, 1);
-    for (const [place, text] of lines.entries()) yield label(text, x + 5, (upper + lower) / 2 + 12 * place - 6, colour, "left");
+    const [colour, ...lines] = first
+      ? ["quiet", "the", `other ${count}`]
+      : ["amber_text", count > 1 ? `${count} were` : "1 was", "cut off"];
+    yield line(
+      [
+        [x - 4, upper],
+        [x, upper],
+        [x, lower],
+        [x - 4, lower],
+      ],
+      colour,
+      1,
+    );
+    for (const [place, text] of lines.entries())
+      yield label(text, x + 5, (upper + lower) / 2 + 12 * place - 6, colour, "left");
   }
 }
 
@@ -78,7 +107,8 @@ function nameShapes({ time, measure }, { names }, y, height, isLast) {
 
 /** @type {(names: string[], room: number, measure: Measure) => string} */
 export function rowName(names, room, measure) {
-  const firstThatFits = (/** @type {string[]} */ texts) => fitting(texts, room / BOLD, measure, SIZE + 1) || texts[texts.length - 1];
+  const firstThatFits = (/** @type {string[]} */ texts) =>
+    fitting(texts, room / BOLD, measure, SIZE + 1) || texts[texts.length - 1];
   if (names.length > 1) return firstThatFits([names.join(", "), `${names.length} peers`]);
 
   const [name] = names; // Names that begin alike often differ at the end.
@@ -94,9 +124,11 @@ function visibleSpells({ time, joinsCutOff }, { spells }) {
   /** @type {Spell[]} */
   const visible = [];
   /** @type {(spell: Spell) => boolean} */
-  const canBeSeen = (spell) => time.apart(spell.start, spell.end) >= 1 || ALWAYS_SEEN.has(spell.role.kind) || spell === spells.at(-1);
+  const canBeSeen = (spell) =>
+    time.apart(spell.start, spell.end) >= 1 || ALWAYS_SEEN.has(spell.role.kind) || spell === spells.at(-1);
   /** @type {(spell: Spell) => boolean} */
-  const canBeJoined = ({ start, end, role }) => role.isCutOff && ORDINARY_KINDS.has(role.kind) && (joinsCutOff || time.apart(start, end) < LEAST_WORDED);
+  const canBeJoined = ({ start, end, role }) =>
+    role.isCutOff && ORDINARY_KINDS.has(role.kind) && (joinsCutOff || time.apart(start, end) < LEAST_WORDED);
   /** @type {(last: Spell, next: Spell) => boolean} */
   const areOneCutOff = (last, next) => (last.role === CUT_OFF || canBeJoined(last)) && canBeJoined(next);
 
@@ -115,7 +147,9 @@ function visibleSpells({ time, joinsCutOff }, { spells }) {
  * @param {PeerRow} row
  */
 function victoriesIn({ spells }) {
-  return spells.filter(({ role }, place) => ["leads", "believes"].includes(role.kind) && spells[place - 1]?.role.kind === "candidate");
+  return spells.filter(
+    ({ role }, place) => ["leads", "believes"].includes(role.kind) && spells[place - 1]?.role.kind === "candidate",
+  );
 }
 
 /**
@@ -123,7 +157,9 @@ function victoriesIn({ spells }) {
  * @param {PeerRow} row
  */
 function stepsDownIn({ spells }) {
-  return spells.filter(({ role }, place) => role.kind === "waits" && role.isCutOff && spells[place - 1]?.role.kind === "believes");
+  return spells.filter(
+    ({ role }, place) => role.kind === "waits" && role.isCutOff && spells[place - 1]?.role.kind === "believes",
+  );
 }
 
 /** @type {(chart: Chart, role: Role) => string} Rival leaders of one term differ in colour. */
@@ -138,7 +174,8 @@ function colourOf({ content }, { leader, term }) {
  */
 function spellTexts({ start, end, role }, row, chart) {
   if (role === CUT_OFF) return ["cut off from the majority", "cut off"];
-  if (stepsDownIn(row).some((spell) => spell.start === start)) return ["cut off, has stepped down", "stepped down", "stepped\ndown", "cut off"];
+  if (stepsDownIn(row).some((spell) => spell.start === start))
+    return ["cut off, has stepped down", "stepped down", "stepped\ndown", "cut off"];
 
   const texts = roleTexts(role);
   const isLast = row.spells[row.spells.length - 1].start === start;
@@ -146,7 +183,10 @@ function spellTexts({ start, end, role }, row, chart) {
     case "leads":
       return role.term && !role.title ? texts.toSpliced(-1, 0, `leads\nterm ${role.term}`) : texts;
     case "believes":
-      return [`${texts[0]}, but has no majority`, ...texts.toSpliced(texts.indexOf("no majority"), 0, "believes\nit leads")];
+      return [
+        `${texts[0]}, but has no majority`,
+        ...texts.toSpliced(texts.indexOf("no majority"), 0, "believes\nit leads"),
+      ];
     case "candidate":
       if (role.isCutOff) return [texts[0], "cut off,\ntoo few votes", "too few\nvotes"];
       return isLast ? ["asks for votes, has too few", ...texts] : texts;
@@ -154,7 +194,9 @@ function spellTexts({ start, end, role }, row, chart) {
       return role.isCutOff || role.title ? texts : [...texts, `follows\n${role.leader}`];
     case "waits":
       if (role.isCutOff || role.leader === null) return texts;
-      return timesOutAt(chart, row, end) ? [`${texts[0]}, and times out`, "times out", "times\nout"] : [...texts, "waits"];
+      return timesOutAt(chart, row, end)
+        ? [`${texts[0]}, and times out`, "times out", "times\nout"]
+        : [...texts, "waits"];
     default:
       return texts;
   }
@@ -167,7 +209,9 @@ function spellTexts({ start, end, role }, row, chart) {
 function timesOutAt({ knowsTimers, time }, row, moment) {
   const candidacy = row.spells.find(({ start, role }) => start === moment && role.kind === "candidate");
   if (!knowsTimers || !candidacy) return false;
-  return time.apart(moment, candidacy.end) >= LEAST_OUTLINED || victoriesIn(row).some(({ start }) => start === candidacy.end);
+  return (
+    time.apart(moment, candidacy.end) >= LEAST_OUTLINED || victoriesIn(row).some(({ start }) => start === candidacy.end)
+  );
 }
 
 /** @type {(chart: LeadershipChart, spell: Spell, row: PeerRow, half: number) => string} the fullest words that fit on its bar, or "" */
@@ -189,7 +233,8 @@ function* spellShapes(chart, { start, end, role }, text, y, half) {
 
   const lines = text ? text.split("\n") : [];
   const gap = right - left > LEAST_OUTLINED && !isOnlyALine ? 1 : 0;
-  if (isOnlyALine && text) yield* lineAround({ left, right, y, half }, Math.max(...lines.map((one) => chart.measure(one, SIZE))));
+  if (isOnlyALine && text)
+    yield* lineAround({ left, right, y, half }, Math.max(...lines.map((one) => chart.measure(one, SIZE))));
   else yield* barShapes(role, colour, { left, right: right - gap, y, half });
 
   if (text && role.kind === "frozen") yield* plainPatch((left + right) / 2, y, chart.measure(text, SIZE));
@@ -266,7 +311,12 @@ function barShapes({ kind, isCutOff }, colour, box) {
 /** @type {(x: number, y: number, radius: number, colour: string) => Shape[]} */
 function diamond(x, y, radius, colour) {
   /** @type {(r: number) => Point[]} */
-  const corners = (r) => [[x - r, y], [x, y - r], [x + r, y], [x, y + r]];
+  const corners = (r) => [
+    [x - r, y],
+    [x, y - r],
+    [x + r, y],
+    [x, y + r],
+  ];
   return [area(corners(radius + 1), colour), area(corners(radius - 1.5), "paper")];
 }
 
@@ -276,23 +326,38 @@ function diamond(x, y, radius, colour) {
  */
 export function rowSigns(chart, rows) {
   const { time } = chart;
-  const isSeen = (/** @type {Spell} */ { start, end, role }) => ALWAYS_SEEN.has(role.kind) || time.apart(start, end) >= LEAST_OUTLINED;
+  const isSeen = (/** @type {Spell} */ { start, end, role }) =>
+    ALWAYS_SEEN.has(role.kind) || time.apart(start, end) >= LEAST_OUTLINED;
   const roles = rows.flatMap(({ spells }) => spells.filter(isSeen)).map(({ role }) => role);
-  const bareSpells = rows.flatMap((row) => visibleSpells(chart, row).filter((spell) => isSeen(spell) && !textOn(chart, spell, row, halfOfBar(rows.length))));
+  const bareSpells = rows.flatMap((row) =>
+    visibleSpells(chart, row).filter((spell) => isSeen(spell) && !textOn(chart, spell, row, halfOfBar(rows.length))),
+  );
   const bareRoles = bareSpells.map(({ role }) => role);
   const colour = colourOfTerm(null);
   /** @type {(kind: string, text: string, among?: Role[]) => Sign} */
   const signOf = (kind, text, among = bareRoles) => {
     const role = among.findLast((one) => one.kind === kind);
-    return { text, isUsed: Boolean(role), draw: (box) => barShapes({ kind }, role ? colourOf(chart, role) : colour, box) };
+    return {
+      text,
+      isUsed: Boolean(role),
+      draw: (box) => barShapes({ kind }, role ? colourOf(chart, role) : colour, box),
+    };
   };
   return [
-    { text: "wins an election", isUsed: rows.some((row) => victoriesIn(row).length), draw: ({ right, y }) => diamond(right - 6, y, 5, colour) },
+    {
+      text: "wins an election",
+      isUsed: rows.some((row) => victoriesIn(row).length),
+      draw: ({ right, y }) => diamond(right - 6, y, 5, colour),
+    },
     signOf("believes", "still believes it leads", roles),
     signOf("candidate", "candidate"),
     signOf("waits", "waits for a leader"),
     signOf("down", "down"),
     signOf("frozen", "frozen: it hangs, but keeps its memory", roles),
-    { text: "cut off from the majority", isUsed: bareRoles.some(({ kind, isCutOff }) => isCutOff && ORDINARY_KINDS.has(kind)), draw: (box) => barShapes({ kind: "waits", isCutOff: true }, colour, box) },
+    {
+      text: "cut off from the majority",
+      isUsed: bareRoles.some(({ kind, isCutOff }) => isCutOff && ORDINARY_KINDS.has(kind)),
+      draw: (box) => barShapes({ kind: "waits", isCutOff: true }, colour, box),
+    },
   ];
 }

@@ -58,9 +58,19 @@ export class TallChart extends Chart {
    * @param {Setting} setting
    * @param {typeof Overview} [OverviewClass]
    */
-  constructor({ content, bands, low, high, election, width, measure, overviewFrom, isZoomed, isPaused, seen }, OverviewClass) {
+  constructor(
+    { content, bands, low, high, election, width, measure, overviewFrom, isZoomed, isPaused, seen },
+    OverviewClass,
+  ) {
     const right = width - (width >= WIDE ? WIDE_MARGIN : MARGIN);
-    super(content, bands, new Scale(low, high, GUTTER, Math.max(GUTTER + 40, right)), measure, true, seen.lanes.has(OLD_LEADER));
+    super(
+      content,
+      bands,
+      new Scale(low, high, GUTTER, Math.max(GUTTER + 40, right)),
+      measure,
+      true,
+      seen.lanes.has(OLD_LEADER),
+    );
     this.election = election;
     this.width = width;
     this.isWide = width >= WIDE;
@@ -110,8 +120,17 @@ export class TallChart extends Chart {
     for (const { text } of signs.filter(({ isUsed }) => isUsed)) this.seen.signs.add(text);
     const room = { left: this.isWide ? GUTTER : 0, right: this.width, top: this.axis + AXIS + SPACE };
     const spare = LANE * (this.seen.lanes.size - this.lanes.length);
-    this.key = layOutKey(signs.filter(({ isUsed }) => isUsed), room, this.measure).shapes;
-    this.height = layOutKey(signs.filter(({ text }) => this.seen.signs.has(text)), room, this.measure).bottom + spare;
+    this.key = layOutKey(
+      signs.filter(({ isUsed }) => isUsed),
+      room,
+      this.measure,
+    ).shapes;
+    this.height =
+      layOutKey(
+        signs.filter(({ text }) => this.seen.signs.has(text)),
+        room,
+        this.measure,
+      ).bottom + spare;
   }
 
   /** @type {(name: string, y: number) => Shape} in line with the indexes, or with the names of the peers */
@@ -121,9 +140,17 @@ export class TallChart extends Chart {
 
   /** @returns {Generator<Shape, void, any>} An empty lane only keeps its room. */
   *allLanes() {
-    for (const tick of this.overview ? timeTicks(this.time, this.measure) : []) { // Many lanes part the body from the axis.
+    for (const tick of this.overview ? timeTicks(this.time, this.measure) : []) {
+      // Many lanes part the body from the axis.
       const x = Math.round(this.time.pixel(tick)) + 0.5;
-      yield line([[x, this.bottom], [x, this.axis]], "grid", 1);
+      yield line(
+        [
+          [x, this.bottom],
+          [x, this.axis],
+        ],
+        "grid",
+        1,
+      );
     }
     for (const [place, lane] of this.lanes.entries()) {
       const top = this.bottom + SPACE + place * LANE;
@@ -159,38 +186,79 @@ export class CommitChart extends TallChart {
     const marks = this.marks.filter(({ look }) => look !== "violation" || !commits); // A violation stands on the curve.
     const leaders = this.leaderRows.map((bars) => withoutHarmless(bars, this)).filter((bars) => bars.length);
     const leaderLanes = leaders.map((bars, row) => boldLeaderLane(bars, row, this.time));
-    this.stack(commits ? PLOT : LANE, [...leaderLanes, ...lanesOfFaults(this.content.faults, this, "Faults"), ...clientLanes(this.waits, this), ...lanesOfEvents(marks, this)]);
+    this.stack(commits ? PLOT : LANE, [
+      ...leaderLanes,
+      ...lanesOfFaults(this.content.faults, this, "Faults"),
+      ...clientLanes(this.waits, this),
+      ...lanesOfEvents(marks, this),
+    ]);
 
     /** @type {TallPlot | null} */
     const plot = commits && new TallPlot(this, commits);
-    this.body = plot?.shapes([], true, shownTime) ?? [label("This protocol has no committed index", this.time.first, this.top + LANE / 2, "quiet", "left")];
+    this.body = plot?.shapes([], true, shownTime) ?? [
+      label("This protocol has no committed index", this.time.first, this.top + LANE / 2, "quiet", "left"),
+    ];
     /** @type {Standstill[]} */
     this.standstills = [...(plot?.standstills() ?? [])];
     this.tints = plot?.tints() ?? [];
 
     const newestColours = leaderLanes[0]?.pieces.slice(-2).map(({ tone: [colour] }) => colour) ?? [colourOfTerm(null)];
     this.addKey([
-      { text: this.content.leaders ? "committed, in the leader's colour" : "committed entries", isUsed: Boolean(plot), draw: (box) => stroke(box, newestColours, 2.5) },
-      { text: "peers that are behind", isUsed: Boolean(plot?.drawnLags.length), draw: (box) => stroke(box, ["amber_text"], 1.3) },
-      { text: "client stuck", isUsed: this.standstills.length > 0, draw: ({ left, right, y }) => hatching(left, y - 6, right, y + 6) },
-      { text: "outage: no leader has a majority", isUsed: this.outages.length > 0, draw: ({ left, right, y }) => outageShapes(left, y - 6, right, y + 6, this.outages.every(({ open }) => open)) },
+      {
+        text: this.content.leaders ? "committed, in the leader's colour" : "committed entries",
+        isUsed: Boolean(plot),
+        draw: (box) => stroke(box, newestColours, 2.5),
+      },
+      {
+        text: "peers that are behind",
+        isUsed: Boolean(plot?.drawnLags.length),
+        draw: (box) => stroke(box, ["amber_text"], 1.3),
+      },
+      {
+        text: "client stuck",
+        isUsed: this.standstills.length > 0,
+        draw: ({ left, right, y }) => hatching(left, y - 6, right, y + 6),
+      },
+      {
+        text: "outage: no leader has a majority",
+        isUsed: this.outages.length > 0,
+        draw: ({ left, right, y }) =>
+          outageShapes(
+            left,
+            y - 6,
+            right,
+            y + 6,
+            this.outages.every(({ open }) => open),
+          ),
+      },
     ]);
   }
 
   // Words for the gaps in the lane of the leaders. The time before the first leader is no outage, so it has no band.
   *gapsBetweenLeaders() {
-    const { time, outages, content: { leaders, first } } = this;
+    const {
+      time,
+      outages,
+      content: { leaders, first },
+    } = this;
     if (this.lanes[0]?.look !== "leaders") return;
 
     const gaps = outages.map(({ start, end }) => ({ start, end, texts: ["no working leader", "none"] }));
     const firstStart = leaders?.find(({ look }) => look === "leads")?.start ?? 0;
-    if (!first && !outages.some(({ start }) => start < firstStart)) gaps.push({ start: 0, end: firstStart, texts: ["no leader yet", "none yet"] });
+    if (!first && !outages.some(({ start }) => start < firstStart))
+      gaps.push({ start: 0, end: firstStart, texts: ["no leader yet", "none yet"] });
 
     const top = this.bottom + SPACE;
-    for (const { start, end, texts } of gaps.filter((gap) => this.lanes[0].pieces.every((piece) => leavesFree(piece, gap, time)))) {
+    for (const { start, end, texts } of gaps.filter((gap) =>
+      this.lanes[0].pieces.every((piece) => leavesFree(piece, gap, time)),
+    )) {
       const [left, right] = [time.clipped(start), time.clipped(end)];
       const text = fitting(texts, right - left - 4, this.measure);
-      if (text) yield* [pill(left, top, right - 1, top + LANE - LANE_GAP, "paper"), label(text, (left + right) / 2, top + (LANE - LANE_GAP) / 2, "quiet")];
+      if (text)
+        yield* [
+          pill(left, top, right - 1, top + LANE - LANE_GAP, "paper"),
+          label(text, (left + right) / 2, top + (LANE - LANE_GAP) / 2, "quiet"),
+        ];
     }
   }
 
@@ -223,7 +291,13 @@ export class LeadershipChart extends TallChart {
     const waits = this.bands.filter(({ look }) => look === "stuck");
     // "Faults" would seem to lack those in the rows.
     const name = faults.every(({ subject }) => NETWORK_FAULTS.has(subject)) ? "Network" : "Other faults";
-    const lanes = [...original, ...lanesOfFaults(faults, this, name), ...clientLanes(waits, this), ...lanesOfEvents(marks, this), ...this.lossLanes()];
+    const lanes = [
+      ...original,
+      ...lanesOfFaults(faults, this, name),
+      ...clientLanes(waits, this),
+      ...lanesOfEvents(marks, this),
+      ...this.lossLanes(),
+    ];
     this.stack(rows.length * rowHeight(rows.length), lanes);
     this.addKey(rowSigns(this, rows));
   }
@@ -231,7 +305,13 @@ export class LeadershipChart extends TallChart {
   /** @returns {Lane[]} */
   lossLanes() {
     /** @type {Piece[]} */
-    const pieces = this.losses.map(([time, , , texts]) => ({ start: time, end: time, tone: ["red", 1, "paper", "red"], texts, bars: [] }));
+    const pieces = this.losses.map(([time, , , texts]) => ({
+      start: time,
+      end: time,
+      tone: ["red", 1, "paper", "red"],
+      texts,
+      bars: [],
+    }));
     return pieces.length ? [{ name: "Lost writes", pieces }] : [];
   }
 
@@ -260,5 +340,14 @@ function leavesFree({ start, end, tone: [, , , inkBeside] }, gap, time) {
 /** @type {(box: Box, colours: string[], width: number) => Shape[]} a line with a part in each colour */
 function stroke({ left, right, y }, colours, width) {
   const length = (right - left) / colours.length;
-  return colours.map((colour, place) => line([[left + place * length, y], [left + (place + 1) * length, y]], colour, width));
+  return colours.map((colour, place) =>
+    line(
+      [
+        [left + place * length, y],
+        [left + (place + 1) * length, y],
+      ],
+      colour,
+      width,
+    ),
+  );
 }

@@ -32,7 +32,12 @@ const AFTER_TEXT = 21; // From a bar to the next one, in addition to the text be
  */
 export function lanesOfFaults(faults, chart, name) {
   const lanes = namedBars(faults, chart, name) ?? faultLanes(chart.visible(faults), chart.time, Infinity);
-  return lanes.map((lane, place) => ({ ...lane, look: "faults", key: `faults ${place}`, pieces: lane.pieces.map(coloured) }));
+  return lanes.map((lane, place) => ({
+    ...lane,
+    look: "faults",
+    key: `faults ${place}`,
+    pieces: lane.pieces.map(coloured),
+  }));
 }
 
 /** @type {(marks: Bar[], chart: Chart) => Lane[]} the lane of discards, joins, violations and the like, if there are any */
@@ -75,7 +80,10 @@ function piecesOf(faults, leaders) {
       newest.set(key, chains[chains.length - 1]);
     }
   }
-  return chains.map((bars) => ({ ...faultPiece(bars[0].start, bars[bars.length - 1].end, bars, false), texts: textsOfFault(bars, leaders) }));
+  return chains.map((bars) => ({
+    ...faultPiece(bars[0].start, bars[bars.length - 1].end, bars, false),
+    texts: textsOfFault(bars, leaders),
+  }));
 }
 
 /** @type {(piece: Piece, chart: Chart) => number} the time up to which a piece takes its lane */
@@ -102,10 +110,17 @@ function textsOfFault(bars, leaders) {
 /** @type {(sides: string[][], leader: string | undefined) => string[]} `leader`: of the time when the split began */
 function textsOfSplit(sides, leader) {
   const [small, large] = sides.toSorted((one, other) => one.length - other.length);
-  const [fewer, more] = [listNames(small, MOST_NAMES), large.length > MOST_NAMES ? `the other ${large.length}` : large.join(", ")];
+  const [fewer, more] = [
+    listNames(small, MOST_NAMES),
+    large.length > MOST_NAMES ? `the other ${large.length}` : large.join(", "),
+  ];
   const hidesLeader = leader !== undefined && small.includes(leader) && small.length > MOST_NAMES;
   const who = hidesLeader ? `leader ${leader} and ${small.length - 1} peers` : fewer;
-  const texts = [`network split: ${who} cut off from ${more}`, `split: ${who} cut off from ${more}`, `split: ${who} cut off`];
+  const texts = [
+    `network split: ${who} cut off from ${more}`,
+    `split: ${who} cut off from ${more}`,
+    `split: ${who} cut off`,
+  ];
   return [...texts, ...new Set([`${who} cut off`, `${fewer} cut off`])];
 }
 

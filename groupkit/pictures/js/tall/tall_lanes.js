@@ -51,8 +51,14 @@ function textsAfterWait({ start, end, next_peer: peer }, { faults, content, time
   const endsWithFault = faults.some((fault) => !fault.lasts && (start + end) / 2 < fault.end && fault.end <= end);
   if (!peer || endsWithFault || end > time.high) return [];
 
-  const isLeader = content.leaders?.some((bar) => bar.look === "leads" && bar.leader === peer && bar.start < end && end <= bar.end);
-  return [...(isLeader ? [`then it finds the leader, peer ${peer}`] : []), `then it calls peer ${peer}`, `then ${peer}`];
+  const isLeader = content.leaders?.some(
+    (bar) => bar.look === "leads" && bar.leader === peer && bar.start < end && end <= bar.end,
+  );
+  return [
+    ...(isLeader ? [`then it finds the leader, peer ${peer}`] : []),
+    `then it calls peer ${peer}`,
+    `then ${peer}`,
+  ];
 }
 
 /** @param {Band} wait */
@@ -77,7 +83,8 @@ export function withoutHarmless(bars, { faults, bands, time }) {
     if (bar.look !== "minority") return true;
     const freezes = faults.filter(({ subject, members }) => subject === "frozen" && members.includes(bar.leader));
     /** @type {(period: {start: number, end: number}) => boolean} */
-    const covers = ({ start, end }) => time.apart(bar.start, start) < LEAST_RIVALRY && time.apart(end, bar.end) < LEAST_RIVALRY;
+    const covers = ({ start, end }) =>
+      time.apart(bar.start, start) < LEAST_RIVALRY && time.apart(end, bar.end) < LEAST_RIVALRY;
     return !freezes.some(covers) && (bar.lasts || !outages.some(covers));
   });
 }
@@ -95,14 +102,16 @@ export function boldLeaderLane(bars, row, time) {
       const isNarrow = time.apart(Math.max(piece.start, time.low), piece.end) < LEAST_NAMED; // Then its name stands beside it.
       piece.tone = [colour, 1, "paper", isNarrow ? colour : undefined];
       if (isNarrow) piece.texts = [leader];
-      else if (term) piece.texts = [`peer ${leader} leads term ${term}`, `${leader} leads term ${term}`, `${leader} leads`, leader];
+      else if (term)
+        piece.texts = [`peer ${leader} leads term ${term}`, `${leader} leads term ${term}`, `${leader} leads`, leader];
     } else if (look === "minority") {
       piece.tone = [colour, 0.15, colour, colour];
       // A text may stand beside a short bar. Its duration keeps it from seeming to describe the time there.
       const past = `${leader} believed it still led, for ${durationText(piece.end - piece.start)}`;
       const sentence = lasts ? `${leader} still believes it leads, but has no majority` : past;
       piece.texts = [`peer ${sentence}`, sentence, `${leader}: no majority`];
-      if (bars.length > 1) { // Texts between several bars could belong to either.
+      if (bars.length > 1) {
+        // Texts between several bars could belong to either.
         piece.tone = [colour, 0.15, colour];
         piece.texts.push(leader);
       }

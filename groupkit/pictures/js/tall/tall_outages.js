@@ -20,7 +20,11 @@ const LINE = SIZE + 1;
 /** @type {(left: number, top: number, right: number, bottom: number, lasts: boolean) => Shape[]} an opaque band with a dark cap */
 export function outageShapes(left, top, right, bottom, lasts) {
   const colour = lasts ? "red" : "band";
-  return [pill(left, top, right, bottom, "paper", 1, 0), pill(left, top, right, bottom, colour, 0.1, 0), pill(left, top, right, top + 3, colour, 0.9, 0)];
+  return [
+    pill(left, top, right, bottom, "paper", 1, 0),
+    pill(left, top, right, bottom, colour, 0.1, 0),
+    pill(left, top, right, top + 3, colour, 0.9, 0),
+  ];
 }
 
 /**
@@ -28,7 +32,9 @@ export function outageShapes(left, top, right, bottom, lasts) {
  * @type {(chart: TallChart, standstills: Standstill[]) => Iterable<Shape>}
  */
 export function* outageLabels(chart, standstills) {
-  const byImportance = chart.outages.toSorted((one, other) => Number(other.open) - Number(one.open) || other.end - other.start - (one.end - one.start));
+  const byImportance = chart.outages.toSorted(
+    (one, other) => Number(other.open) - Number(one.open) || other.end - other.start - (one.end - one.start),
+  );
   /** @type {Span[]} */
   const taken = [];
   for (const outage of byImportance) {
@@ -37,7 +43,9 @@ export function* outageLabels(chart, standstills) {
     const choices = labelsOf(chart, outage).map((lines) => ({ period: outage, lines }));
     if (stall && ofStall) choices.unshift({ period: stall, lines: ofStall });
 
-    const choice = choices.find(({ period, lines }) => taken.every((span) => areApart(span, spanAbove(chart, period, lines))));
+    const choice = choices.find(({ period, lines }) =>
+      taken.every((span) => areApart(span, spanAbove(chart, period, lines))),
+    );
     if (!choice) continue;
     if (choice.period === stall) yield* bracket(chart, stall);
     taken.push(spanAbove(chart, choice.period, choice.lines));
@@ -60,7 +68,9 @@ function stallAfter({ time, outages, content }, outage, standstills) {
   const isAlone = !outages.some((other) => other !== outage && other.start < wait.end && wait.start < other.end);
   const group = content.commits?.group ?? [];
   const isLevel = indexAt(group, wait.start) === indexAt(group, outage.end - time.unit); // A user's protocol may commit in an outage.
-  return isWhole && beginsWithOutage && isAlone && isLevel ? { ...wait, start: Math.min(wait.start, outage.start) } : undefined;
+  return isWhole && beginsWithOutage && isAlone && isLevel
+    ? { ...wait, start: Math.min(wait.start, outage.start) }
+    : undefined;
 }
 
 /** @type {(chart: TallChart, outage: Band, stall: Band) => string[] | undefined} its two lines, if they have room */
@@ -74,7 +84,17 @@ function stallLabel(chart, outage, stall) {
 function bracket(chart, { start, end }) {
   const [left, right] = chart.ends(start, end).map(Math.round);
   const y = chart.top - 1.5;
-  return [line([[left, y], [right - 0.5, y], [right - 0.5, y + 6]], "band", 1)];
+  return [
+    line(
+      [
+        [left, y],
+        [right - 0.5, y],
+        [right - 0.5, y + 6],
+      ],
+      "band",
+      1,
+    ),
+  ];
 }
 
 /** @type {(chart: TallChart, outage: Band, span: Span, widest: number) => boolean} A label must not stand above another outage. */
@@ -87,7 +107,9 @@ function hasRoom(chart, outage, span, widest) {
 export function labelsAbove(chart, outage, lines) {
   const [left, right] = spanAbove(chart, outage, lines);
   const colour = outage.open ? "red" : "ink";
-  return lines.map((text, place) => label(text, (left + right) / 2, chart.top - LINE * (lines.length - place), colour, "center", SIZE, place === 0));
+  return lines.map((text, place) =>
+    label(text, (left + right) / 2, chart.top - LINE * (lines.length - place), colour, "center", SIZE, place === 0),
+  );
 }
 
 /**
@@ -100,7 +122,8 @@ function labelsOf(chart, outage) {
   const length = `${beganEarlier ? "≥ " : ""}${durationText(end - start)}`;
   const title = `outage ${length}${isClipped ? " in all" : ""}`;
 
-  const fits = (/** @type {string[]} */ lines) => hasRoom(chart, outage, spanAbove(chart, outage, lines), chart.width / 2);
+  const fits = (/** @type {string[]} */ lines) =>
+    hasRoom(chart, outage, spanAbove(chart, outage, lines), chart.width / 2);
   const labels = [...detailsOf(chart, outage).map((detail) => [title, detail]), [title]].filter(fits);
   return isClipped ? labels : [...labels, [length]];
 }
@@ -118,7 +141,9 @@ function detailsOf({ outages, overview, content }, { end, why, began_earlier: be
   const terms = isElected ? termsWithoutLeader(leaders, next) : "";
   const tie = terms && `${terms} had no winner`;
   const election = isElected ? `until peer ${next.leader} is elected` : "";
-  return (needsCause ? [cause && tie && `${cause}; ${tie}`, tie, cause, election] : [tie, election, cause]).filter(Boolean);
+  return (needsCause ? [cause && tie && `${cause}; ${tie}`, tie, cause, election] : [tie, election, cause]).filter(
+    Boolean,
+  );
 }
 
 /**

@@ -27,7 +27,9 @@ class TallPanel extends ChartPanel {
     super(store, requestDraw);
     this.element.classList.add("gk-tall");
     this.watchButton = linkButton("", "watch", () => this.show({ span: this.span ?? 0, end: null }));
-    this.hint = this.element.appendChild(h("div", { class: "gk-summary-hint" }, "Click on a time to enlarge it, or ", this.watchButton));
+    this.hint = this.element.appendChild(
+      h("div", { class: "gk-summary-hint" }, "Click on a time to enlarge it, or ", this.watchButton),
+    );
   }
 
   // Whether the protocol has what the summary of this panel shows.
@@ -63,7 +65,10 @@ class TallPanel extends ChartPanel {
     const isElsewhere = this.span !== null && ["outage", "stuck"].includes(kind) && !lasts;
     const text = isElsewhere ? notes : cause;
     const parts = [text, safe && `${safe}.`, protocol && `(${protocol.replace(/, (\d+) /, ",\u00a0$1\u00a0")})`];
-    return parts.filter(Boolean).join(" ").replace(/(\d) (m?s)\b/g, "$1\u00a0$2"); // No line begins with a unit.
+    return parts
+      .filter(Boolean)
+      .join(" ")
+      .replace(/(\d) (m?s)\b/g, "$1\u00a0$2"); // No line begins with a unit.
   }
 
   stretch(present = this.now) {
@@ -87,7 +92,19 @@ class TallPanel extends ChartPanel {
     const { closeUp, meta, rate } = this.store;
     const overviewFrom = this.span === null ? null : this.overviewFrom;
     const seen = closeUp || this.isSummary ? nothingSeen() : this.seen;
-    return { content, bands: this.bandsUntil(content.now), low, high, election: meta.election, width: this.box.clientWidth, measure, overviewFrom, isZoomed: Boolean(closeUp), isPaused: !rate, seen };
+    return {
+      content,
+      bands: this.bandsUntil(content.now),
+      low,
+      high,
+      election: meta.election,
+      width: this.box.clientWidth,
+      measure,
+      overviewFrom,
+      isZoomed: Boolean(closeUp),
+      isPaused: !rate,
+      seen,
+    };
   }
 
   // The box takes the height of the chart, before the canvas takes that of the box.
@@ -154,7 +171,9 @@ export class LeadershipPanel extends TallPanel {
   layOut(content, low, high, measure) {
     const { history, meta } = this.store;
     const setting = this.setting(content, low, high, measure);
-    return this.isSummary ? new LeadershipSummary(setting) : new LeadershipChart(setting, history.roles.rows(low, high, meta.election), Boolean(meta.timeouts));
+    return this.isSummary
+      ? new LeadershipSummary(setting)
+      : new LeadershipChart(setting, history.roles.rows(low, high, meta.election), Boolean(meta.timeouts));
   }
 
   /**
@@ -181,7 +200,9 @@ export class LeadershipPanel extends TallPanel {
   description(chart) {
     const sentences = [super.description(chart)];
     for (const { names, spells } of chart instanceof LeadershipChart ? chart.rows : []) {
-      const told = spells.slice(-MAX_TOLD_SPELLS).map(({ start, role }) => `${roleTexts(role)[0]} from ${formatTime(start)}`);
+      const told = spells
+        .slice(-MAX_TOLD_SPELLS)
+        .map(({ start, role }) => `${roleTexts(role)[0]} from ${formatTime(start)}`);
       sentences.push(`${listNames(names, MAX_TOLD_NAMES)}: ${told.join("; ")}`);
     }
     return sentences.join(". ");

@@ -33,7 +33,10 @@ const FEW_LAGS = 3;
 export const indexText = (index) => Math.abs(index).toLocaleString("en"); // The lowest tick can be -0.
 
 /** @type {(count: number, x: number, y: number) => Shape[]} the total, in the margin */
-export const totalShapes = (count, x, y) => [label(indexText(count), x, y, "ink", "left", count < 1e5 ? TOTAL_SIZE : SIZE, true), label("committed", x, y + 15, "quiet", "left")];
+export const totalShapes = (count, x, y) => [
+  label(indexText(count), x, y, "ink", "left", count < 1e5 ? TOTAL_SIZE : SIZE, true),
+  label("committed", x, y + 15, "quiet", "left"),
+];
 
 export class TallPlot extends Plot {
   lineWidth = 2.5;
@@ -66,10 +69,25 @@ export class TallPlot extends Plot {
       const crossed = this.boxes.filter(([, , middle]) => Math.abs(middle - y) < 7).sort(([a], [b]) => a - b);
       let x = time.first;
       for (const [left, right] of crossed) {
-        yield line([[x, y], [left - 3, y]], "grid", 1);
+        yield line(
+          [
+            [x, y],
+            [left - 3, y],
+          ],
+          "grid",
+          1,
+        );
         x = right + 3;
       }
-      if (x < time.last) yield line([[x, y], [time.last, y]], "grid", 1);
+      if (x < time.last)
+        yield line(
+          [
+            [x, y],
+            [time.last, y],
+          ],
+          "grid",
+          1,
+        );
     }
   }
 
@@ -79,9 +97,11 @@ export class TallPlot extends Plot {
    */
   total(count, all) {
     const { time, top, measure } = this.chart;
-    if (this.hasMargin && count === this.own.at(-1)) return totalShapes(count, time.last + 9, this.index.clipped(count));
+    if (this.hasMargin && count === this.own.at(-1))
+      return totalShapes(count, time.last + 9, this.index.clipped(count));
 
-    const text = count === all ? `${indexText(count)} committed in all` : `${indexText(count)} of ${indexText(all)} committed`;
+    const text =
+      count === all ? `${indexText(count)} committed in all` : `${indexText(count)} of ${indexText(all)} committed`;
     const [x, y] = [time.first + 4, top + 6];
     this.boxes.push([x, x + measure(text, SIZE) * BOLD, y]);
     return [label(text, x, y, "ink", "left", SIZE, true)];
@@ -98,7 +118,9 @@ export class TallPlot extends Plot {
     }
 
     // The lags that last get their room first, and then the largest.
-    groups.sort(([one], [other]) => Number(this.lasts(other)) - Number(this.lasts(one)) || this.sizeOf(other) - this.sizeOf(one));
+    groups.sort(
+      ([one], [other]) => Number(this.lasts(other)) - Number(this.lasts(one)) || this.sizeOf(other) - this.sizeOf(one),
+    );
     const shapes = [];
     for (const group of groups) {
       const [lag] = group;
@@ -107,7 +129,11 @@ export class TallPlot extends Plot {
       if (named.length) this.drawnLags.push(lag);
       shapes.push(...named);
     }
-    return [...shapes, ...groups.flatMap((group) => this.catchUpLabel(group)), ...[...this.standstills()].flatMap((one) => this.standstillLabel(one))];
+    return [
+      ...shapes,
+      ...groups.flatMap((group) => this.catchUpLabel(group)),
+      ...[...this.standstills()].flatMap((one) => this.standstillLabel(one)),
+    ];
   }
 
   /** @returns {Iterable<Standstill>} where the curve is level under a working leader, since the client that would write is stuck */
@@ -116,7 +142,9 @@ export class TallPlot extends Plot {
     const outages = chart.bands.filter(({ look }) => look === "outage");
     const isOutage = (/** @type {number} */ time) => outages.some(({ start, end }) => start <= time && time < end);
     for (const wait of this.waits) {
-      const columns = range(0, times.length).filter((column) => wait.start <= times[column] && times[column] < wait.end && !isOutage(times[column]));
+      const columns = range(0, times.length).filter(
+        (column) => wait.start <= times[column] && times[column] < wait.end && !isOutage(times[column]),
+      );
       const index = own[columns[columns.length >> 1]];
       const level = longestRun(columns.filter((column) => own[column] === index)); // A wait may begin just before an outage.
       if (level.length < Math.max(LEAST_STANDSTILL, 0.4 * columns.length)) continue;
@@ -148,7 +176,9 @@ export class TallPlot extends Plot {
   /** @type {(lines: string[], x: number, y: number) => Shape[]} all the lines, with the last one at `y`, or none */
   placeLines(lines, x, y) {
     const count = this.boxes.length;
-    const placed = lines.map((text, place) => this.place([text], [[x, y - LINE * (lines.length - 1 - place), "center"]], "soft"));
+    const placed = lines.map((text, place) =>
+      this.place([text], [[x, y - LINE * (lines.length - 1 - place), "center"]], "soft"),
+    );
     if (placed.every((shapes) => shapes.length)) return placed.flat();
     this.boxes.length = count;
     return [];
@@ -173,13 +203,17 @@ export class TallPlot extends Plot {
 
     const [left, bottom] = this.point(lag.first, lag.indexes[0]);
     const [right, top] = this.point(endOf(lag), this.own[endOf(lag)]);
-    const crossesLabel = this.boxes.some(([from, to, y]) => from < right && left < to && top - SIZE / 2 < y && y < bottom + SIZE / 2);
+    const crossesLabel = this.boxes.some(
+      ([from, to, y]) => from < right && left < to && top - SIZE / 2 < y && y < bottom + SIZE / 2,
+    );
     return crossesLabel || this.drawnLags.some((other) => other.first < endOf(lag) && lag.first < endOf(other));
   }
 
   /** @returns {Shape[]} the areas below the standstills, and between the curve and the lags that `shapes` has drawn */
   tints() {
-    const ofWaits = [...this.standstills()].flatMap(({ left, right, y }) => hatching(left, y, right, this.chart.bottom));
+    const ofWaits = [...this.standstills()].flatMap(({ left, right, y }) =>
+      hatching(left, y, right, this.chart.bottom),
+    );
     const ofLags = this.drawnLags.flatMap((lag) => {
       const { first, indexes } = lag;
       const outline = [...this.path(indexes, first), ...this.path(this.own.slice(first, endOf(lag)), first).reverse()];
@@ -240,7 +274,12 @@ export class TallPlot extends Plot {
     // While the curve stands still, the peers are hardly behind. The text stands below the part after that.
     const deepFrom = Math.max(left, ...[...this.standstills()].map(({ right }) => right).filter((right) => right < x));
     /** @type {Place[]} */
-    const places = [[(deepFrom + x) / 2, middle + 11, "center"], ...this.placesAlong(first, indexes, true), [x - 6, y - 9, "right"], [x + 6, y, "left"]];
+    const places = [
+      [(deepFrom + x) / 2, middle + 11, "center"],
+      ...this.placesAlong(first, indexes, true),
+      [x - 6, y - 9, "right"],
+      [x + 6, y, "left"],
+    ];
     if (lasts) places.unshift([x, y + 12, "right"], [x, y + 22, "right"]);
     // A text that is much longer than its line would seem to belong to the next one.
     const [long, short] = lagTexts(namesIn(group), sizes, lasts);
@@ -264,12 +303,16 @@ export class TallPlot extends Plot {
   /** @type {(group: Lag[]) => Shape[]} */
   catchUpLabel(group) {
     const [lag] = group;
-    if (!this.drawnLags.includes(lag) || !this.catchesUp(lag) || this.drawnLags.length > FEW_LAGS || this.isCrowded) return [];
+    if (!this.drawnLags.includes(lag) || !this.catchesUp(lag) || this.drawnLags.length > FEW_LAGS || this.isCrowded)
+      return [];
     const [x, top] = this.point(endOf(lag), this.own[endOf(lag)]);
     const rise = this.index.apart(0, this.sizeOf(lag));
     if (rise < LEAST_LABELLED_RISE) return [];
     const names = namesIn(group);
-    const texts = names.length > 1 ? [`${listNames(names, 3)} catch up`, "they catch up"] : [`peer ${names[0]} catches up`, `${names[0]} catches up`];
+    const texts =
+      names.length > 1
+        ? [`${listNames(names, 3)} catch up`, "they catch up"]
+        : [`peer ${names[0]} catches up`, `${names[0]} catches up`];
     // Across an outage, the words would seem to say that it happened then.
     const outage = this.chart.bands.find(({ look, start }) => look === "outage" && this.chart.time.pixel(start) > x);
     const room = outage ? this.chart.time.pixel(outage.start) - x - 5 : Infinity;
@@ -289,7 +332,10 @@ function standstillTexts(wait, hasLeaders) {
   const { noun, word, is_on_smaller_side: isOnSmallerSide } = wait;
   const [clause, short] = [stuckClause(wait), word === "failing" ? ["calls", "fail"] : [`${noun}`, `${word}`]];
   const sentence = hasLeaders ? `the leader is ready, but ${clause}` : clause;
-  const withReason = [[sentence, "on the smaller side of the split"], [clause, "on the smaller side", "of the split"]];
+  const withReason = [
+    [sentence, "on the smaller side of the split"],
+    [clause, "on the smaller side", "of the split"],
+  ];
   const inTwoLines = hasLeaders ? [["leader ready,", short.join(" ")]] : [];
   return [...(isOnSmallerSide ? withReason : []), [sentence], ...inTwoLines, [short.join(" ")], short];
 }
@@ -320,5 +366,8 @@ function lagTexts(names, sizes, lasts) {
   const clause = `${who} ${lasts ? present : "fell"} ${size}`;
   const noun = names.length > 1 ? "" : "peer ";
   const fullest = `${noun}${clause} ${most === 1 ? "entry" : "entries"} behind`;
-  return [[fullest, `${noun}${clause} behind`], [`${clause} behind`, `${who}: ${size} behind`, `${who} behind`]];
+  return [
+    [fullest, `${noun}${clause} behind`],
+    [`${clause} behind`, `${who}: ${size} behind`, `${who} behind`],
+  ];
 }

@@ -63,8 +63,18 @@ class Summary extends TallChart {
   outageLanes() {
     const nameOf = (/** @type {Band} */ { reason }) => CAUSES[reason] ?? OTHER_CAUSE;
     /** @type {(outage: Band) => Piece} */
-    const pieceOf = ({ start, end, open }) => ({ start, end, lasts: open, tone: [open ? "red" : "band", 1, "paper"], texts: [], bars: [] });
-    const lanes = [...Object.values(CAUSES), OTHER_CAUSE].map((name) => ({ name, pieces: this.outages.filter((band) => nameOf(band) === name).map(pieceOf) }));
+    const pieceOf = ({ start, end, open }) => ({
+      start,
+      end,
+      lasts: open,
+      tone: [open ? "red" : "band", 1, "paper"],
+      texts: [],
+      bars: [],
+    });
+    const lanes = [...Object.values(CAUSES), OTHER_CAUSE].map((name) => ({
+      name,
+      pieces: this.outages.filter((band) => nameOf(band) === name).map(pieceOf),
+    }));
     return lanes.filter(({ pieces }) => pieces.length);
   }
 
@@ -91,15 +101,39 @@ class Summary extends TallChart {
   *brokenSafety() {
     const violations = this.visible(this.content.marks).filter(({ look }) => look === "violation");
     for (const moment of [...violations.map(({ start }) => start), ...this.losses.map(([time]) => time)]) {
-      yield line([[this.time.pixel(moment), this.top], [this.time.pixel(moment), this.bottom]], "red", 1.5);
+      yield line(
+        [
+          [this.time.pixel(moment), this.top],
+          [this.time.pixel(moment), this.bottom],
+        ],
+        "red",
+        1.5,
+      );
     }
   }
 
   /** @returns {Sign[]} */
   harmSigns() {
     return [
-      { text: "the current outage", isUsed: this.outages.some(({ open }) => open), draw: ({ right, y }) => [pill(right - 6, y - 5, right, y + 5, "red", 1, 0)] },
-      { text: "violation or lost writes", isUsed: [...this.brokenSafety()].length > 0, draw: ({ right, y }) => [line([[right - 3, y - 7], [right - 3, y + 7]], "red", 1.5)] },
+      {
+        text: "the current outage",
+        isUsed: this.outages.some(({ open }) => open),
+        draw: ({ right, y }) => [pill(right - 6, y - 5, right, y + 5, "red", 1, 0)],
+      },
+      {
+        text: "violation or lost writes",
+        isUsed: [...this.brokenSafety()].length > 0,
+        draw: ({ right, y }) => [
+          line(
+            [
+              [right - 3, y - 7],
+              [right - 3, y + 7],
+            ],
+            "red",
+            1.5,
+          ),
+        ],
+      },
     ];
   }
 
@@ -141,8 +175,22 @@ class Summary extends TallChart {
     if (lanes.length) yield* this.lanesTitle(top - 9);
     for (const [place, { name, pieces }] of lanes.entries()) {
       const y = top + LANE * (place + 0.5);
-      yield* [this.laneName(name, y), line([[time.first, y + 0.5], [time.last, y + 0.5]], "grid", 1)];
-      for (const { start, end, tone: [colour] } of pieces) {
+      yield* [
+        this.laneName(name, y),
+        line(
+          [
+            [time.first, y + 0.5],
+            [time.last, y + 0.5],
+          ],
+          "grid",
+          1,
+        ),
+      ];
+      for (const {
+        start,
+        end,
+        tone: [colour],
+      } of pieces) {
         const [left, right] = this.ends(start, end);
         yield pill(left, y - 5, right, y + 5, colour, 1, 0);
       }
@@ -157,7 +205,8 @@ class Summary extends TallChart {
   }
 
   *shapes() {
-    for (const [place, text] of this.sentences.entries()) yield label(text, 0, LINE * (place + 0.5), "ink", "left", SIZE + 1);
+    for (const [place, text] of this.sentences.entries())
+      yield label(text, 0, LINE * (place + 0.5), "ink", "left", SIZE + 1);
     yield* this.longestOutage();
     yield* this.body();
     yield* this.brokenSafety();
@@ -176,7 +225,12 @@ export class CommitSummary extends Summary {
   }
 
   *body() {
-    const { time, top, bottom, content: { commits } } = this;
+    const {
+      time,
+      top,
+      bottom,
+      content: { commits },
+    } = this;
     if (!commits) return;
 
     for (const { start, end } of this.outages) {
@@ -187,10 +241,23 @@ export class CommitSummary extends Summary {
     const indexes = curveOf(commits, time);
     const [least, most, total] = [Math.min(...indexes), Math.max(...indexes), indexes[indexes.length - 1]];
     const index = new Scale(least, Math.max(most, least + 1), bottom - 4, top + 16);
-    yield* [label("Committed", time.first - 10, top - 18, "soft", "right"), label("index", time.first - 10, top - 6, "soft", "right")];
+    yield* [
+      label("Committed", time.first - 10, top - 18, "soft", "right"),
+      label("index", time.first - 10, top - 6, "soft", "right"),
+    ];
     for (const tick of index.ticks(TICKS_APART, 1)) {
       const y = Math.round(index.pixel(tick)) + 0.5;
-      yield* [label(indexText(tick), time.first - 10, y, "quiet", "right"), line([[time.first, y], [time.last, y]], "grid", 1)];
+      yield* [
+        label(indexText(tick), time.first - 10, y, "quiet", "right"),
+        line(
+          [
+            [time.first, y],
+            [time.last, y],
+          ],
+          "grid",
+          1,
+        ),
+      ];
     }
 
     /** @type {Point[]} */
@@ -208,7 +275,10 @@ export class LeadershipSummary extends Summary {
     super(setting);
     this.rows = leadersOf(this.leaderships);
     this.layOut(ROW * this.rows.length);
-    this.addKey([{ text: "the peer leads", isUsed: true, draw: ({ left, right, y }) => [pill(left, y - 5, right, y + 5, COLOUR)] }, ...this.harmSigns()]);
+    this.addKey([
+      { text: "the peer leads", isUsed: true, draw: ({ left, right, y }) => [pill(left, y - 5, right, y + 5, COLOUR)] },
+      ...this.harmSigns(),
+    ]);
   }
 
   *body() {
@@ -218,7 +288,14 @@ export class LeadershipSummary extends Summary {
       const y = this.top + ROW * (place + 0.5);
       const bars = this.leaderships.filter(({ leader }) => names.includes(leader));
       yield label(rowName(names, time.first - 12, measure), time.first - 10, y, "ink", "right", SIZE + 1, true);
-      yield line([[time.first, y + 0.5], [time.last, y + 0.5]], "grid", 1);
+      yield line(
+        [
+          [time.first, y + 0.5],
+          [time.last, y + 0.5],
+        ],
+        "grid",
+        1,
+      );
       for (const { start, end } of bars) {
         const [left, right] = this.ends(start, end);
         yield pill(left, y - 8, right, y + 8, COLOUR, 1, 0);
