@@ -1,5 +1,5 @@
-// Writes the palette and the bundles; with --check it only compares them. Run it by `python3 dev.py bundle`, which gives it
-// the values of colours.py on standard input.
+// Writes the palette, the shared constants and the bundles; with --check it only compares them.
+// Run it by `python3 dev.py bundle`, which gives it the values of groupkit/pictures/page/constants.py on standard input.
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, relative } from "node:path";
@@ -51,15 +51,23 @@ function write(path, content) {
   }
 }
 
+/** @type {(values: object) => string} a module that exports each value under its name */
+function moduleOf(values) {
+  const lines = Object.entries(values).map(
+    ([name, value]) => `export const ${name} = ${JSON.stringify(value, null, 2)};\n`,
+  );
+  return lines.join("");
+}
+
 const given = JSON.parse(readFileSync(0, "utf-8"));
 const themes = Object.entries(given.themes);
-const constants = themes.map(([name, theme]) => `export const ${name} = ${JSON.stringify(theme, null, 2)};\n`);
 const variables = themes.flatMap(([name, theme]) =>
   ["red", "amber", "amber_text", "green", "accent"].map(
     (key) => `  --gk-${name.toLowerCase()}-${key.replace("_", "-")}: ${theme[key]};\n`,
   ),
 );
-write(`${PICTURES}/base/palette.js`, constants.join(""));
+write(`${PICTURES}/base/constants.js`, moduleOf(given.constants));
+write(`${PICTURES}/base/palette.js`, moduleOf(given.themes));
 write(`${PICTURES}/base/palette.css`, `.gk, .gk-side, .gk-page {\n${variables.join("")}}\n`);
 
 for (const { from, to, format, files } of BUNDLES) {

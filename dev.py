@@ -20,7 +20,6 @@ import http.server
 import json
 import os
 import pathlib
-import runpy
 import shutil
 import subprocess
 import sys
@@ -319,12 +318,11 @@ def node(*arguments: str, given: str = "") -> int:
 
 
 def bundle(arguments: "list[str]") -> int:
-    """Write the bundles, with the values of colours.py. `--check` only compares them."""
+    """Write the bundles, with the values that they share with Python. `--check` only compares them."""
     if set(arguments) - {"--check"}:
         sys.exit(f"dev.py: bundle takes --check and nothing else, not {' '.join(arguments)}")
-    colours = runpy.run_path(str(ROOT / "groupkit" / "internal" / "colours.py"))
-    themes = {name: colours[name]._asdict() for name in ("LIGHT", "DARK")}
-    return node("bundle.js", *arguments, given=json.dumps({"themes": themes}))
+    shared = subprocess.check_output([venv_python(), "-m", "groupkit.pictures.page.constants"], cwd=ROOT)
+    return node("bundle.js", *arguments, given=shared.decode())
 
 
 def check(arguments: "list[str]") -> int:

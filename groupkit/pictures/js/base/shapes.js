@@ -1,5 +1,6 @@
 // The shapes of which the chart of a run consists, its scales, and how a canvas paints them.
 
+import { ROUNDS_TO_ZERO } from "./constants.js";
 import { NO_TERM, clamp } from "./drawing.js";
 import { DARK, LIGHT } from "./palette.js";
 
@@ -88,7 +89,7 @@ export function arrowDown(x, top, end) {
  * @type {(bar: {start: number, end: number, labels: string[]}) => string[]}
  */
 export function textsOf({ start, end, labels }) {
-  const chosen = end - start > 0.0005 ? labels : labels.filter((text) => !text.includes("{duration}"));
+  const chosen = end - start > ROUNDS_TO_ZERO ? labels : labels.filter((text) => !text.includes("{duration}"));
   return (chosen.length ? chosen : labels).map((text) => text.replace("{duration}", durationText(end - start)));
 }
 

@@ -1,6 +1,7 @@
 // @ts-nocheck
 // The run over time, for the plots, and older data that is loaded from the kernel.
 
+import { STYLES_WITHOUT_LENGTH } from "../base/constants.js";
 import { firstAfter, hasValue } from "../base/drawing.js";
 import { PeerRoles } from "./peer_roles.js";
 
@@ -61,11 +62,11 @@ export class History {
     return this.listOf("leader", (_, term) => ({ term }));
   }
 
-  // Those of the chart. Only some looks are shown without a length: see INSTANT in content/chart.py.
+  // Those of the chart. Only some looks are shown without a length.
   get bars() {
     const bars = this.listOf("bar", ({ peer }, look, term, labels, members, colour, leader, isPartlyHealed, sides) =>
       ({ subject: peer, look, term, labels, members, colour, leader, isPartlyHealed, sides }));
-    return bars.filter(({ start, end, look }) => start < end || ["down", "reverted", "mark", "violation"].includes(look));
+    return bars.filter(({ start, end, look }) => start < end || STYLES_WITHOUT_LENGTH.includes(look));
   }
 
   // A peer has not joined the group yet, or has left it.

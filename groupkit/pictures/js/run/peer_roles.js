@@ -3,6 +3,7 @@
 // groupkit/timeline/content/roles.py finds the roles, and explains their kinds. A spell is a period with one role.
 // In a large group, peers with the same story share a row. role_rows.py has the same rule for the still picture.
 
+import { MAX_ROLE_CHANGES, MAX_SINGLE_ROWS, TOLERATED_TIMEOUTS } from "../base/constants.js";
 import { firstAfter } from "../base/drawing.js";
 
 /** @typedef {{kind: string, leader: string | null, term: number | null, title: string, isCutOff: boolean}} Role */
@@ -10,9 +11,6 @@ import { firstAfter } from "../base/drawing.js";
 /** @typedef {{start: number, end: number, role: Role}} Spell */
 /** @typedef {{names: string[], spells: Spell[]}} PeerRow */
 
-const MAX_CHANGES = 1000; // For each peer, as MAX_ROLE_CHANGES in roles.py.
-const MAX_SINGLE_ROWS = 9;
-const TOLERATED_TIMEOUTS = 2; // For so many election timeouts, the peers of one row may follow different leaders.
 export const ORDINARY_KINDS = new Set(["follows", "waits", "candidate"]);
 
 /** @type {Role} The role before the oldest change that the page has. */
@@ -50,7 +48,7 @@ export class PeerRoles {
 
   // Drops the oldest changes, so that a long run needs no more memory than a short one.
   trim() {
-    for (const [name, changes] of this.changes) this.changes.set(name, changes.slice(-MAX_CHANGES));
+    for (const [name, changes] of this.changes) this.changes.set(name, changes.slice(-MAX_ROLE_CHANGES));
   }
 
   /** @type {(name: string, time: number) => Role} */

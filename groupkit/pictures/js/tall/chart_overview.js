@@ -3,6 +3,7 @@
 // window. Lengths are pixels.
 
 import { ownIndexes } from "../chart/chart_plot.js";
+import { MAX_OUTAGES } from "../base/constants.js";
 import { clamp, formatTime } from "../base/drawing.js";
 import { rowName } from "./peer_rows.js";
 import {
@@ -28,7 +29,6 @@ import {
 const CROWDED_BARS = 60; // A run with more leaderships and faults is crowded.
 const BARS_IN_WINDOW = 7; // A window has at least so many on average.
 const WINDOW_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
-const MAX_BANDS = 100; // Of each look, a page gets only the newest ones (outline.py).
 const TICK_GAP = 18;
 const MAX_LEADER_ROWS = 9; // More leaders share one row.
 const [TITLE, ROW, CURVE, AXIS, WINDOW_TITLE] = [30, 15, 60, 20, 28];
@@ -48,7 +48,7 @@ export function windowSpan(bars, seconds) {
  */
 export function overviewStart(bands, first) {
   const kinds = ["outage", "stuck"].map((look) => bands.filter((band) => band.look === look));
-  return Math.max(first, ...kinds.filter((some) => some.length >= MAX_BANDS).map(([{ start }]) => start));
+  return Math.max(first, ...kinds.filter((some) => some.length >= MAX_OUTAGES).map(([{ start }]) => start));
 }
 
 /** @type {(commits: Commits, time: Scale) => number[]} the committed index of the group, for each pixel */

@@ -1,0 +1,27 @@
+"""The values that Python and JavaScript share. `python3 dev.py bundle` runs this module, which prints them as JSON.
+
+``bundle.js`` then writes the colours to ``js/base/palette.js``, and the other values to ``js/base/constants.js``.
+"""
+
+import json
+from typing import Final
+
+from groupkit.internal.colours import DARK, LIGHT
+from groupkit.pictures.page.outline import MAX_OUTAGES
+from groupkit.timeline.content.bars.bar import ROUNDS_TO_ZERO
+from groupkit.timeline.content.chart import STYLES_WITHOUT_LENGTH
+from groupkit.timeline.content.role_rows import MAX_SINGLE_ROWS, TOLERATED_TIMEOUTS
+from groupkit.timeline.content.roles import MAX_ROLE_CHANGES
+
+THEMES: Final = {"LIGHT": LIGHT._asdict(), "DARK": DARK._asdict()}
+CONSTANTS: Final = {
+    "MAX_OUTAGES": MAX_OUTAGES,
+    "MAX_ROLE_CHANGES": MAX_ROLE_CHANGES,
+    "MAX_SINGLE_ROWS": MAX_SINGLE_ROWS,
+    "ROUNDS_TO_ZERO": ROUNDS_TO_ZERO,
+    "STYLES_WITHOUT_LENGTH": STYLES_WITHOUT_LENGTH,
+    "TOLERATED_TIMEOUTS": TOLERATED_TIMEOUTS,
+}
+
+if __name__ == "__main__":
+    print(json.dumps({"themes": THEMES, "constants": CONSTANTS}))
