@@ -9,7 +9,7 @@ from groupkit.sim.recorder import Recorder
 from groupkit.timeline.analysis.incremental import seen_in
 from groupkit.timeline.schema import SENT_AT, TIME
 
-EXCERPT = "excerpt"  # in ``meta``: true if the beginning was left out on purpose, by ``Timeline.last``
+EXCERPT = "excerpt"  # in ``meta``: true if the beginning was left out on purpose, by ``Timeline.last`` or ``between``
 OLD_TIMES = (  # what a fork says if ``meta["old_times"]`` is true
     "The recorded calls keep their old times, but the code that made them may have reacted to answers or to the group. "
     "So counts and latencies can be wrong here: write with cluster.client(), which reacts in every fork."

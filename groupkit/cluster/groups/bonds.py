@@ -15,14 +15,14 @@ from groupkit.internal.arguments import is_whole
 from groupkit.internal.formulas import without_formulas
 from groupkit.plain import PeerId
 from groupkit.runtime.futures import Wait
-from groupkit.runtime.handles import Handle
+from groupkit.runtime.handles import Handle, HelpfulHandle
 from groupkit.runtime.subscriptions import NOT_YET
 
 if TYPE_CHECKING:
     from groupkit.cluster.groups.group import Group
 
 
-class Bond(Handle):
+class Bond(HelpfulHandle):
     """The connection of a peer with another peer of its group."""
 
     __slots__ = ("_group", "_peer", "_serial")
@@ -52,6 +52,12 @@ class Bond(Handle):
     def heal(self) -> None:
         """Heal the link between the two peers. If the bond has ended, they make a new one."""
         self._group.network.heal(self._group.peer_id(), self._peer)
+
+    def _where(self, name: str) -> str:
+        """Returns the call for a setting that the link has, and a bond lacks; "" for any other name."""
+        if name in ("latency", "loss", "duplicate", "reorder"):
+            return f'cluster.link("{self._group.peer_id()}", "{self._peer}").{name}'
+        return ""
 
     def _state(self) -> str:
         return html_tables.bond_state(self._group._host, self._peer) if self.is_up() else "down"

@@ -1,4 +1,4 @@
-"""Copies a part of a recorded run into a new ``Recorder``, for ``Timeline.until`` and ``Timeline.last``.
+"""Copies a part of a recorded run into a new ``Recorder``, for ``Timeline.until``, ``last`` and ``between``.
 
 ``until`` gives the beginning of the run, and ``since`` its end. Both cut each collection of the recorder: ``rows``
 (events), ``sent`` (messages), ``fates`` (of messages that were lost or duplicated), ``waits`` (election timers) and
