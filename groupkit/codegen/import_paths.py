@@ -6,9 +6,10 @@ import keyword
 import os
 import sys
 from collections.abc import Iterable, Sequence
+from functools import cache
 from pathlib import Path
 
-from groupkit.plain.user_code import MAIN_MODULES, file_of, is_library
+from groupkit.plain.user_code import MAIN_MODULES, file_name_of, file_of, is_library
 
 
 def short_path(path: str | os.PathLike[str], start: str | os.PathLike[str] = os.curdir) -> str:
@@ -37,7 +38,7 @@ def path_lines(modules: Iterable[str]) -> list[str]:
     user_modules = [module for module in modules if _user_file(module) is not None]
     if not user_modules:
         return []
-    used_roots = {_import_root(module) for module in list(sys.modules)}
+    used_roots = {_cached_import_root(module, file_name_of(module)) for module in list(sys.modules)}
     searched = [Path(os.path.abspath(entry)) for entry in sys.path]
     candidates = [*map(_import_root, user_modules), *searched]
     roots = list(dict.fromkeys(root for root in candidates if root is not None and root in used_roots))
@@ -61,3 +62,12 @@ def _import_root(module: str) -> Path | None:
         return None
     path = file.parent if file.stem == "__init__" else file.with_suffix("")
     return path.parents[len(parts) - 1] if path.parts[-len(parts) :] == parts else None
+
+
+@cache
+def _cached_import_root(module: str, file_name: str | None) -> Path | None:
+    """Returns ``_import_root(module)``. A notebook has thousands of modules, and each printed storm asks for all.
+
+    ``file_name`` is part of the cache's key, since a later module of the same name may come from another folder.
+    """
+    return _import_root(module)

@@ -62,8 +62,16 @@ def is_library(module: str) -> bool:
 
 def file_of(module: str) -> Path | None:
     """Returns the file of a loaded module, or None if it has none."""
-    file = getattr_static(sys.modules.get(module), "__file__", None)
-    return Path(file) if isinstance(file, str) else None
+    name = file_name_of(module)
+    return None if name is None else Path(name)
+
+
+def file_name_of(module: str) -> str | None:
+    """Returns the ``__file__`` of a loaded module, or None if it has none. It runs no code of a lazy module."""
+    loaded = sys.modules.get(module)
+    is_plain = type(loaded) is ModuleType  # nearly all are, and ``getattr_static`` is slow
+    name = vars(loaded).get("__file__") if is_plain else getattr_static(loaded, "__file__", None)
+    return name if isinstance(name, str) else None
 
 
 def module_of(definition: Any) -> str:
