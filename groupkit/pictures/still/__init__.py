@@ -1,52 +1,59 @@
-"""The *still picture* of a run: a static SVG that needs no kernel."""
+"""The *still picture* of a run: a static SVG that needs no kernel.
+
+``still_frame.py`` has what is around a figure, ``still_ring.py`` the ring, and ``still_roles.py`` the rows of peers.
+``still_timeline.py`` has the picture of the widget ``TimelinePlot``.
+"""
 
 from __future__ import annotations
 
 import math
 from bisect import bisect_right
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from operator import itemgetter
 from typing import Literal
 
-from groupkit.internal.colours import DARK, LIGHT, Theme, colour_of_leader
 from groupkit.pictures import svg
 from groupkit.pictures.figure.commit_lane import index_range
 from groupkit.pictures.figure.layout import NAMES_WIDTH, Layout
-from groupkit.pictures.heading import HeadingLine, headline_lines, height_of, text_lines
+from groupkit.pictures.heading import height_of, text_lines
 from groupkit.pictures.page.outline import MAX_OUTAGES
-from groupkit.pictures.shapes import BOLD, TEXT, Label, Line, Scale, Shape, fitting, index_ticks, time_text, time_ticks
+from groupkit.pictures.shapes import BOLD, TEXT, Label, Line, Scale, Shape, index_ticks
 from groupkit.pictures.still import still_roles
+from groupkit.pictures.still.still_frame import (
+    AXIS,
+    MARGIN,
+    TOP,
+    WIDTH,
+    document,
+    group,
+    heading_lines,
+    health_line,
+    time_axis,
+)
 from groupkit.pictures.still.still_ring import HEIGHT, RING, Counters, ring_elements
 from groupkit.plain.text import svg_text as escape
 from groupkit.timeline.analysis.derived_rows import with_derived
 from groupkit.timeline.analysis.incremental import ReaderCache
-from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.bands import bands_of
 from groupkit.timeline.content.bars.titles import title_bars
 from groupkit.timeline.content.chart import content_of
 from groupkit.timeline.content.clients import Clients, ClientSign, client_stops
 from groupkit.timeline.content.headline import Headline, headline_of
-from groupkit.timeline.content.health import HURT, STOPPED, WELL, Health, HealthReader
+from groupkit.timeline.content.health import Health, HealthReader
 from groupkit.timeline.content.names import short_name
 from groupkit.timeline.content.one_line import headline
 from groupkit.timeline.content.role_rows import rows_of
 from groupkit.timeline.content.roles import roles_of
-from groupkit.timeline.content.settings import settings_line
 from groupkit.timeline.content.times import length_text
 from groupkit.timeline.content.words import in_words
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import SENT_AT
 
-WIDTH = 900  # pixels, of a picture with the chart
-TOP = 36  # pixels for the health line
-MARGIN = 8  # pixels
-AXIS = 26  # pixels below the time axis
 PLOT = 130  # pixels: the least height of the plot, or of the messages
 TALL_FIGURE = 360  # pixels, with the lanes
 MOST_LANES = 25  # peers whose messages are drawn
 MOST_MESSAGES = 400  # of more messages the newest
-LEVEL_COLOURS = {WELL: "green", HURT: "amber_text", STOPPED: "red"}
 
 ChartKind = Literal["compact", "tall", "roles"]
 
@@ -85,71 +92,30 @@ def still(
     ``chart``: "tall" gives the curve more height, and "roles" has a row for each peer in its place.
     """
     width, height, health = WIDTH if plot else RING, HEIGHT, health_of(timeline)
-    elements = [_group(_health_line(health, timeline, width), 0)]
+    elements = [group(health_line(health, timeline, width), 0)]
     if ring:
         elements += ring_elements(timeline, health, client_signs(timeline), counters or {})
     if plot:
         first = timeline.start
         start, left = max(first, min(since, timeline.end)), RING + 2 * MARGIN if ring else MARGIN
         finding = headline_of(timeline)
-        heading = _heading(finding, WIDTH - MARGIN - left)
+        heading = heading_lines(finding, WIDTH - MARGIN - left)
         if start > first:  # The headline counts the whole run.
             note = f"The chart leaves out the first {length_text(start)} of the run."
             heading += text_lines(note, "quiet", WIDTH - MARGIN - left, svg.text_width)
         top = TOP + height_of(heading)
         if chart == "roles":
-            shapes, axis = _roles_figure(timeline, start, left)
+            shapes, axis = roles_figure(timeline, start, left)
         else:
             room = TALL_FIGURE if chart == "tall" else HEIGHT - AXIS - top
-            shapes, axis = _figure(timeline, finding, start, left, room)
+            shapes, axis = curve_figure(timeline, finding, start, left, room)
         height = round(top + axis + AXIS)
         elements.insert(0, f"<desc>{escape(in_words(timeline, start, timeline.end))}</desc>")
-        elements += [*svg.heading_elements(heading, left, TOP), _group(shapes, top)]
-    return (
-        f'<svg xmlns="http://www.w3.org/2000/svg" class="gk-still" viewBox="0 0 {width} {height}" width="{width}" '
-        f'height="{height}" role="img" font-family="sans-serif" font-size="11"><title>{escape(headline(timeline))}'
-        f"</title><style>{_style()}</style>"
-        f'<rect class="fill-paper" width="{width}" height="{height}"/>{"".join(elements)}</svg>'
-    )
+        elements += [*svg.heading_elements(heading, left, TOP), group(shapes, top)]
+    return document(elements, width, height, title=headline(timeline))
 
 
-def _health_line(health: Health, timeline: Recording, width: int) -> Iterator[Shape]:
-    """Yields the health line with its time, and the settings. A narrow picture needs several lines."""
-    colour, settings = LEVEL_COLOURS.get(health.level, "quiet"), settings_line(timeline.meta, explained=False)
-    is_calm = len(health.leaders) == 1 and health.level != STOPPED
-    term = present_of(timeline.recorder).peers()[health.leaders[0]].term if is_calm else None
-    yield Label(health.head, 8, 14, colour_of_leader(term) if is_calm else colour, "left", 15, bold=True)
-    yield Label(f"at {timeline.end:.4g} s", width - 8, 14, "quiet", "right")
-    is_narrow = width == RING  # the picture has no chart
-    x, y, size = (8, 30, TEXT) if is_narrow else (18 + 1.1 * svg.text_width(health.head, 15), 14, 13)
-    room = width - x - (8 if is_narrow else 88 + svg.text_width(settings, TEXT))  # 88 pixels are for the time
-    rest_colour = "ink" if health.level == STOPPED else colour  # text such as "now: a leads" must not be red
-    yield Label(fitting(health.rests, room, svg.text_width, size), x, y, rest_colour, "left", size)
-    if settings:
-        x, y = (width - 8, HEIGHT - 8) if is_narrow else (width - 88, 14)
-        yield Label(settings, x, y, "quiet", "right")
-
-
-def _style() -> str:
-    """Returns the CSS of the picture, which follows the light or dark theme of the browser."""
-    return (
-        ".gk-still{max-width:100%;height:auto}"
-        f"{_colours(LIGHT)}@media (prefers-color-scheme:dark){{{_colours(DARK)}}}"
-    )
-
-
-def _colours(theme: Theme) -> str:
-    return "".join(f".gk-still {name}{{{style}}}" for name, style in svg.styles(theme).items())
-
-
-def _heading(finding: Headline, width: float) -> list[HeadingLine]:
-    """Returns the lines above the figure. The health line above them has the ending and the settings."""
-    lines = headline_lines(finding, width, lambda text, size: svg.text_width(text, size) * 1.05, largest=13)
-    below = " ".join(filter(None, [finding.cause, finding.safe and f"{finding.safe}."]))
-    return lines + text_lines(below, "quiet", width, svg.text_width)
-
-
-def _figure(
+def curve_figure(
     timeline: Recording, finding: Headline, start: float, left: float, room: float
 ) -> tuple[list[Shape], float]:
     """Returns the figure from the time ``start`` on, right of the pixel ``left``, and the y of its time axis.
@@ -167,7 +133,7 @@ def _figure(
     least = PLOT if commits else max(PLOT, 14 + 9 * len(names))
     wanted = Layout(content, time, math.inf, measure).wanted
     layout = Layout(content, time, max(room, wanted + max(least, wanted * (0.7 if commits else 1))), measure)
-    shapes = [*layout.bars(), *_time_axis(time, layout.height)]
+    shapes = [*layout.bars(), *time_axis(time, layout.height)]
     if commits is None:
         return [*shapes, *_messages(timeline, time, layout.top, layout.bottom)], layout.height
     index = Scale(*index_range(commits, start, end), layout.bottom, layout.top)
@@ -176,8 +142,8 @@ def _figure(
     return [*shapes, Label("index", time.first - 10, layout.top - 8, "quiet", "right", TEXT)], layout.height
 
 
-def _roles_figure(timeline: Recording, start: float, left: float) -> tuple[list[Shape], float]:
-    """Returns the same as ``_figure``, with the rows of the peers in place of the leaders and the curve."""
+def roles_figure(timeline: Recording, start: float, left: float) -> tuple[list[Shape], float]:
+    """Returns the same as ``curve_figure``, with the rows of the peers in place of the leaders and the curve."""
     end = timeline.end if timeline.end > start else start + 1.0
     rows = rows_of(roles_of(timeline.recorder).since(start), start, timeline.end, election_time(timeline.meta))
     widest = max((svg.text_width(still_roles.row_name(row), TEXT) for row in rows), default=0.0)
@@ -190,19 +156,7 @@ def _roles_figure(timeline: Recording, start: float, left: float) -> tuple[list[
     layout = Layout(lanes, time, wanted + max(wanted, still_roles.ROW * len(rows)), svg.text_width)
 
     peers = still_roles.row_shapes(rows, content.leaders or (), time, layout.top, layout.bottom)
-    return [*layout.bars(), *peers, *_time_axis(time, layout.height)], layout.height
-
-
-def _time_axis(time: Scale, y: float) -> Iterator[Shape]:
-    yield Line([(time.first, y), (time.last, y)], "rule", 1.0)
-    for tick in time_ticks(time, svg.text_width):
-        x, text = time.pixel(tick), time_text(tick)
-        yield Line([(x, y), (x, y + 3)], "rule", 1.0)
-        yield Label(text, min(x, WIDTH - svg.text_width(text, TEXT) / 2), y + 13, "quiet", size=TEXT)
-
-
-def _group(shapes: Iterable[Shape], top: float) -> str:
-    return f'<g transform="translate(0 {top:g})">{"".join(map(svg.element, shapes))}</g>'
+    return [*layout.bars(), *peers, *time_axis(time, layout.height)], layout.height
 
 
 def _messages(timeline: Recording, time: Scale, top: float, bottom: float) -> Iterator[Shape]:
