@@ -1,4 +1,4 @@
-"""Live widgets for notebooks: ``Dashboard(cluster)``, its parts, ``Replay``, ``Stepper``, ``bind`` and ``LivePlot``.
+"""Live widgets for notebooks, such as ``Dashboard(cluster)``, ``TimelinePlot(cluster)``, ``bind`` and ``LivePlot``.
 
 By itself, ipykernel does not deliver every move of a slider while a cell awaits, and it may run a callback on another
 thread. So ``import groupkit`` adapts the kernel, for all widgets in it:
@@ -22,6 +22,7 @@ was on the screen. Other widgets keep the end of their cell, or your last click 
 #
 #   widget                      Python        JavaScript
 #   Dashboard and its parts     dashboard/    dashboard.js, controls.js, forks.js and side_panel.js, here
+#   TimelinePlot                dashboard/    dashboard.js and timeline_plot.js
 #   Replay                      replay.py     replay.js
 #   Stepper                     stepper/      stepper/stepper.js
 #   LivePlot; bind (no script)  bindings/     bindings/live_plot.js
@@ -37,6 +38,7 @@ from typing import TYPE_CHECKING, Any
 from groupkit.internal.wrong_names import advice, public_names
 from groupkit_widgets.bindings.bind import bind
 from groupkit_widgets.bindings.live_plot import LivePlot
+from groupkit_widgets.dashboard.timeline_plot import TimelinePlot
 from groupkit_widgets.dashboard.widgets import CommitPlot, Controls, Dashboard, Feed, Leadership, Logs, Topology
 from groupkit_widgets.replay import Replay
 
@@ -45,6 +47,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Dashboard",
+    "TimelinePlot",
     "Topology",
     "CommitPlot",
     "Leadership",

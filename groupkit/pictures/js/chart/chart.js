@@ -52,12 +52,10 @@ import { entryAt } from "../run/state.js";
 /** @import {Measure, Shape} from "../base/shapes.js" */
 /** @typedef {{span: number, end: number | null}} CloseUp the seconds up to `end`, or with null up to now */
 
-const AIM = 4; // pixels by which a click may miss a bar, or move while the button is down
+export const AIM = 4; // pixels by which a click may miss a bar, or move while the button is down
 const ELECTIONS = 6; // election timeouts in a close-up of the present
 const SHORTEST = 0.01; // seconds in a close-up
 const MOST_FACTS = 12; // bars in the text alternative
-const KEYS =
-  "Arrow keys look back; Page keys go from outage to outage; End goes to now; plus and minus zoom; M opens the menu of the faults";
 
 /**
  * What the chart shows, up to the time `now`.
@@ -132,6 +130,8 @@ export const linkButton = (text, name, onclick) =>
 export class ChartPanel extends CanvasPanel {
   static kind = "timeline";
   static subject = "Leaders, commits";
+  static keys =
+    "Arrow keys look back; Page keys go from outage to outage; End goes to now; plus and minus zoom; M opens the menu of the faults";
 
   /**
    * @param {any} store
@@ -141,18 +141,20 @@ export class ChartPanel extends CanvasPanel {
     const attributes = { class: `gk-chart gk-${new.target.kind}`, role: "slider", tabindex: "0", "aria-valuemin": "0" };
     super(store, requestDraw, {
       ...attributes,
-      "aria-label": `${new.target.subject}, outages and faults over time. ${KEYS}`,
+      "aria-label": `${new.target.subject}, outages and faults over time. ${new.target.keys}`,
     });
     this.store = store;
     /** @type {Chart | null} at the last drawing */
     this.chart = null;
     /** @type {{time: Scale, from: number, moved: boolean} | null} a drag keeps the scale on which it began */
     this.drag = null;
+    /** @type {{theme: any, shapes: Shape[], width: number, height: number} | null} the last one, as a file would have it */
+    this.drawing = null;
     this.addTip();
     this.headline = h("strong", {});
     this.below = h("p", {});
     this.zoomButton = linkButton("Zoom", "zoom", () =>
-      store.closeUp ? this.show(null) : this.zoomTo(store.history.sentence[0]?.[1] ?? null),
+      this.isZoomed ? this.show(null) : this.zoomTo(store.history.sentence[0]?.[1] ?? null),
     );
     this.heading = h("div", { class: "gk-heading" }, this.headline, this.zoomButton, this.below);
     this.fitted = ""; // the words and the width for which the headline was chosen
@@ -186,11 +188,25 @@ export class ChartPanel extends CanvasPanel {
 
   // -- close-ups
 
+  get isZoomed() {
+    return Boolean(this.store.closeUp);
+  }
+
+  /** @type {(now: number) => boolean} whether the chart goes on up to the present */
+  reaches(now) {
+    return (this.store.closeUp?.end ?? Infinity) >= now;
+  }
+
+  /** @param {CloseUp | null} closeUp */
+  setCloseUp(closeUp) {
+    this.store.closeUp = closeUp;
+    this.store.version += 1;
+  }
+
   /** @param {CloseUp | null} closeUp */
   show(closeUp) {
     const focused = this.element.contains(document.activeElement);
-    this.store.closeUp = closeUp;
-    this.store.version += 1;
+    this.setCloseUp(closeUp);
     if (focused) this.box.focus({ preventScroll: true }); // the button may go
   }
 
@@ -262,22 +278,35 @@ export class ChartPanel extends CanvasPanel {
   release(event) {
     if (!this.drag || this.drag.moved) return;
     const [x, y] = pointIn(this.canvas, event);
-    const [faults, band] = [this.faultsAt(x, y), this.store.closeUp ? undefined : this.bandAt(x, y)];
-    if (band) return this.zoomTo(band);
-    if (faults.length > MOST_LISTED) {
-      // too many for a menu
-      const [start, end] = [Math.min(...faults.map((bar) => bar.start)), Math.max(...faults.map((bar) => bar.end))];
-      return this.show({ span: Math.max(SHORTEST, (end - start) * 1.2), end: end + (end - start) * 0.1 });
-    }
+    if (this.zoomAt(x, y)) return;
+
     this.lookAt(this.drag.time, x);
-    const removable = faults.filter((bar) => this.canLeaveOut(bar));
+    const removable = this.faultsAt(x, y).filter((bar) => this.canLeaveOut(bar));
     if (removable.length) this.openMenu(removable, pointIn(this.element, event));
+  }
+
+  /**
+   * Zooms to the band at this point, or to faults that are too many for a menu. Returns whether there was any.
+   * @type {(x: number, y: number) => boolean}
+   */
+  zoomAt(x, y) {
+    const band = this.isZoomed ? undefined : this.bandAt(x, y);
+    if (band) {
+      this.zoomTo(band);
+      return true;
+    }
+
+    const faults = this.faultsAt(x, y);
+    if (faults.length <= MOST_LISTED) return false;
+
+    const [start, end] = [Math.min(...faults.map((bar) => bar.start)), Math.max(...faults.map((bar) => bar.end))];
+    this.show({ span: Math.max(SHORTEST, (end - start) * 1.2), end: end + (end - start) * 0.1 });
+    return true;
   }
 
   /** @type {(time: Scale, x: number) => void} */
   lookAt(time, x) {
-    const endsNow = (this.store.closeUp?.end ?? Infinity) >= this.now;
-    this.store.lookAt(x >= time.last - AIM && endsNow ? null : timeAt(time, x));
+    this.store.lookAt(x >= time.last - AIM && this.reaches(this.now) ? null : timeAt(time, x));
   }
 
   /** @param {KeyboardEvent} event */
@@ -348,7 +377,7 @@ export class ChartPanel extends CanvasPanel {
     const content = contentOf(store, this.now); // all that is drawn takes the time from it, since the clock runs on meanwhile
     const [low, high] = this.drag?.moved ? [this.drag.time.low, this.drag.time.high] : this.stretch(content.now);
     this.drawnTime = this.shownTime;
-    this.writeHeading(low, high, content.now);
+    this.writeHeading(low, high, content);
     setData(this.element, { commits: Boolean(content.commits), paused: !store.rate });
     const measure = measureOn(this.canvas.getContext("2d"), theme);
     const chart = (this.chart = this.layOut(content, low, high, measure));
@@ -358,12 +387,11 @@ export class ChartPanel extends CanvasPanel {
     const isOnAxis = (/** @type {number} */ y) => chart.axis < y && y < chart.axis + AXIS;
     const isCovered = (/** @type {Shape} */ shape) =>
       shape.kind === "label" && isOnAxis(shape.y) && handle.covers(shape.x, measure(shape.text, SIZE));
-    paint(
-      context,
-      theme,
-      this.shapesOf(chart).filter((shape) => !isCovered(shape)),
-    );
-    paint(context, theme, handle.shapes);
+    const plain = this.shapesOf(chart);
+    const withHandle = [...plain.filter((shape) => !isCovered(shape)), ...handle.shapes];
+    paint(context, theme, withHandle);
+    const shapes = store.viewTime === null ? plain : withHandle; // nobody can drag "now" in a file
+    this.drawing = { theme, shapes, width: this.width, height: this.height };
     this.showTip(chart);
     this.describe(chart);
   }
@@ -398,40 +426,45 @@ export class ChartPanel extends CanvasPanel {
 
   /**
    * The headline of the run with its cause. A close-up has its time in their place, and what happened in it.
-   * @type {(low: number, high: number, now: number) => void}
+   * @type {(low: number, high: number, content: Content) => void}
    */
-  writeHeading(low, high, now) {
-    const { closeUp, history, isLive, viewTime } = this.store;
-    const { texts, red, cause, safe } = history.headline;
-    setText(this.zoomButton, closeUp ? this.zoomOutText : "Zoom");
-    setData(this.zoomButton, { do: closeUp ? "whole-run" : "zoom" });
-    this.heading.classList.toggle("gk-close-up", Boolean(closeUp));
-    setData(this.below, { safe: !closeUp && !cause && Boolean(safe) });
-    if (closeUp) {
-      /** @type {[string, Band | null][]} */
-      const sentence = history.sentence;
-      const inside = sentence.find(([, band]) => band && band.start <= high && bandUntil(band, now).end >= low);
-      // Both times end in " s". Only the second keeps that unit.
-      const stretch = `${formatTime(low).replace(" s", "")} to ${formatTime(high)}`;
-      this.fitHeadline(
-        [
-          isLive && high >= now
-            ? `The last ${durationText(high - low)}`
-            : `${isLive ? "Past" : "Close-up"}: ${stretch}`,
-        ],
-        "",
-      );
-      setText(this.below, inside ? clauseText(inside, now) : "");
-    } else {
-      const isEarlier = isLive ? viewTime !== null : this.shownTime < now; // the ring shows another time than the headline
-      const isPart = isEarlier || low > history.first;
-      this.fitHeadline(
-        texts.map((/** @type {string} */ text) => (isPart ? `Whole run: ${text}` : text)),
-        red,
-      );
-      setText(this.below, this.lineBelow(history.headline));
-    }
-    setAttribute(this.heading, "title", [closeUp ? "" : texts[0], this.below.textContent].filter(Boolean).join("\n"));
+  writeHeading(low, high, content) {
+    const { isZoomed } = this;
+    const { texts, cause, safe } = this.store.history.headline;
+    setText(this.zoomButton, isZoomed ? this.zoomOutText : "Zoom");
+    setData(this.zoomButton, { do: isZoomed ? "whole-run" : "zoom" });
+    this.heading.classList.toggle("gk-close-up", isZoomed);
+    setData(this.below, { safe: !isZoomed && !cause && Boolean(safe) });
+
+    if (isZoomed) this.writeCloseUpHeading(low, high, content);
+    else this.writeRunHeading(low, content.now);
+    setAttribute(this.heading, "title", [isZoomed ? "" : texts[0], this.below.textContent].filter(Boolean).join("\n"));
+  }
+
+  /** @type {(low: number, high: number, content: Content) => void} */
+  writeCloseUpHeading(low, high, { now }) {
+    const { history, isLive } = this.store;
+    // Both times end in " s". Only the second keeps that unit.
+    const stretch = `${isLive ? "Past" : "Close-up"}: ${formatTime(low).replace(" s", "")} to ${formatTime(high)}`;
+    this.fitHeadline([isLive && high >= now ? `The last ${durationText(high - low)}` : stretch], "");
+
+    /** @type {[string, Band | null][]} */
+    const sentence = history.sentence;
+    const inside = sentence.find(([, band]) => band && band.start <= high && bandUntil(band, now).end >= low);
+    setText(this.below, inside ? clauseText(inside, now) : "");
+  }
+
+  /** @type {(low: number, now: number) => void} */
+  writeRunHeading(low, now) {
+    const { history, isLive, viewTime } = this.store;
+    const { texts, red } = history.headline;
+    const isEarlier = isLive ? viewTime !== null : this.shownTime < now; // the ring shows another time than the headline
+    const isPart = isEarlier || low > history.first;
+    this.fitHeadline(
+      texts.map((/** @type {string} */ text) => (isPart ? `Whole run: ${text}` : text)),
+      red,
+    );
+    setText(this.below, this.lineBelow(history.headline));
   }
 
   /** @param {{cause: string, safe: string}} headline */
@@ -445,7 +478,7 @@ export class ChartPanel extends CanvasPanel {
    */
   fitHeadline(texts, red) {
     const { headline } = this;
-    const wanted = [texts, this.heading.clientWidth].join();
+    const wanted = [texts, red, this.heading.clientWidth].join();
     if (wanted === this.fitted) return;
     this.fitted = wanted;
     for (const text of texts.length ? texts : [""]) {
@@ -465,7 +498,7 @@ export class ChartPanel extends CanvasPanel {
     const { store, shownTime } = this;
     const looksBack = store.viewTime !== null || !store.isLive;
     const outside = shownTime < time.low - time.unit || shownTime > time.high + time.unit;
-    if (outside && (looksBack || store.closeUp) && !this.drag) return { shapes: [], covers: () => false };
+    if (outside && (looksBack || this.isZoomed) && !this.drag) return { shapes: [], covers: () => false };
     const text = looksBack ? `‹ ${formatTime(shownTime)} ›` : "‹ now";
     const [x, half] = [looksBack ? time.clipped(shownTime) : time.last + MARGIN, measure(text, SIZE) / 2 + 5];
     const [middle, y] = [clamp(x, half, time.last + MARGIN - half), axis + 11];
@@ -505,7 +538,7 @@ export class ChartPanel extends CanvasPanel {
     const open = x >= time.first && !this.menu.element && !this.drag;
     setAttribute(this.tip, "data-open", open ? "yes" : "no");
     const [faults, band] = open ? [this.faultsAt(x, y), this.bandAt(x, y)] : [[]];
-    const [fault, zooms] = [faults.at(0), faults.length > MOST_LISTED || (band && !this.store.closeUp)];
+    const [fault, zooms] = [faults.at(0), faults.length > MOST_LISTED || (band && !this.isZoomed)];
     this.canvas.style.cursor = zooms ? "zoom-in" : fault && this.canLeaveOut(fault) ? "pointer" : "";
     if (!open) return;
     setText(this.tip, [...this.factsAt(chart, x, y), zooms ? "Click to zoom" : ""].filter(Boolean).join(". "));

@@ -42,6 +42,7 @@ export class Store {
     this.version = 0; // goes up with everything that may change a picture
     this.viewTime = null; // the time that the pictures show, or null: now
     this.closeUp = null; // the stretch that the chart shows in place of the whole run: see chart.js
+    this.view = null; // the window of a TimelinePlot, which has no close-up: see shared_view.js
     this.playing = 0; // how fast the past is played, in virtual per wall seconds
     this.seenLanes = {}; // of the chart of the run (0), and of each fork: see chart_layout.js
     this.picked = new Set(); // names of peers
@@ -105,6 +106,7 @@ export class Store {
       else this.callbacks.get(message.id)?.(message);
       if (message.last !== false) this.callbacks.delete(message.id);
     }
+    this.view?.receive(message);
   }
 
   receiveAll(message) {
@@ -119,6 +121,7 @@ export class Store {
     this.begin(message);
     this.shownTime = 0;
     this.sequence = message.n;
+    this.isNew ||= message.n === 1; // no other page has shown the widget, so its cell has just run
     this.older.oldest = message.oldest ?? message.since;
     this.receiveNews(message);
     if (this.viewTime !== null) this.lookAt(wantedTime ?? this.viewTime); // loads its rows if they are older
@@ -167,7 +170,7 @@ export class Store {
     this.latest = this.members();
     for (const finding of message.found ?? []) this.history.addFinding(finding);
     if (message.roles) this.history.roles.add(message.roles);
-    if (message.outline) this.history.addOutline(message.outline);
+    if (message.outline && (message.k === "full" || this.view?.acceptsOutline() !== false)) this.history.addOutline(message.outline);
     Object.assign(this.history, message.outages);
     this.urgent ||= message.rows.some(([, kind]) => !ROUTINE.has(kind));
     this.addMessages(message, this.messages);

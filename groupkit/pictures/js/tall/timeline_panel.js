@@ -1,0 +1,272 @@
+// The panel of the widget TimelinePlot: the rows of the peers above the curve, in the window that Python knows.
+//
+// The other charts have a close-up, which belongs to the page and ends with the next cell. This one shows the window of
+// `store.view` (run/shared_view.js), and each gesture that would open a close-up sets that window. A drag in the plot
+// selects a window. A drag on the axis or on the handle's line rewinds. Of a crowded run, the whole run is a summary.
+
+import { clamp, formatTime, h, pointIn, setAttribute, setData, setText } from "../base/drawing.js";
+import { SIZE, area, label, line, pill, rectangle } from "../base/shapes.js";
+import { AIM, linkButton, timeAt } from "../chart/chart.js";
+import { AXIS } from "../chart/chart_layout.js";
+import { WHOLE_RUN } from "../run/shared_view.js";
+import { LeadershipChart, nothingSeen } from "./tall_chart.js";
+import { LeadershipPanel } from "./tall_panels.js";
+import { moved, roundedIn, windowAround, windowFrom, zoomed } from "./window_moves.js";
+import { findingsIn, laterText, stretchText } from "./window_words.js";
+
+/** @import {Measure, Scale, Shape} from "../base/shapes.js" */
+/** @import {CloseUp} from "../chart/chart.js" */
+/** @import {Chart, Content} from "../chart/chart_layout.js" */
+/** @import {SharedView} from "../run/shared_view.js" */
+
+const LEAST_SPAN = 1e-3; // seconds on the axis
+const OPEN_FUTURE = 10; // seconds on the axis of a window that has not begun, and has no end
+const LEAST_SELECTION = 8; // pixels
+const KEY_MOVE = 0.25; // the share of the window by which a key moves it
+
+export class TimelinePanel extends LeadershipPanel {
+  static kind = "plot";
+  static subject = "The role of each peer, commits";
+  static keys =
+    "Plus and minus zoom; Shift with an arrow key moves the window; 0 resets it; arrow keys look back; End goes to now";
+
+  /** @type {"both" | "leadership" | "commits"} */
+  halves = "both";
+  roomForChart = () => 0; // in pixels. The widget knows it, once the heading is written.
+  /** @type {{time: Scale, from: number, to: number} | null} a drag that selects, with the scale on which it began */
+  selection = null;
+  seenIn = WHOLE_RUN; // the window that `seen` is about
+
+  /**
+   * @param {any} store
+   * @param {() => void} requestDraw
+   */
+  constructor(store, requestDraw) {
+    super(store, requestDraw);
+    /** @type {SharedView} */
+    this.view = store.view;
+
+    this.later = h("span", { class: "gk-later", role: "status" });
+    this.zoomButton.before(this.later);
+    this.advice = h("span", {}, "Drag to select a time, double-click to reset");
+    this.downloadButton = linkButton("Download PNG", "download", () => {});
+    this.element.append(h("div", { class: "gk-plot-foot" }, this.advice, this.hint, this.downloadButton));
+
+    this.canvas.addEventListener("dblclick", () => this.view.reset());
+    this.canvas.addEventListener("lostpointercapture", () => (this.selection = null));
+  }
+
+  // -- the window
+
+  get isZoomed() {
+    return !this.view.isWholeRun;
+  }
+
+  get isSummary() {
+    return this.span !== null && !this.isZoomed && this.canSumUp;
+  }
+
+  get canSumUp() {
+    const { leaderships, steps } = this.store.history;
+    return this.halves === "commits" ? steps.size > 0 : leaderships.length > 0;
+  }
+
+  /** @param {number} now */
+  reaches(now) {
+    return this.view.endsAt(now)[1] >= now;
+  }
+
+  /** @param {number} now */
+  isInFuture(now) {
+    return this.isZoomed && this.view.window[0] >= now;
+  }
+
+  // The window, as far as the page has the run.
+  stretch(now = this.now) {
+    if (this.selection) return [this.selection.time.low, this.selection.time.high];
+    if (this.isSummary) return [this.overviewFrom, now];
+
+    const [start, end] = this.view.endsAt(now);
+    if (this.isInFuture(now)) return [start, Math.max(start + LEAST_SPAN, end < Infinity ? end : start + OPEN_FUTURE)];
+
+    const low = Math.max(start, this.store.history.first);
+    return [low, Math.max(low + LEAST_SPAN, Math.min(end, now))];
+  }
+
+  /** @param {CloseUp | null} closeUp */
+  setCloseUp(closeUp) {
+    if (closeUp === null) this.view.choose(WHOLE_RUN);
+    else if (closeUp.end === null) this.view.choose([-roundedIn(closeUp.span, closeUp.span), null]);
+    else this.view.choose(windowFrom(closeUp.end - closeUp.span, closeUp.end));
+  }
+
+  /** @param {number} factor */
+  zoom(factor) {
+    const { now, store, view } = this;
+    const [low, high] = this.stretch(now);
+    const isRewoundHere = store.viewTime !== null && low <= this.shownTime && this.shownTime <= high;
+    const middle = view.window[1] === null ? null : (low + high) / 2;
+    view.choose(zoomed({ low, high }, factor, isRewoundHere ? this.shownTime : middle, now));
+  }
+
+  // -- what the user does
+
+  /** @type {(x: number, y: number) => boolean} whether a drag from here rewinds */
+  isOnHandle(x, y) {
+    const { chart, store } = this;
+    if (!chart || y < chart.ceiling || y > chart.axis + AXIS + AIM) return false;
+    return y > chart.axis || (store.viewTime !== null && Math.abs(x - chart.time.pixel(this.shownTime)) <= AIM);
+  }
+
+  /** @param {PointerEvent} event */
+  press(event) {
+    const { chart } = this;
+    if (event.button !== 0 || !chart) return;
+
+    const [x, y] = pointIn(this.canvas, event);
+    this.canvas.setPointerCapture(event.pointerId);
+    if (this.isOnHandle(x, y)) this.drag = { time: chart.time, from: x, moved: false };
+    else if (y >= chart.ceiling || this.isSummary) this.selection = { time: chart.time, from: x, to: x };
+    else this.enlarge(this.overviewTime(x, y));
+  }
+
+  /** @param {number} x */
+  dragTo(x) {
+    if (this.selection) this.selection.to = x;
+    else super.dragTo(x);
+  }
+
+  /** @param {PointerEvent} event */
+  release(event) {
+    const { selection } = this;
+    if (!selection) return super.release(event);
+
+    this.selection = null;
+    const [x, y] = pointIn(this.canvas, event);
+    const selected = selectedStretch(selection);
+    if (selected) this.view.choose(windowFrom(selected.low, selected.high));
+    else if (this.isSummary) this.enlarge(timeAt(selection.time, x));
+    else this.zoomAt(x, y);
+  }
+
+  /** @param {number | null} time in the summary or the overview of a crowded run */
+  enlarge(time) {
+    if (time === null || this.span === null) return;
+    const [low, high] = this.stretch();
+    this.view.choose(windowAround(time, this.isSummary ? this.span : high - low, this.now));
+  }
+
+  /** @type {(time: Scale, x: number) => void} */
+  lookAt(time, x) {
+    const isNow = x >= time.last - AIM && this.reaches(this.now);
+    const moment = roundedIn(timeAt(time, x), (time.high - time.low) / 10);
+    this.store.lookAt(isNow || moment > this.now ? null : moment);
+  }
+
+  /** @param {KeyboardEvent} event */
+  key(event) {
+    if (event.ctrlKey || event.metaKey || event.altKey) return;
+
+    const [low, high] = this.stretch();
+    const direction = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+    if (event.key === "0") this.view.reset();
+    else if (event.key === "End") this.store.lookAt(null);
+    else if (!(event.shiftKey && direction)) return super.key(event);
+    else if (this.isZoomed) this.view.choose(moved({ low, high }, direction * KEY_MOVE, this.now));
+    event.preventDefault();
+  }
+
+  // -- drawing
+
+  /** @type {LeadershipPanel["setting"]} */
+  setting(content, low, high, measure) {
+    if (this.seenIn.join() !== this.view.window.join()) [this.seen, this.seenIn] = [nothingSeen(), this.view.window];
+
+    // A wide window of a crowded run has no room for details.
+    const hasRoom = this.span === null || high - low <= 2 * this.span;
+    return { ...super.setting(content, low, high, measure), isZoomed: this.isZoomed && hasRoom };
+  }
+
+  /** @type {(content: Content, low: number, high: number, measure: Measure) => Chart} */
+  layOut(content, low, high, measure) {
+    if (this.isSummary) return super.layOut(content, low, high, measure);
+    const { history, meta } = this.store;
+    const rows = history.roles.rows(low, high, meta.election);
+    return new LeadershipChart(this.setting(content, low, high, measure), rows, Boolean(meta.timeouts));
+  }
+
+  /** @param {Chart} chart */
+  shapesOf(chart) {
+    const selected = this.selection && selectedStretch(this.selection);
+    return [...super.shapesOf(chart), ...(selected ? selectionShapes(chart, selected) : [])];
+  }
+
+  /** @type {(low: number, high: number, content: Content) => void} */
+  writeHeading(low, high, content) {
+    this.advice.hidden = this.isSummary;
+    setData(this.element, { zoomed: this.isZoomed });
+    setText(this.later, laterText(content, this.view.endsAt(content.now)[1]));
+    super.writeHeading(low, high, content);
+  }
+
+  get zoomOutText() {
+    return "Whole run";
+  }
+
+  /** @type {(low: number, high: number, content: Content) => void} */
+  writeCloseUpHeading(low, high, content) {
+    const stretch = stretchText({ low, high });
+    if (this.isInFuture(content.now)) {
+      this.fitHeadline([`${stretch}: still to come`], "");
+      setText(this.below, `The run has reached ${formatTime(content.now)}.`);
+    } else if (low < this.overviewFrom) {
+      this.fitHeadline([stretch], "");
+      setText(this.below, `Outages before ${formatTime(this.overviewFrom)} are not marked. plot.timeline has them.`);
+    } else {
+      const findings = findingsIn(content, this.bandsUntil(content.now), { low, high });
+      const texts = [findings, findings.slice(0, 1)].map((some) => some.map(({ text }) => text).join("; "));
+      const red = findings[0]?.isRed ? findings[0].text : "";
+      this.fitHeadline(findings.length ? texts.map((text) => `${stretch}: ${text}`) : [stretch], red);
+      setText(this.below, findings[0]?.detail ?? "");
+    }
+  }
+
+  /** @param {Chart} chart */
+  showTip(chart) {
+    super.showTip(chart);
+    if (this.selection) setAttribute(this.tip, "data-open", "no");
+    if (this.pointer && !this.isOnHandle(this.pointer[0], this.pointer[1])) this.canvas.style.cursor ||= "crosshair";
+  }
+
+  /** @type {(chart: Chart, x: number, y: number) => string[]} */
+  factsAt(chart, x, y) {
+    const isEmpty = this.isInFuture(chart.content.now) && y >= chart.ceiling;
+    return isEmpty ? ["This time has not come yet"] : super.factsAt(chart, x, y);
+  }
+}
+
+/** @type {(selection: {time: Scale, from: number, to: number}) => {low: number, high: number} | null} null for a click */
+function selectedStretch({ time, from, to }) {
+  const [low, high] = [Math.min(from, to), Math.max(from, to)].map((x) => timeAt(time, x));
+  return time.apart(low, high) >= LEAST_SELECTION ? { low, high } : null;
+}
+
+/**
+ * What is not selected turns pale, so the selection keeps its colours. Its times stand on the axis.
+ * @type {(chart: Chart, selected: {low: number, high: number}) => Shape[]}
+ */
+function selectionShapes({ time, ceiling, axis, measure }, { low, high }) {
+  const [left, right] = [time.clipped(low), time.clipped(high)];
+  const frame = rectangle(left, ceiling + 1, right, axis);
+
+  const text = stretchText({ low, high });
+  const half = measure(text, SIZE) / 2 + 6;
+  const middle = clamp((left + right) / 2, half, time.last - half);
+  return [
+    area(rectangle(time.first, ceiling, left, axis + AXIS), "paper", 0.6),
+    area(rectangle(right, ceiling, time.last, axis + AXIS), "paper", 0.6),
+    line([...frame, frame[0]], "accent", 1.5),
+    pill(middle - half, axis + 2, middle + half, axis + AXIS, "ink"),
+    label(text, middle, axis + 11, "paper"),
+  ];
+}

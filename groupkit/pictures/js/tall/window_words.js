@@ -1,0 +1,103 @@
+// The words above a TimelinePlot that shows a window: what happened in it, and what has come after it.
+// Times are virtual seconds.
+
+import { formatTime, plural } from "../base/drawing.js";
+import { durationText, textsOf } from "../base/shapes.js";
+
+/** @import {Band, Content} from "../chart/chart_layout.js" */
+/** @typedef {{text: string, isRed: boolean, detail: string}} Finding `detail` is a sentence for the line below */
+/** @typedef {{low: number, high: number}} Stretch */
+
+/** @param {string} text */
+const capitalised = (text) => text[0].toUpperCase() + text.slice(1);
+
+/** @type {(period: {start: number, end: number}, stretch: Stretch) => number} */
+const secondsInside = ({ start, end }, { low, high }) => Math.min(end, high) - Math.max(start, low);
+
+/** @type {(stretch: Stretch) => string} such as "17.5 to 31.0 s", with as many digits as tell the two apart */
+export function stretchText({ low, high }) {
+  const digits = high > low ? Math.min(6, Math.max(1, Math.ceil(1 - Math.log10(high - low)))) : 1;
+  return `${low.toFixed(digits)} to ${high.toFixed(digits)} s`;
+}
+
+/**
+ * What happened in a stretch of the run, the worst first. `bands` have an end also while they last.
+ * @type {(content: Content, bands: Band[], stretch: Stretch) => Finding[]}
+ */
+export function findingsIn(content, bands, stretch) {
+  const inside = bands.filter((band) => secondsInside(band, stretch) > 0);
+  const outages = inside.filter(({ look }) => look === "outage");
+  const waits = inside.filter(({ look }) => look === "stuck");
+
+  const findings = damageIn(content, stretch);
+  if (outages.length) findings.push(outageFinding(outages, stretch));
+  if (waits.length) findings.push(waitFinding(waits, stretch));
+  if (findings.length || !content.leaders) return findings;
+
+  // The time before the first leader is no outage, but it is no service either.
+  const hasLeader = content.leaders.some((bar) => secondsInside(bar, stretch) >= 0);
+  return [{ text: hasLeader ? "no outage" : "no leader", isRed: false, detail: "" }];
+}
+
+/** @type {(content: Content, stretch: Stretch) => Finding[]} lost writes, violations and a split brain */
+function damageIn({ commits, marks, now }, stretch) {
+  const isInside = (/** @type {number} */ time) => stretch.low <= time && time <= stretch.high;
+  const findings = [];
+
+  const fall = commits?.falls.find(([time]) => isInside(time));
+  if (fall) findings.push({ text: "writes were lost", detail: `At ${formatTime(fall[0])}: ${fall[3][0]}.` });
+
+  const violation = marks.find(({ look, start }) => look === "violation" && isInside(start));
+  if (violation) {
+    const detail = `At ${formatTime(violation.start)}: ${textsOf(violation)[0]}.`;
+    findings.push({ text: "safety was violated", detail });
+  }
+
+  const periods = (commits?.branches ?? []).map(({ line: [[start]], end }) => ({ start, end: end ?? now }));
+  if (periods.some((period) => secondsInside(period, stretch) > 0))
+    findings.push({ text: "peers have diverged", detail: "They have committed different entries." });
+
+  return findings.map((finding) => ({ ...finding, isRed: true }));
+}
+
+/** @type {(outages: Band[], stretch: Stretch) => Finding} */
+function outageFinding(outages, stretch) {
+  const seconds = outages.reduce((sum, outage) => sum + secondsInside(outage, stretch), 0);
+  const isCut = outages.some(({ start, end }) => start < stretch.low || end > stretch.high);
+  const total = `${durationText(seconds)}${isCut ? " in this window" : outages.length > 1 ? " in all" : ""}`;
+
+  const longest = longestOf(outages, stretch);
+  const which = outages.length > 1 ? "The longest, from" : "From";
+  return {
+    text: `${plural(outages.length, "outage")}, ${total}`,
+    isRed: outages.some(({ open, end }) => open && end <= stretch.high),
+    detail: `${which} ${formatTime(longest.start)}: ${longest.why}.`,
+  };
+}
+
+/** @type {(waits: Band[], stretch: Stretch) => Finding} */
+function waitFinding(waits, stretch) {
+  const { noun, word, start, end, open, why } = longestOf(waits, stretch);
+  const text = `a ${noun} ${open && end <= stretch.high ? "is" : "was"} ${word}`;
+  return { text, isRed: false, detail: `${capitalised(text)} from ${formatTime(start)}: ${why}.` };
+}
+
+/** @type {(bands: Band[], stretch: Stretch) => Band} */
+const longestOf = (bands, stretch) =>
+  bands.reduce((one, other) => (secondsInside(other, stretch) > secondsInside(one, stretch) ? other : one));
+
+/**
+ * The faults and the won elections after the time `end`, such as "Later: 2 faults, 1 election", or "" if there are none.
+ * @type {(content: Content, end: number) => string}
+ */
+export function laterText({ faults, leaders, first }, end) {
+  // A leader has a new bar each time that it regains its majority.
+  const termOf = (/** @type {{leader: string, term: number | null}} */ bar) => `${bar.leader} ${bar.term}`;
+  const terms = new Set((leaders ?? []).filter(({ start }) => start > end).map(termOf));
+  for (const bar of leaders ?? []) if (bar.start <= end && bar.term !== null) terms.delete(termOf(bar));
+
+  const faultCount = faults.filter(({ start }) => start > end).length;
+  const counts = [faultCount && plural(faultCount, "fault"), terms.size && plural(terms.size, "election")];
+  const text = counts.filter(Boolean).join(", ");
+  return text && `Later: ${end < first ? "at least " : ""}${text}`;
+}

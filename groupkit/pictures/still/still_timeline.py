@@ -1,0 +1,115 @@
+"""The still picture of the widget ``TimelinePlot``: the rows of the peers above the curve, on one time axis."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection
+
+from groupkit.pictures import svg
+from groupkit.pictures.figure.commit_lane import index_range
+from groupkit.pictures.figure.layout import NAMES_WIDTH, Layout
+from groupkit.pictures.heading import HeadingLine, height_of, text_lines
+from groupkit.pictures.shapes import BOLD, TEXT, Label, Scale, Shape, index_ticks, time_text
+from groupkit.pictures.still import PLOT, TALL_FIGURE, curve_figure, health_of, roles_figure, still_roles
+from groupkit.pictures.still.still_frame import (
+    AXIS,
+    MARGIN,
+    TOP,
+    WIDTH,
+    document,
+    group,
+    heading_lines,
+    health_line,
+    time_axis,
+)
+from groupkit.plain.text import svg_text as escape
+from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.content.chart import content_of
+from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.content.one_line import headline
+from groupkit.timeline.content.role_rows import rows_of
+from groupkit.timeline.content.roles import roles_of
+from groupkit.timeline.content.times import length_text
+from groupkit.timeline.content.words import in_words
+from groupkit.timeline.recording import Recording
+
+# Pixels
+TEXT_WIDTH = WIDTH - 2 * MARGIN
+TITLE_SIZE = 17.0
+ABOVE_CURVE = 22.0  # for the word "index"
+
+
+def timeline_still(shown: Recording, *, moment: Recording, since: float, halves: Collection[str], title: str) -> str:
+    """Returns the SVG of the run or excerpt ``shown``, from the virtual time ``since`` on.
+
+    The health line is that of the end of ``moment``. ``halves`` has "leadership", "commits" or both.
+    """
+    title_lines = _title_lines(title)
+    top = height_of(title_lines)
+    elements = [
+        *svg.heading_elements(title_lines, MARGIN, 0),
+        group(health_line(health_of(moment), moment, WIDTH), top),
+    ]
+    top += TOP
+
+    start = max(shown.start, since)
+    if start > shown.end:
+        heading = _note(f"The window begins at {time_text(start)}, which is still to come.")
+        shapes, height = list[Shape](), 0.0
+    else:
+        heading = heading_lines(headline_of(shown), TEXT_WIDTH)
+        if start > shown.start:  # The headline counts all of ``shown``.
+            heading += _note(f"The chart leaves out the first {length_text(start - shown.start)} of the run.")
+        shapes, height = _figure(shown, start, halves)
+        elements.insert(0, f"<desc>{escape(in_words(shown, start, shown.end))}</desc>")
+
+    elements += svg.heading_elements(heading, MARGIN, top)
+    top += height_of(heading)
+    elements.append(group(shapes, top))
+    return document(elements, WIDTH, round(top + height + AXIS), title=title or headline(shown))
+
+
+def _title_lines(title: str) -> list[HeadingLine]:
+    lines = text_lines(title, "ink", TEXT_WIDTH * TEXT / (TITLE_SIZE * BOLD), svg.text_width)
+    return [line._replace(size=TITLE_SIZE, bold=True) for line in lines]
+
+
+def _note(text: str) -> list[HeadingLine]:
+    return text_lines(text, "quiet", TEXT_WIDTH, svg.text_width)
+
+
+def _figure(shown: Recording, start: float, halves: Collection[str]) -> tuple[list[Shape], float]:
+    """Returns the shapes of the chosen halves, and the y of their time axis."""
+    if "leadership" not in halves:
+        return curve_figure(shown, headline_of(shown), start, MARGIN, TALL_FIGURE)
+
+    end = shown.end if shown.end > start else start + 1.0
+    content = content_of(shown, start, end)
+    if "commits" not in halves or content.commits is None:
+        return roles_figure(shown, start, MARGIN)
+
+    rows = rows_of(roles_of(shown.recorder).since(start), start, shown.end, election_time(shown.meta))
+    name_width = BOLD * max((svg.text_width(still_roles.row_name(row), TEXT) for row in rows), default=0.0)
+    index_width = BOLD * svg.text_width(str(max(content.commits.group.values)), TEXT)
+    left = MARGIN + max(NAMES_WIDTH, name_width + 10, index_width + 10)
+    time = Scale(start, end, left, WIDTH - 2 * MARGIN - index_width)
+
+    # The rows name the leaders. They share the middle lane with the curve, so one band of an outage spans both.
+    lanes = content._replace(leaders=None)
+    rows_height = still_roles.ROW * len(rows)
+    wanted = Layout(lanes, time, math.inf, svg.text_width).wanted
+    layout = Layout(lanes, time, wanted + max(wanted, rows_height + ABOVE_CURVE + PLOT), svg.text_width)
+    index = Scale(*index_range(content.commits, start, end), layout.bottom, layout.top + rows_height + ABOVE_CURVE)
+
+    # The curve takes its colours from the leaders.
+    curve = Layout(content, time, layout.height, svg.text_width).commits(index)
+    ticks = [Label(f"{n:.0f}", time.first - 10, index.pixel(n), "quiet", "right", TEXT) for n in index_ticks(index)]
+    shapes = [
+        *layout.bars(),
+        *still_roles.row_shapes(rows, content.leaders or (), time, layout.top, layout.top + rows_height),
+        *curve,
+        *ticks,
+        Label("index", time.first - 10, index.last - 12, "quiet", "right", TEXT),
+        *time_axis(time, layout.height),
+    ]
+    return shapes, layout.height

@@ -1,0 +1,193 @@
+"""``TimelinePlot``: the live plot whose window and time are traits.
+
+The traits are not synced, because some kernels lose synced traits while a cell awaits. They travel as messages, and the
+kernel has the last word:
+
+- A page sends the notice ``view`` with what the user has changed.
+- The kernel sends a message ``view`` with all three traits: as the answer to that notice, and after any other change.
+  Each full frame has them, too.
+
+The page's side is ``groupkit/pictures/js/run/shared_view.js``.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, ClassVar
+
+import traitlets
+
+from groupkit.pictures.still.still_timeline import timeline_still
+from groupkit_widgets.dashboard import past, still
+from groupkit_widgets.dashboard.live_widget import LayoutArgument, LiveWidget
+from groupkit_widgets.dashboard.view_traits import WHOLE_RUN, TimeTrait, WindowTrait, time_as_json
+
+if TYPE_CHECKING:
+    from groupkit import Group, Network, Timeline
+    from groupkit_widgets.dashboard.pages import Request
+    from groupkit_widgets.dashboard.updates import FrameWriter
+
+HALVES = ("leadership", "commits")
+SETTLED = 0.4  # For so many seconds of wall time the traits must rest, before the still is drawn again.
+
+
+class TimelinePlot(LiveWidget):
+    """A live plot of a cluster: the role of each peer above the committed index, on one time axis.
+
+    Drag over a part of the plot to select it. ``window`` then has these seconds, and ``timeline`` has their data::
+
+        plot = TimelinePlot(cluster)
+        plot.timeline.committed(every=0.5)
+
+    Drag along the time axis, or its handle *now*, to see the cluster as it was. A click on an outage zooms to it, and a
+    double click returns to the whole run and the present. ``Leadership`` and ``CommitPlot`` explain the signs.
+
+    Parameters
+    ----------
+    cluster : Cluster, Network or Group
+        The cluster to show. A ``Network`` must have one group. A ``Group`` stands for its whole cluster.
+    show : {"leadership", "commits"}, optional
+        Shows only the rows of the peers, or only the curve. By default the plot has both.
+    window : (float, float) or float, optional
+        The virtual seconds on the axis. ``(17.5, 31)`` grows until its end has come, ``(40, None)`` reaches up to now,
+        and ``10`` is the last ten seconds. By default it is the whole run.
+    time : float, optional
+        The virtual time that the handle and the health line show. By default it is the present.
+    title : str, optional
+        Plain text above the plot. It also names the file of *Download PNG*.
+    layout : ipywidgets.Layout or dict, optional
+        As for any widget. A height such as ``{"height": "300px"}`` scales the plot; the default is 460 pixels, also for
+        a percentage. The widget grows if the plot cannot be that small.
+
+    Notes
+    -----
+    ``window``, ``time`` and ``title`` are traits, so you can set them, ``observe`` them, and ``link`` them to another
+    plot or to a slider. ``jslink`` does not work. Setting a trait never changes the run, and running a cell never
+    changes a trait.
+
+    After a click on the plot, ``+`` and ``-`` zoom, Shift with an arrow key moves the window, and ``0`` resets it. The
+    arrow keys alone move ``time``, and End returns to the present.
+
+    The heading is about the window. The health line above it is about the present, or about ``time``.
+
+    After about 60 faults and elections, the whole run appears as a summary. A click or a drag in it sets the window.
+    The plot marks only the newest 100 outages, and says so in an older window. ``timeline`` has all of them.
+    """
+
+    parts: ClassVar[tuple[str, ...]] = ("plot",)
+
+    window = WindowTrait(
+        help="The shown seconds, ``(start, end)``. The end ``inf`` is now; with it, a negative start counts from now."
+    )
+    time = TimeTrait(help="The virtual time to which the plot is rewound, or ``inf`` for the present.")
+    title = traitlets.Unicode(help="Plain text above the plot.")
+
+    _is_taking_view = False  # The notice ``view`` of a page is being handled. Its answer will have all changes.
+    _next_still: asyncio.TimerHandle | None = None
+
+    def __init__(
+        self,
+        cluster: Network | Group,
+        *,
+        show: str | Iterable[str] | None = None,
+        window: tuple[float | None, float | None] | float | None = None,
+        time: float | None = None,
+        title: str = "",
+        layout: LayoutArgument = None,
+    ) -> None:
+        # A wrong value is refused before the widget is opened.
+        self._show = _halves_in(show)
+        self.window, self.time, self.title = window, time, title
+        super().__init__(cluster, layout=layout)
+
+    @property
+    def timeline(self) -> Timeline:
+        """The part of the run in ``window``, as ``cluster.timeline.between(*plot.window)`` gives it.
+
+        It does not grow with the run, and it does not depend on ``time``.
+        """
+        cluster = self._network_ref()
+        if cluster is None:
+            raise LookupError("the cluster of this plot is gone: keep it in a variable, and make the plot again")
+        return cluster.timeline.between(*self.window)
+
+    def close(self) -> None:
+        """Removes the widget from all pages."""
+        super().close()
+        self._keep_alive = None
+
+    def _keep_final_state(self, writer: FrameWriter, cluster: Network) -> None:
+        """Keeps a cluster that has ended for as long as a page shows it: the user can still select a window."""
+        super()._keep_final_state(writer, cluster)
+        self._keep_alive = cluster
+
+    # -- the traits, to and from the pages -----------------------------------------------------------------------
+
+    def _view_as_json(self) -> dict[str, object]:
+        return {"window": list(map(time_as_json, self.window)), "time": time_as_json(self.time), "title": self.title}
+
+    @traitlets.observe("window", "time", "title")
+    def _view_changed(self, change: Any) -> None:
+        if self.comm is None:
+            return
+        if not self._is_taking_view:
+            self.send({"k": "view", "view": self._view_as_json()})
+        self._update_still_when_settled()
+
+    def _take_view(self, request: Request) -> None:
+        """Sets the traits that the user has changed on a page. The answer has what the observers have made of them."""
+        problem = ""
+        self._is_taking_view = True
+        try:
+            for name in ("window", "time"):
+                try:
+                    if name in request:
+                        setattr(self, name, request[name])
+                except Exception as error:  # It comes from an observer, and there is no cell to show it.
+                    problem = f"An observer of {name} raised {type(error).__name__}: {error}"
+        finally:  # The page waits for the answer, also if the stop button has ended an observer.
+            self._is_taking_view = False
+            self._reply(request, {"k": "view", "view": self._view_as_json(), "problem": problem})
+
+    # -- the still -----------------------------------------------------------------------------------------------
+
+    def _update_still_when_settled(self) -> None:
+        """Draws the still once the traits rest. A slider changes them many times a second."""
+        if self._next_still is not None:
+            self._next_still.cancel()
+        with suppress(RuntimeError):  # This thread has no event loop. The end of the next cell draws the still.
+            self._next_still = asyncio.get_running_loop().call_later(SETTLED, self._show_view_in_still)
+
+    def _show_view_in_still(self) -> None:
+        self._clicked(on_group=True)
+        self._update_still()
+
+    def _still(self) -> tuple[str, str] | None:
+        cluster = self._network_ref()
+        if cluster is None:
+            return None
+
+        run = cluster.timeline
+        earlier = run.until(self.time + past.ROUNDING) if self.time < run.end else None
+        is_whole = self.window == WHOLE_RUN
+        picture = timeline_still(
+            run if is_whole else self.timeline,
+            moment=earlier or run,
+            since=still.start_of_chart(run, still.MAX_CHANGES_IN_ROWS) if is_whole else self.window[0],
+            halves=self._show,
+            title=self.title,
+        )
+        return "\n".join(filter(None, [self.title, still.text(cluster, earlier)])), picture
+
+
+def _halves_in(show: str | Iterable[str] | None) -> list[str]:
+    """Returns the halves of the plot that ``show`` names, from the top."""
+    if show is None:
+        return list(HALVES)
+
+    names = list(show) if isinstance(show, Iterable) and not isinstance(show, str) else [show]
+    if not names or any(name not in HALVES for name in names):
+        raise ValueError(f"show takes 'leadership' or 'commits', or None for both, not {show!r}")
+    return [half for half in HALVES if half in names]

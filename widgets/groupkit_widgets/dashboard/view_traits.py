@@ -1,0 +1,85 @@
+"""The traits ``window`` and ``time`` of ``TimelinePlot``: which values they take, and how they read.
+
+Both take None, but never read as None. A slider cannot take None from a link, and it clips ``inf`` to its maximum.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Set
+from numbers import Real
+from typing import Any, Final, TypeGuard
+
+from traitlets import TraitError, TraitType
+
+Window = tuple[float, float]
+
+WHOLE_RUN: Final[Window] = (0.0, math.inf)
+PRESENT: Final = math.inf
+
+
+# Before traitlets 5.10, ``TraitType`` takes no type arguments.
+class WindowTrait(TraitType):  # type: ignore[type-arg]
+    """A stretch of virtual time, which always reads as ``(start, end)``."""
+
+    default_value = WHOLE_RUN
+
+    def validate(self, obj: object, value: object) -> Window:
+        """Returns the pair for None, for a number of seconds, or for a pair with open ends."""
+        if value is None:
+            return WHOLE_RUN
+        if _is_number(value):
+            return _last_seconds(value)
+
+        start, end = _ends_of(value)
+        if start > end:
+            raise TraitError(f"window={value!r} starts after its end; write (start, end)")
+        if end < 0:
+            raise TraitError(f"window={value!r} ends before the run; for the last 10 seconds, write window=10")
+        if start == math.inf:
+            raise TraitError(f"window={value!r} never starts; for the whole run, write window=None")
+
+        counts_from_now = end == math.inf and start > -math.inf
+        return (start if counts_from_now else max(0.0, start), end)
+
+
+class TimeTrait(TraitType):  # type: ignore[type-arg]
+    """A virtual time, which reads as ``inf`` for the present."""
+
+    default_value = PRESENT
+
+    def validate(self, obj: object, value: object) -> float:
+        """Returns the time as a float."""
+        if value is None:
+            return PRESENT
+        if not _is_number(value) or value < 0:
+            raise TraitError(f"time takes virtual seconds from 0 on, or None for the present, not {value!r}")
+        return float(value)
+
+
+def time_as_json(time: float) -> float | None:
+    """Returns a time for a page. JSON has no infinity, so None stands for it."""
+    return None if time == math.inf else time
+
+
+def _is_number(value: object) -> TypeGuard[float]:
+    return isinstance(value, Real) and not isinstance(value, bool) and not math.isnan(value)
+
+
+def _last_seconds(seconds: float) -> Window:
+    if seconds <= 0:
+        raise TraitError(f"window={seconds!r} would be empty; for the last 10 seconds, write window=10")
+    return WHOLE_RUN if seconds == math.inf else (-float(seconds), math.inf)
+
+
+def _ends_of(value: Any) -> Window:
+    """Returns the two numbers of a pair, such as a tuple or an array. None is an open end."""
+    is_ordered = hasattr(value, "__len__") and not isinstance(value, str | bytes | Set | Mapping)
+    if is_ordered and len(value) == 2 and all(one is None or _is_number(one) for one in value):
+        start, end = value
+        return (0.0 if start is None else float(start), math.inf if end is None else float(end))
+
+    raise TraitError(
+        "window takes (start, end) in virtual seconds, a number for the last so many seconds, or None for the whole "
+        f"run, not {value!r}"
+    )
