@@ -60,9 +60,10 @@ def beside_the_cells(lab: Lab, path: Path) -> None:
 
 
 def own_widgets(lab: Lab, path: Path) -> None:
-    """The first cell of widgets.md, after some clicks."""
+    """The cell of widgets.md with buttons, after some clicks."""
     lab.page.set_viewport_size({"width": 1180, "height": 900})
-    notebook = lab.open(lab.write("widgets.ipynb", [first_cell("widgets.md")]))
+    (cell,) = [cell for cell in cells_of("widgets.md") if "Add 1" in cell]
+    notebook = lab.open(lab.write("widgets.ipynb", [cell]))
     notebook.run_cell(0)
     notebook.wait_text(".widget-label", "leader: [abc]")
     click(notebook, "Add 1", 5)
@@ -77,14 +78,13 @@ def own_widgets(lab: Lab, path: Path) -> None:
 
 
 def live_plots(lab: Lab, path: Path) -> None:
-    """The cell of widgets.md with ``Leadership`` and ``CommitPlot``, after the network has healed."""
-    imports = "from ipywidgets import VBox\nfrom groupkit import Cluster, Counter"
-    later = "watched.clock.pause()\nawait watched.clock.advance(20 - watched.clock.now)"
+    """The first cell of widgets.md, after the network has healed."""
+    later = "cluster.clock.pause()\nawait cluster.clock.advance(20 - cluster.clock.now)"
     lab.page.set_viewport_size({"width": 1280, "height": 1500})
-    notebook = lab.open(lab.write("plots.ipynb", [imports, cells_of("widgets.md")[1], later]))
+    notebook = lab.open(lab.write("plots.ipynb", [first_cell("widgets.md"), later]))
     notebook.run_all()
-    notebook.locator(".gk-chart[data-window='0.000 20.000']").nth(1).wait_for()
-    notebook.locator(".widget-vbox").screenshot(path=path)
+    lab.page.wait_for_timeout(3000)  # the last frame arrives
+    notebook.locator(".gk").screenshot(path=path)
 
 
 def dashboard(lab: Lab, path: Path) -> None:

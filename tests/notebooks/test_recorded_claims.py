@@ -31,13 +31,13 @@ async def test_04_an_outage_costs_an_election_timeout():
     assert run.timers()["timeout"].between(0.8, 1.2).all()
 
     reader.reads("only the heartbeat gets shorter. The followers still wait for the whole election timeout")
-    outages = (await reader["bad_day"](replace(reader["quick"], heartbeat_interval=0.05))).outages()
+    outages = (await reader["bad_day"](replace(reader["quick"], heartbeat_interval=0.05))).timeline.outages()
     (crash,) = outages.query("reason == 'kill'")["duration"]
     assert crash > 0.75
 
     reader.reads("One of them must be the leader, `b`", "elect a new leader after an election timeout")
     for other in "acde":
-        outages = (await reader["bad_day"](cut_off={"b", other})).outages()
+        outages = (await reader["bad_day"](cut_off={"b", other})).timeline.outages()
         (split,) = outages.query("reason == 'partition'")["duration"]
         assert 0.6 < split < 1.3
 
@@ -64,7 +64,7 @@ async def test_04_who_falls_behind_and_who_can_win():
 async def test_04_a_customer_who_waits_sends_fewer_reads():
     reader, _ = await bad_day()
     reader.reads("`a` was cut off twice as long as `d` was down, but has fewer failures")
-    run = await reader["bad_day"](reads=1)
+    run = (await reader["bad_day"](reads=1)).timeline
     reads, faults = run.queries(), run.faults().set_index("verb")
     assert (faults["end"] - faults["time"])[["kill", "partition"]].round().tolist() == [5, 10]
     failed = (reads["outcome"] != "answered").groupby(reads["origin"], observed=True)
@@ -79,6 +79,23 @@ async def test_04_who_was_stuck():
     stuck = run.outages(clients=True)
     crash, split = (rows.set_index("peer")["duration"].round() for _, rows in stuck.groupby(stuck["start"] > 15))
     assert crash.to_dict() == {"a": 1, "b": 1, "c": 1, "d": 5, "e": 1} and split.to_dict() == {"a": 10, "e": 10}
+
+
+@virtual
+async def test_04_the_table_follows_the_window():
+    reader, _ = await bad_day()
+    reader.reads("from about 17 to 25 seconds", "Only at `b`, `c` and `d`")
+    shown = []
+    reader.names["display"] = lambda *outputs: shown.append(outputs[0])
+    await reader.run("def count_writes")
+    assert shown[-1].loc["committed"].all()
+
+    for window in (17, 25), (16.2, 25.7), (19, 24):
+        reader["plot"].window = window
+        committed = shown[-1].loc["committed"]
+        assert committed[committed > 0].index.tolist() == ["b", "c", "d"]
+    reader["plot"].window = (0.1, 0.2)  # no write yet
+    assert shown[-1].empty
 
 
 @virtual

@@ -48,7 +48,7 @@ def sections(page):
 
 def test_each_title_of_the_gallery_leads_to_its_picture():
     gallery = (DOCS / "gallery.md").read_text(encoding="utf-8")
-    pictures = re.findall(r"plots/\S+\.png", gallery)
+    pictures = re.findall(r"(?:plots|screens)/\S+\.png", gallery)
     assert len(pictures) >= 12
     for (page, anchor), picture in zip(re.findall(r"\((\S+\.md)#?([\w-]*)\)", gallery), pictures, strict=True):
         assert picture in sections(DOCS / page)[anchor]
