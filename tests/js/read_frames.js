@@ -2,7 +2,7 @@
 
 import { createInterface } from "node:readline";
 import { bandUntil, contentOf } from "../../groupkit/pictures/js/chart/chart.js";
-import { CompactChart, indexAt } from "../../groupkit/pictures/js/chart/chart_layout.js";
+import { compactChart, indexAt } from "../../groupkit/pictures/js/chart/chart_layout.js";
 import { Plot } from "../../groupkit/pictures/js/chart/chart_plot.js";
 import { signsOf } from "../../groupkit/pictures/js/ring/clients.js";
 import { pairsOf } from "../../groupkit/pictures/js/base/drawing.js";
@@ -40,9 +40,9 @@ const chartOf = (store, [start, end, width, height, detailed, shownTime]) => {
   const bands = store.history.bands.map((band) => bandUntil(band, store.time));
   const time = new Scale(start, end, 0, width);
   const seen = (store.seenLanes[0] ??= []);
-  const chart = new CompactChart(content, bands, time, height, measure, Boolean(detailed), seen);
+  const chart = compactChart({ content, bands, time, measure, detailed: Boolean(detailed) }, height, seen);
   const { rates } = store.history.headline;
-  const plot = content.commits ? new Plot(chart, content.commits).shapes(rates, true, shownTime) : [];
+  const plot = content.commits ? new Plot(chart.view, content.commits, chart).shapes(rates, true, shownTime) : [];
   return { shapes: [...chart.shapes(), ...plot], plot, lanes: chart.lanes };
 };
 

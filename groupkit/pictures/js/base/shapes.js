@@ -11,6 +11,8 @@ import { DARK, LIGHT } from "./palette.js";
 /** @typedef {{kind: "line", points: Point[], colour: string, width: number, dashed: boolean}} Line */
 /** @typedef {{kind: "label", text: string, x: number, y: number, colour: string, align: Align, size: number, bold: boolean}} Label */
 /** @typedef {Area | Line | Label} Shape */
+/** @typedef {{top: number, bottom: number}} Strip a rectangle of a chart. Its left and right are those of the time scale */
+/** @typedef {{start: number, end: number}} Period */
 
 export const SIZE = 11; // of all text, in pixels
 const ARROW_HEAD = 7;
@@ -21,6 +23,28 @@ export const area = (points, colour, opacity = 1, radii = []) => ({ kind: "area"
 
 /** @type {(points: Point[], colour: string, width: number, dashed?: boolean) => Line} */
 export const line = (points, colour, width, dashed = false) => ({ kind: "line", points, colour, width, dashed });
+
+/** @type {(left: number, right: number, y: number, colour: string, width?: number) => Line} */
+export const horizontal = (left, right, y, colour, width = 1) =>
+  line(
+    [
+      [left, y],
+      [right, y],
+    ],
+    colour,
+    width,
+  );
+
+/** @type {(x: number, top: number, bottom: number, colour: string, width?: number) => Line} */
+export const vertical = (x, top, bottom, colour, width = 1) =>
+  line(
+    [
+      [x, top],
+      [x, bottom],
+    ],
+    colour,
+    width,
+  );
 
 /** @type {(text: string, x: number, y: number, colour: string, align?: Align, size?: number, bold?: boolean) => Label} */
 export const label = (text, x, y, colour, align = "center", size = SIZE, bold = false) => ({
@@ -33,6 +57,9 @@ export const label = (text, x, y, colour, align = "center", size = SIZE, bold = 
   size,
   bold,
 });
+
+/** @type {(text: string, x: number, y: number, colour: string, align?: Align, size?: number) => Label} */
+export const boldLabel = (text, x, y, colour, align, size) => label(text, x, y, colour, align, size, true);
 
 /** @type {(left: number, top: number, right: number, bottom: number) => Point[]} */
 export const rectangle = (left, top, right, bottom) => [
@@ -65,14 +92,7 @@ export const dot = (x, y, radius, colour) =>
 export function arrowDown(x, top, end) {
   const tip = Math.max(end, top + ARROW_HEAD);
   return [
-    line(
-      [
-        [x, top],
-        [x, tip - 5],
-      ],
-      "red",
-      2.4,
-    ),
+    vertical(x, top, tip - 5, "red", 2.4),
     area(
       [
         [x - 4.5, tip - ARROW_HEAD],
@@ -95,6 +115,9 @@ export function textsOf({ start, end, labels }) {
 
 /** @type {(texts: string[], width: number, measure: Measure, size?: number) => string} */
 export const fitting = (texts, width, measure, size = SIZE) => texts.find((text) => measure(text, size) <= width) ?? "";
+
+/** @param {Period} period */
+export const lengthOf = ({ start, end }) => end - start;
 
 /** @param {number | null} term */
 export const colourOfTerm = (term) => `term${((term || NO_TERM) - 1) % LIGHT.deep.length}`;

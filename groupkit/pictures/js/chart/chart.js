@@ -17,7 +17,7 @@
 //   as [text, band or null]. "{duration}" in a text stands for the band's length.
 
 import { MOST_LISTED } from "./chart_lanes.js";
-import { AXIS, CompactChart, GUTTER, MARGIN, indexAt } from "./chart_layout.js";
+import { AXIS, GUTTER, MARGIN, compactChart, indexAt } from "./chart_layout.js";
 import { Plot } from "./chart_plot.js";
 import {
   CanvasPanel,
@@ -401,15 +401,8 @@ export class ChartPanel extends CanvasPanel {
     const { store, box } = this;
     const time = new Scale(low, high, GUTTER, Math.max(GUTTER + 40, box.clientWidth - MARGIN));
     const seen = store.closeUp ? [] : (store.seenLanes[store.fork ?? 0] ??= []);
-    return new CompactChart(
-      content,
-      this.bandsUntil(content.now),
-      time,
-      box.clientHeight,
-      measure,
-      Boolean(store.closeUp),
-      seen,
-    );
+    const setting = { content, bands: this.bandsUntil(content.now), time, measure, detailed: Boolean(store.closeUp) };
+    return compactChart(setting, box.clientHeight, seen);
   }
 
   /** @type {(chart: Chart) => Shape[]} */
@@ -420,7 +413,7 @@ export class ChartPanel extends CanvasPanel {
     const countedAt = store.isLive ? (store.viewTime ?? Infinity) : this.shownTime;
     return [
       ...chart.shapes(),
-      ...new Plot(chart, commits).shapes(store.history.headline.rates, !store.rate, countedAt),
+      ...new Plot(chart.view, commits, chart).shapes(store.history.headline.rates, !store.rate, countedAt),
     ];
   }
 

@@ -3,10 +3,22 @@
 // No lane is empty, and each keeps its place. Each kind of fault has a lane of its own while there is room, and the other kinds share the last one.
 // Faults that overlap in one lane are cut into pieces, so that each piece names all that holds during it.
 
-import { SIZE, area, colourOfTerm, durationText, fitting, label, pill, plainPatch, stripes } from "../base/shapes.js";
+import {
+  SIZE,
+  area,
+  colourOfTerm,
+  durationText,
+  fitting,
+  label,
+  lengthOf,
+  pill,
+  plainPatch,
+  stripes,
+} from "../base/shapes.js";
 
-/** @import {Band, Bar, Chart} from "./chart_layout.js" */
-/** @import {Scale, Shape} from "../base/shapes.js" */
+/** @import {Band, Bar, Span} from "./chart_layout.js" */
+/** @import {View} from "./chart_view.js" */
+/** @import {Point, Scale, Shape, Strip} from "../base/shapes.js" */
 /** @typedef {[fill: string, opacity: number, inkOnIt: string, inkBesideIt?: string]} Tone */
 /**
  * `texts` are alternatives, the longest first. `bars` are the faults that it shows. One that `lasts` has an arrowhead.
@@ -46,9 +58,6 @@ const BY_VALUE = {
 /** @type {Record<string, string>} The pieces in these lanes have their whole labels. */
 const BY_DEVICE = { "slow disk": "Disks", "unsynced disk": "Disks", "fail disk": "Disks", drift: "Clocks" };
 export const OLD_LEADER = "Old leader"; // the name, and so the key, of the lane of leaders without a majority
-
-/** @type {(period: {start: number, end: number}) => number} */
-const lengthOf = ({ start, end }) => end - start;
 
 /**
  * A lane for one row of leaders' bars. Those that lead at the same time have further rows.
@@ -217,69 +226,93 @@ function faultTexts(bars, isNamed) {
 }
 
 /**
- * A text stands on its piece. If that is too narrow, it stands beside it, where the lane is free. Otherwise the tooltip has it.
- * @type {(chart: Chart, lane: Lane, top: number, bottom: number) => Iterable<Shape>}
+ * All of a lane but its name. A text stands on its piece. If that is too narrow, it stands beside it, where the lane is free.
+ * Otherwise the tooltip has it.
+ * @type {(view: View, lane: Lane, strip: Strip) => Shape[]}
  */
-export function* laneShapes(chart, { name, pieces, hasRoomForTexts }, top, bottom) {
-  const { time, measure } = chart;
-  const y = (top + bottom) / 2;
-  if (name) yield chart.laneName(name, y);
-  yield pill(time.first, Math.floor(y), time.last, Math.floor(y) + 1, "slate", 0.12, 0);
-  const taken = pieces.map(({ start, end }) => chart.ends(start, end));
+export function laneShapes(view, { pieces, hasRoomForTexts }, strip) {
+  const { time } = view;
+  const y = (strip.top + strip.bottom) / 2;
   /** @type {Shape[]} */
+  const bars = [pill(time.first, Math.floor(y), time.last, Math.floor(y) + 1, "slate", 0.12, 0)];
   const labels = [];
+  const taken = pieces.map(({ start, end }) => view.ends(start, end));
+  const allowsBeside = pieces.length <= MOST_BESIDE || hasRoomForTexts;
+
   for (const piece of pieces.toSorted((one, other) => lengthOf(other) - lengthOf(one))) {
-    const [[left, right], [colour, opacity, ink, inkBeside]] = [chart.ends(piece.start, piece.end), piece.tone];
-    const isWide = right - left > 4;
-    const hasHead = piece.lasts && piece.end <= time.high && right - left > 2 * HEAD;
-    const last = isWide && right < time.last - 0.5 ? right - 1 : right; // a gap between two pieces
-    /** @type {(fill: string, strength: number) => Shape} */
-    const body = (fill, strength) =>
-      hasHead
-        ? area(
-            [
-              [left, top],
-              [right - HEAD, top],
-              [right, y],
-              [right - HEAD, bottom],
-              [left, bottom],
-            ],
-            fill,
-            strength,
-            [3, 1, 0, 1, 3],
-          )
-        : pill(left, top, last, bottom, fill, strength, Math.min(3, (last - left) / 3));
-    yield body("paper", 1);
-    yield body(colour, isWide ? opacity : Math.max(opacity, 0.6));
-    if (piece.isStriped) yield* stripes(left, top, hasHead ? right - HEAD : last, bottom);
-    const inside = fitting(piece.texts, right - left - (hasHead ? 8 : 5), measure);
-    const middle = (left + last - (hasHead ? 3 : 0)) / 2;
-    if (inside && piece.isStriped) labels.push(...plainPatch(middle, y, measure(inside, SIZE)));
-    if (inside) labels.push(label(inside, middle, y, ink));
-    if (inside || !inkBeside || (pieces.length > MOST_BESIDE && !hasRoomForTexts)) continue;
-    /** @type {(first: number, end: number) => boolean} */
-    const isFree = (first, end) =>
-      first > time.first &&
-      end < time.last &&
-      taken.every(
-        ([a, b]) =>
-          end + (a === left ? 0 : APART) < a || b + (b === right || (piece.isSequel && b < right) ? 0 : APART) < first,
-      );
-    // Before a fault, its text would seem to say when it began. So it stands there only at the end of the chart.
-    const sidesFor = (/** @type {string} */ text) =>
-      piece.bars.length && right + 5 + measure(text, SIZE) < time.last
-        ? [right + 5]
-        : [right + 5, left - 5 - measure(text, SIZE)];
-    const places = piece.texts.flatMap((text) =>
-      sidesFor(text).map((x) => ({ text, x, end: x + measure(text, SIZE) })),
-    );
-    const place = places.find(({ x, end }) => isFree(x, end));
+    const outline = outlineOf(view, piece);
+    const inside = labelOn(view, piece, outline, y);
+    bars.push(...pieceShapes(piece, outline, strip));
+    labels.push(...inside);
+
+    const [, , , inkBeside] = piece.tone;
+    if (inside.length || !inkBeside || !allowsBeside) continue;
+    const place = placeBeside(view, piece, taken);
     if (!place) continue;
-    taken.push([place.x, place.end]);
-    labels.push(
-      pill(place.x - 4, top, place.end + 4, bottom, "paper"),
-      label(place.text, place.x, y, inkBeside, "left"),
-    );
+    taken.push([place.left, place.right]);
+    labels.push(pill(place.left - 4, strip.top, place.right + 4, strip.bottom, "paper"));
+    labels.push(label(place.text, place.left, y, inkBeside, "left"));
   }
-  yield* labels;
+  return [...bars, ...labels];
+}
+
+/** @typedef {{left: number, right: number, last: number, isWide: boolean, hasHead: boolean}} Outline `last` leaves a gap to the next piece */
+
+/** @type {(view: View, piece: Piece) => Outline} */
+function outlineOf(view, { start, end, lasts = false }) {
+  const [left, right] = view.ends(start, end);
+  const isWide = right - left > 4;
+  const hasHead = lasts && end <= view.time.high && right - left > 2 * HEAD;
+  const last = isWide && right < view.time.last - 0.5 ? right - 1 : right;
+  return { left, right, last, isWide, hasHead };
+}
+
+/** @type {(piece: Piece, outline: Outline, strip: Strip) => Shape[]} */
+function pieceShapes({ tone: [colour, opacity], isStriped }, { left, right, last, isWide, hasHead }, { top, bottom }) {
+  /** @type {Point[]} */
+  const arrow = [
+    [left, top],
+    [right - HEAD, top],
+    [right, (top + bottom) / 2],
+    [right - HEAD, bottom],
+    [left, bottom],
+  ];
+  const radius = Math.min(3, (last - left) / 3);
+  const paper = hasHead ? area(arrow, "paper", 1, [3, 1, 0, 1, 3]) : pill(left, top, last, bottom, "paper", 1, radius);
+  const fill = { ...paper, colour, opacity: isWide ? opacity : Math.max(opacity, 0.6) };
+  return [paper, fill, ...(isStriped ? stripes(left, top, hasHead ? right - HEAD : last, bottom) : [])];
+}
+
+/** @type {(view: View, piece: Piece, outline: Outline, y: number) => Shape[]} nothing if no text fits on the piece */
+function labelOn({ measure }, { texts, tone: [, , ink], isStriped }, { left, right, last, hasHead }, y) {
+  const text = fitting(texts, right - left - (hasHead ? 8 : 5), measure);
+  if (!text) return [];
+  const middle = (left + last - (hasHead ? 3 : 0)) / 2;
+  return [...(isStriped ? plainPatch(middle, y, measure(text, SIZE)) : []), label(text, middle, y, ink)];
+}
+
+/**
+ * The fullest text that is clear of the `taken` parts of the lane, with its place.
+ * @type {(view: View, piece: Piece, taken: Span[]) => {text: string, left: number, right: number} | undefined}
+ */
+function placeBeside(view, piece, taken) {
+  const { time, measure } = view;
+  const [ownLeft, ownRight] = view.ends(piece.start, piece.end);
+  /** @type {(left: number, right: number, other: Span) => boolean} */
+  const isClear = (left, right, [otherLeft, otherRight]) => {
+    const mayTouch = otherRight === ownRight || (piece.isSequel && otherRight < ownRight);
+    return right + (otherLeft === ownLeft ? 0 : APART) < otherLeft || otherRight + (mayTouch ? 0 : APART) < left;
+  };
+
+  for (const text of piece.texts) {
+    const width = measure(text, SIZE);
+    // Before a fault, its text would seem to say when it began. So it stands there only at the end of the chart.
+    const onlyAfter = piece.bars.length && ownRight + 5 + width < time.last;
+    for (const left of onlyAfter ? [ownRight + 5] : [ownRight + 5, ownLeft - 5 - width]) {
+      const right = left + width;
+      const isInside = left > time.first && right < time.last;
+      if (isInside && taken.every((other) => isClear(left, right, other))) return { text, left, right };
+    }
+  }
+  return undefined;
 }

@@ -7,11 +7,13 @@
 // yet.
 
 import { OLD_LEADER, faultLanes, harmLanes, laneShapes, leaderLane } from "./chart_lanes.js";
+import { View } from "./chart_view.js";
 import { clamp, firstAfter } from "../base/drawing.js";
-import { SIZE, area, label, line, range, rectangle, timeText, timeTicks } from "../base/shapes.js";
+import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../base/shapes.js";
 
 /** @import {Lane} from "./chart_lanes.js" */
-/** @import {Measure, Scale, Shape} from "../base/shapes.js" */
+/** @import {ViewSetting} from "./chart_view.js" */
+/** @import {Shape} from "../base/shapes.js" */
 /**
  * A step with `since` is a sample, and the one before it was taken then. The steps between the two are not known. They are
  * spread evenly: a level line would say that nothing was committed.
@@ -27,6 +29,16 @@ import { SIZE, area, label, line, range, rectangle, timeText, timeTicks } from "
 /** @typedef {[time: number, before: number, after: number, labels: string[]]} Fall of the committed index, where writes were lost */
 /** @typedef {{leaders: Bar[] | null, commits: Commits | null, faults: Bar[], marks: Bar[], original: Bar[], first: number, now: number}} Content from the time `first` to `now` */
 /** @typedef {[left: number, right: number]} Span */
+/**
+ * Where the parts of a chart stand.
+ * @typedef {object} Places
+ * @property {number} ceiling above it, x is not a time of this chart
+ * @property {number} top of the body: the plot, or the rows of the peers
+ * @property {number} bottom of the body
+ * @property {Lane[]} lanes below the body
+ * @property {number} row from one lane to the next
+ * @property {number} axis the top of the time axis
+ */
 
 export const GUTTER = 74; // for the names of the lanes
 export const MARGIN = 3; // on the right, for the dot at the end of the line
@@ -35,9 +47,6 @@ const [USUAL_LANES, OTHER_LANES] = [3.5, 2]; // in all, and those for which the 
 const LEAST_PLOT = 84; // with the usual lanes. Further ones take half of that, and then all get thinner
 export const SPACE = 6; // above and below the plot
 export const AXIS = 19; // the height of the time axis
-const THINNEST = 2; // of a bar
-const NAMED_BAR = 12; // a leader without a majority has a bar only if that has room for its name
-const MOST_LEADER_ROWS = 3;
 
 /** @type {(steps: Steps, time: number) => number} */
 export function indexAt(steps, time) {
@@ -47,218 +56,115 @@ export function indexAt(steps, time) {
   return index + Math.floor(((next[1] - index) * (time - next[2])) / (next[0] - next[2]));
 }
 
-// What all charts have. A subclass chooses the lanes, and sets the heights.
+// A chart that is laid out: its shapes, and what a panel needs to find the thing under the pointer.
 export class Chart {
-  ceiling = 0; // Above it, x is not a time of this chart.
-  top = 0; // of the plot
-  bottom = 0;
-  row = 0; // from one lane to the next
-  axis = 0;
-  /** @type {Lane[]} */
-  lanes = [];
+  #shapes;
 
   /**
-   * @param {Content} content
-   * @param {Band[]} bands
-   * @param {Scale} time
-   * @param {Measure} measure
-   * @param {boolean} detailed as in a close-up
-   * @param {boolean} hadOldLeader an earlier drawing had the lane of old leaders
+   * @param {View} view
+   * @param {Places} places
+   * @param {Shape[]} shapes
    */
-  constructor(content, bands, time, measure, detailed, hadOldLeader) {
-    this.content = content;
-    this.time = time;
-    this.measure = measure;
-    this.detailed = detailed;
-    this.bands = this.visible(bands);
-    this.losses = (content.commits?.falls ?? []).filter(([moment]) => time.low <= moment && moment <= time.high);
-    this.leaderRows = this.findLeaderRows(hadOldLeader);
-    const marks = this.visible(content.marks);
-    this.faults = [...this.visible(content.faults), ...marks];
+  constructor(view, { ceiling, top, bottom, lanes, row, axis }, shapes) {
+    this.view = view;
+    this.content = view.content;
+    this.time = view.time;
+    this.measure = view.measure;
+    this.bands = view.bands;
+    this.losses = view.losses;
+    this.faults = view.faults;
+
+    this.ceiling = ceiling;
+    this.top = top;
+    this.bottom = bottom;
+    this.lanes = lanes;
+    this.row = row;
+    this.axis = axis;
+    this.#shapes = shapes;
   }
 
-  /** @returns {Iterable<Shape>} all but the commits */
-  *shapes() {
-    for (const { start, end, open, look } of this.content.commits ? this.bands : []) {
-      const [left, right] = this.ends(start, end).map(Math.round);
-      if (look === "outage") yield area(rectangle(left, this.top, right, this.bottom), open ? "red" : "band", 0.08);
-    }
-    yield* this.allLanes();
-    yield* this.timeAxis();
-    yield* this.lateStart();
+  shapes() {
+    return this.#shapes;
   }
 
-  *allLanes() {
-    for (const [place, lane] of this.lanes.entries()) {
-      const top = this.bottom + SPACE + place * this.row;
-      yield* laneShapes(this, lane, top, top + this.row - Math.floor(this.row / 5));
-    }
-  }
-
-  /** @type {(name: string, y: number) => Shape} */
-  laneName(name, y) {
-    return label(name, 0, y, "quiet", "left");
-  }
-
-  // The headline counts the whole run, so a chart that lacks the start says so.
-  *lateStart() {
-    const { first } = this.content;
-    if (first > 0 && this.time.low <= first) yield label("Start left out", 0, this.axis + 11, "soft", "left", SIZE - 1);
-  }
-
-  /** @param {number} y */
+  /** @type {(y: number) => Lane | undefined} */
   laneAt(y) {
-    return /** @type {Lane | undefined} */ (this.lanes[Math.floor((y - this.bottom - SPACE + 1) / this.row)]);
+    return this.lanes[Math.floor((y - this.bottom - SPACE + 1) / this.row)];
   }
 
-  /**
-   * @template {{start: number, end: number}} T
-   * @param {T[]} bars
-   */
-  visible(bars) {
-    return bars.filter(({ start, end }) => start <= this.time.high && end >= this.time.low);
-  }
-
-  /** @type {(start: number, end: number) => Span} */
+  /** @type {View["ends"]} */
   ends(start, end) {
-    const left = Math.min(this.time.clipped(start), this.time.last - THINNEST);
-    return [left, Math.max(left + THINNEST, this.time.clipped(end))];
-  }
-
-  // -- leaders
-
-  /** @type {(hasPale: boolean) => Bar[][]} `hasPale`: the lane of old leaders is there, and stays when its bars get narrow */
-  findLeaderRows(hasPale) {
-    const { leaders, original } = this.content;
-    if (!leaders) return [];
-    const leading = (/** @type {Bar[]} */ bars) => this.visible(bars).filter(({ look }) => look === "leads");
-    const outages = this.bands.filter(({ look }) => look === "outage");
-    const bars = this.visible(withoutShortBreaks(withOutages(leaders, outages), this.time)).sort(
-      (one, other) => one.start - other.start,
-    );
-    const overlap = (/** @type {Bar} */ one, /** @type {Bar} */ other) =>
-      this.time.apart(Math.max(one.start, other.start), Math.min(one.end, other.end)) > THINNEST;
-    const pale = bars.filter(
-      (bar) => bar.look === "minority" && this.time.apart(bar.start, bar.end) > (hasPale ? 0 : NAMED_BAR),
-    );
-    /** @type {Bar[][]} */
-    const rows = range(0, MOST_LEADER_ROWS).map(() => []);
-    for (const bar of leading(bars))
-      (rows.find((row) => !row.some((other) => overlap(bar, other))) ?? rows[rows.length - 1]).push(bar);
-    const stale = pale.filter((bar, place) => !pale.slice(0, place).some((other) => overlap(bar, other)));
-    const before = leading(original).map((bar) => ({ ...bar, look: "original" }));
-    return [...rows, stale, before].filter((row) => row.length);
-  }
-
-  // -- commits, and time
-
-  // A time for each pixel, up to now.
-  columns() {
-    const { time } = this;
-    const count = Math.max(1, Math.ceil(time.last - time.first));
-    return range(0, count + 1).map(
-      (step) => time.low + ((Math.min(time.high, this.content.now) - time.low) * step) / count,
-    );
-  }
-
-  *timeAxis() {
-    const { time, axis } = this;
-    for (const tick of timeTicks(time, this.measure)) {
-      const [x, text] = [time.pixel(tick), timeText(tick)];
-      const half = this.measure(text, SIZE - 1) / 2;
-      yield line(
-        [
-          [Math.round(x) + 0.5, axis],
-          [Math.round(x) + 0.5, axis + 3],
-        ],
-        "idle",
-        1,
-      );
-      yield label(text, clamp(x, time.first + half, time.last - half), axis + 11, "quiet", "center", SIZE - 1);
-    }
-  }
-}
-
-// The chart of the dashboard and of a replay, which has to fit a given height.
-export class CompactChart extends Chart {
-  /**
-   * @param {Content} content
-   * @param {Band[]} bands
-   * @param {Scale} time
-   * @param {number} height
-   * @param {Measure} measure
-   * @param {boolean} detailed as in a close-up
-   * @param {string[]} seen the lanes of the drawings before, from the lowest up. A new lane is added, and so moves no other
-   */
-  constructor(content, bands, time, height, measure, detailed, seen = []) {
-    super(content, bands, time, measure, detailed, seen.includes(OLD_LEADER));
-    // A discarded entry has harmed nobody, so only a close-up has it. A violation stands in the plot, if there is one.
-    const hasLane = (/** @type {Bar} */ { look, subject }) =>
-      look === "violation" ? !content.commits : subject !== "discard" || detailed;
-    this.top = SPACE;
-    this.axis = height - AXIS;
-    const room = this.axis - 2 * SPACE - (content.commits ? LEAST_PLOT : 0);
-    const lanes = [...this.leaderRows.map(leaderLane), ...harmLanes(this.bands, time)];
-    const row = Math.floor(clamp(room / USUAL_LANES, LEAST_ROW, ROW));
-    lanes.push(
-      ...faultLanes(this.faults.filter(hasLane), time, Math.floor(room / row) - (content.leaders ? OTHER_LANES : 1)),
-    );
-    const keyOf = (/** @type {Lane} */ { look, name }) => look ?? name;
-    seen.push(
-      ...lanes
-        .map(keyOf)
-        .filter((key) => !seen.includes(key))
-        .reverse(),
-    );
-    this.lanes = lanes.toSorted((one, other) => seen.indexOf(keyOf(other)) - seen.indexOf(keyOf(one)));
-    this.row = Math.floor(clamp((room + (content.commits ? LEAST_PLOT / 2 : 0)) / lanes.length, LEAST_ROW, row));
-    this.bottom = this.axis - this.row * this.lanes.length - SPACE;
+    return this.view.ends(start, end);
   }
 }
 
 /**
- * See `without_short_breaks` in groupkit/pictures/figure/rows.py.
- * @type {(leaders: Bar[], time: Scale) => Bar[]}
+ * The chart of the dashboard and of a replay, which has to fit a given height. It has all shapes but those of the commits.
+ * `seen` has the lanes of the drawings before, from the lowest up. A new lane is added, and so moves no other.
+ * @type {(setting: Omit<ViewSetting, "hadOldLeader">, height: number, seen: string[]) => Chart}
  */
-function withoutShortBreaks(leaders, time) {
-  const [bars, hidden] = [/** @type {Bar[]} */ ([]), new Set()];
-  /** @type {Map<string, number[]>} */
-  const places = new Map();
-  for (const bar of leaders) {
-    const own = places.get(bar.subject) ?? [];
-    places.set(bar.subject, own);
-    const [before, pale] = own.slice(-2).map((index) => bars[index]);
-    const resumes = bar.look === "leads" && pale?.look === "minority" && before.look === "leads";
-    if (resumes && time.apart(before.end, bar.start) < THINNEST) {
-      hidden.add(own.pop());
-      bars[own[own.length - 1]] = { ...bar, start: before.start };
-    } else {
-      own.push(bars.length);
-      bars.push(bar);
-    }
-  }
-  return bars.filter((_, index) => !hidden.has(index));
+export function compactChart(setting, height, seen) {
+  const view = new View({ ...setting, hadOldLeader: seen.includes(OLD_LEADER) });
+  const places = compactPlaces(view, height, seen);
+  return new Chart(view, places, [...compactShapes(view, places)]);
 }
 
-/**
- * See `with_outages` in groupkit/timeline/content/bars/leader_bars.py.
- * @type {(leaders: Bar[], outages: Band[]) => Bar[]}
- */
-function withOutages(leaders, outages) {
-  /** @type {Bar[]} */
-  const bars = [];
-  /** @type {Map<string, number>} */
-  const pale = new Map();
-  for (const bar of leaders) {
-    const [outage, place] = [outages.find(({ end }) => end >= bar.end), pale.get(`${bar.subject} ${bar.start}`)];
-    if (bar.look === "leads" && outage && bar.start <= outage.start && outage.start < bar.end) {
-      bars.push(
-        { ...bar, end: outage.start },
-        { ...bar, start: outage.start, look: "minority", labels: [`${bar.labels[0]} without a majority`] },
-      );
-      pale.set(`${bar.subject} ${bar.end}`, bars.length - 1);
-    } else if (bar.look === "minority" && place !== undefined) bars[place] = { ...bar, start: bars[place].start };
-    else bars.push(bar);
+/** @type {(view: View, height: number, seen: string[]) => Places} */
+function compactPlaces(view, height, seen) {
+  const { content, time, detailed } = view;
+  const axis = height - AXIS;
+  const leastPlot = content.commits ? LEAST_PLOT : 0;
+  const room = axis - 2 * SPACE - leastPlot;
+  const usualRow = Math.floor(clamp(room / USUAL_LANES, LEAST_ROW, ROW));
+
+  // A discarded entry has harmed nobody, so only a close-up has it. A violation stands in the plot, if there is one.
+  /** @type {(bar: Bar) => boolean} */
+  const hasLane = ({ look, subject }) => (look === "violation" ? !content.commits : subject !== "discard" || detailed);
+  const lanesForFaults = Math.floor(room / usualRow) - (content.leaders ? OTHER_LANES : 1);
+  const lanes = [
+    ...view.leaderRows.map(leaderLane),
+    ...harmLanes(view.bands, time),
+    ...faultLanes(view.faults.filter(hasLane), time, lanesForFaults),
+  ];
+
+  const keyOf = (/** @type {Lane} */ { look, name }) => look ?? name;
+  const added = lanes.map(keyOf).filter((key) => !seen.includes(key));
+  seen.push(...added.reverse());
+  lanes.sort((one, other) => seen.indexOf(keyOf(other)) - seen.indexOf(keyOf(one)));
+
+  const row = Math.floor(clamp((room + leastPlot / 2) / lanes.length, LEAST_ROW, usualRow));
+  return { ceiling: 0, top: SPACE, bottom: axis - row * lanes.length - SPACE, lanes, row, axis };
+}
+
+/** @type {(view: View, places: Places) => Iterable<Shape>} */
+function* compactShapes(view, { top, bottom, lanes, row, axis }) {
+  for (const { start, end, open } of view.content.commits ? view.outages : []) {
+    const [left, right] = view.ends(start, end).map(Math.round);
+    yield area(rectangle(left, top, right, bottom), open ? "red" : "band", 0.08);
   }
-  return bars;
+
+  const height = row - Math.floor(row / 5);
+  for (const [place, lane] of lanes.entries()) {
+    const y = bottom + SPACE + place * row;
+    if (lane.name) yield label(lane.name, 0, y + height / 2, "quiet", "left");
+    yield* laneShapes(view, lane, { top: y, bottom: y + height });
+  }
+
+  yield* timeAxis(view, axis);
+  yield* lateStart(view, axis);
+}
+
+/** @type {(view: View, axis: number) => Iterable<Shape>} */
+export function* timeAxis({ time, measure }, axis) {
+  for (const tick of timeTicks(time, measure)) {
+    const [x, text] = [time.pixel(tick), timeText(tick)];
+    const half = measure(text, SIZE - 1) / 2;
+    yield vertical(Math.round(x) + 0.5, axis, axis + 3, "idle");
+    yield label(text, clamp(x, time.first + half, time.last - half), axis + 11, "quiet", "center", SIZE - 1);
+  }
+}
+
+/** @type {(view: View, axis: number) => Shape[]} The headline counts the whole run, so a chart that lacks the start says so. */
+export function lateStart({ content: { first }, time }, axis) {
+  return first > 0 && time.low <= first ? [label("Start left out", 0, axis + 11, "soft", "left", SIZE - 1)] : [];
 }

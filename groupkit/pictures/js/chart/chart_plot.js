@@ -4,18 +4,28 @@
 // survives is solid, and the other one dashed. While the clock runs, only harm has a label. A close-up also has the peers that are behind.
 
 import { indexAt } from "./chart_layout.js";
+import { LabelRoom } from "./label_room.js";
 import { clamp, listNames } from "../base/drawing.js";
-import { BOLD, SIZE, Scale, area, arrowDown, colourOfTerm, dot, label, line, range } from "../base/shapes.js";
+import { SIZE, Scale, area, arrowDown, colourOfTerm, dot, label, line, range } from "../base/shapes.js";
 
-/** @import {Bar, Branch, Chart, Commits, Fall, Steps} from "./chart_layout.js" */
-/** @import {Align, Point, Shape} from "../base/shapes.js" */
+/** @import {Bar, Branch, Commits, Fall, Steps} from "./chart_layout.js" */
+/** @import {View} from "./chart_view.js" */
+/** @import {Place} from "./label_room.js" */
+/** @import {Point, Shape, Strip} from "../base/shapes.js" */
 /** @typedef {{branch: Branch | null, first: number, indexes: number[]}} History its index in each column from `first` on. The group's has no branch */
 /** @typedef {{names: string[], first: number, indexes: number[]}} Lag the index of peers that are behind, in each column from `first` on */
-/** @typedef {[x: number, y: number, align: Align]} Place of a label */
+/** @typedef {[start: number, end: number, text: string]} Rate a period that the headline compares with another */
+/**
+ * @typedef {object} PlotStyle in pixels
+ * @property {number} lineWidth
+ * @property {number} leastStep lower steps become a slope
+ * @property {number} above the room above the highest index
+ * @property {number} below and below the lowest
+ */
 
 // Pixels
-const LINE = 2;
-const STEP = 4; // lower steps become a slope
+/** @type {PlotStyle} */
+const COMPACT = { lineWidth: 2, leastStep: 4, above: 5, below: 1 };
 const OFF = 9; // from a line to the middle of its label
 const LEAST_BRANCH = 8; // a shorter history is not drawn
 const [LAG_LENGTH, LAG_DEPTH] = [6, 4]; // a smaller lag would hide behind the line of the group
@@ -31,81 +41,98 @@ const holdersOf = ({ peers }, time) =>
   peers.filter(([, until, since]) => since <= time && time < (until ?? Infinity)).map(([name]) => name);
 
 export class Plot {
-  lineWidth = LINE;
-  leastStep = STEP;
-
   /**
-   * @param {Chart} chart
+   * @param {View} view
    * @param {Commits} commits
+   * @param {Strip} strip
    */
-  constructor(chart, commits) {
-    this.chart = chart;
+  constructor(view, commits, strip, style = COMPACT) {
+    this.view = view;
     this.commits = commits;
-    this.times = chart.columns();
+    this.strip = strip;
+    this.style = style;
+    this.labels = new LabelRoom(view, strip, view.detailed ? Infinity : MOST_LABELS);
+
+    this.times = view.columns();
     this.own = ownIndexes(commits, this.times);
-    const { original } = commits;
-    this.original = original
-      ? this.times.filter((time) => time <= original[original.length - 1][0]).map((time) => indexAt(original, time))
-      : [];
+    this.original = originalIndexes(commits, this.times);
+    this.parting = this.original.findIndex((value, column) => value !== this.own[column]); // of a fork and its original
     this.others = otherHistories(commits, this.times);
+    this.leads = view.leaderRows.flat().filter(({ look }) => look === "leads");
+    this.leads.sort((one, other) => one.start - other.start);
+
+    const [low, high] = this.indexRange();
+    this.index = new Scale(low, high, strip.bottom - style.below, strip.top + style.above);
+    this.shownOthers = this.others.filter((other) => rises(other) || (view.detailed && other.indexes[0] >= low));
+  }
+
+  // The lowest and the highest index of the axis.
+  indexRange() {
     const all = [
       ...this.own,
       ...this.original,
       ...this.others.filter(rises).flatMap(({ indexes }) => indexes),
-      ...chart.losses.flatMap(([, before, after]) => [before, after]),
+      ...this.view.losses.flatMap(([, before, after]) => [before, after]),
     ];
-    const [least, high] = [Math.min(...all), Math.max(...all)];
-    const low = chart.detailed ? Math.max(0, least - Math.max(2, Math.round((high - least) / 4))) : least; // room for peers that are behind from the start
-    this.index = new Scale(low, Math.max(low + FEWEST_INDEXES, high), chart.bottom - 1, chart.top + 5);
-    this.leads = chart.leaderRows
-      .flat()
-      .filter(({ look }) => look === "leads")
-      .sort((one, other) => one.start - other.start);
-    /** @type {Point[]} of the lines: no label covers them */
-    this.taken = [];
-    /** @type {[left: number, right: number, y: number][]} of the labels */
-    this.boxes = [];
+    const [least, most] = [Math.min(...all), Math.max(...all)];
+    const roomForLags = this.view.detailed ? Math.max(2, Math.round((most - least) / 4)) : 0; // of peers that are behind from the start
+    const low = Math.max(0, least - roomForLags);
+    return [low, Math.max(low + FEWEST_INDEXES, most)];
   }
 
   /**
-   * `rates`: the periods that the headline compares. `explains`: also what is no harm has a label. The count is that
-   * of `shownTime`, the time of the ring.
-   * @type {(rates: [start: number, end: number, text: string][], explains: boolean, shownTime?: number) => Shape[]}
+   * The whole plot of the compact chart. `explains`: also what is no harm has a label. The count is that of `shownTime`,
+   * the time of the ring.
+   * @type {(rates: Rate[], explains: boolean, shownTime?: number) => Shape[]}
    */
   shapes(rates, explains, shownTime = Infinity) {
-    const { chart, own, times } = this;
-    const [last, total] = [times.length - 1, own[times.length - 1]];
-    const [count, all] =
-      shownTime < chart.content.now ? ownIndexes(this.commits, [shownTime, chart.content.now]) : [total, total];
-    const shown = this.others.filter((other) => rises(other) || (chart.detailed && other.indexes[0] >= this.index.low));
-    const parting = this.original.findIndex((value, column) => value !== own[column]); // of a fork and its original
-    const lines = [
-      ...(parting >= 0 ? [this.line(this.path(this.original), "idle", 1.2, true)] : []),
-      ...[...shown, { branch: null, first: 0, indexes: own }].flatMap((history) => this.history(history)),
-    ];
-    const losses = chart.losses.toSorted((one, other) => other[1] - other[2] - (one[1] - one[2])); // the largest gets its label first
-    const totals = this.total(count, all);
+    const { detailed } = this.view;
+    const { areas, lines } = this.histories();
     const signs = [
-      ...dot(...this.point(last, total), 2.5, this.colourAt(times[last], null)),
-      ...losses.flatMap((fall) => this.fall(fall)),
-      ...this.violation(),
-      ...(explains || chart.detailed ? shown.flatMap((other) => this.historyLabels(other)) : []),
-      ...(parting >= 0 ? this.originalLabel(parting) : []),
-      ...(explains && !chart.detailed ? rates.flatMap((rate) => this.rateLabel(...rate)) : []),
+      ...this.signs(),
+      ...(explains || detailed ? this.namesOfHistories() : []),
+      ...this.originalLabel(),
+      ...(explains && !detailed ? rates.flatMap((rate) => this.rateLabel(...rate)) : []),
     ];
-    const lags = chart.detailed ? this.lagShapes() : []; // Their names get the room that is left.
-    const layer = (/** @type {string} */ wanted) => lines.filter(({ kind }) => kind === wanted);
-    return [...this.background(), ...totals, ...layer("area"), ...lags, ...layer("line"), ...signs];
+    const lags = detailed ? this.lagShapes() : []; // Their names get the room that is left.
+    return [...this.total(...this.counts(shownTime)), ...areas, ...lags, ...lines, ...signs];
   }
 
-  /** @returns {Iterable<Shape>} what lies behind the lines. It is made last, when all labels have their places */
-  background() {
-    return [];
+  // The lines of all histories, and the areas below them. Draw these before any label, so that it keeps clear of them.
+  histories() {
+    const shapes = [
+      ...(this.parting >= 0 ? [this.line(this.path(this.original), "idle", 1.2, true)] : []),
+      ...[...this.shownOthers, { branch: null, first: 0, indexes: this.own }].flatMap((one) => this.history(one)),
+    ];
+    return { areas: shapes.filter(({ kind }) => kind === "area"), lines: shapes.filter(({ kind }) => kind === "line") };
+  }
+
+  /** @returns {Shape[]} the dot at the end of the curve, lost writes, and a violation */
+  signs() {
+    const last = this.times.length - 1;
+    const losses = this.view.losses.toSorted((one, other) => other[1] - other[2] - (one[1] - one[2])); // the largest gets its label first
+    return [
+      ...dot(...this.point(last, this.own[last]), 2.5, this.colourAt(this.times[last], null)),
+      ...losses.flatMap((fall) => this.fall(fall)),
+      ...this.violation(),
+    ];
+  }
+
+  namesOfHistories() {
+    return this.shownOthers.flatMap((other) => this.historyLabels(other));
+  }
+
+  /** @type {(shownTime: number) => [count: number, all: number]} the entries that are committed by that time, and by now */
+  counts(shownTime) {
+    const { now } = this.view.content;
+    const total = this.own[this.own.length - 1];
+    const [count, all] = shownTime < now ? ownIndexes(this.commits, [shownTime, now]) : [total, total];
+    return [count, all];
   }
 
   /** @type {(count: number, all: number) => Shape[]} `count` of `all` entries are committed at the time that is shown */
   total(count, all) {
-    const { top } = this.chart;
+    const { top } = this.strip;
     return [
       label("Commits", 0, top + 8, "quiet", "left"),
       label(count.toLocaleString("en"), 0, top + 25, "ink", "left", all < 1e5 ? 17 : SIZE, true),
@@ -117,7 +144,7 @@ export class Plot {
 
   /** @type {(column: number, value: number) => Point} */
   point(column, value) {
-    return [this.chart.time.pixel(this.times[column]), this.index.clipped(value)];
+    return [this.view.time.pixel(this.times[column]), this.index.clipped(value)];
   }
 
   /**
@@ -128,7 +155,8 @@ export class Plot {
     const points = indexes.map((value, column) => this.point(first + column, value));
     const step = 1 / this.index.unit;
     const usualWait = points.length / new Set(indexes).size; // pixels from one step to the next
-    if (step < this.leastStep) return simplified(points, Math.max(1.5, 1.3 * step), clamp(1.5 * usualWait, 4, 14));
+    if (step < this.style.leastStep)
+      return simplified(points, Math.max(1.5, 1.3 * step), clamp(1.5 * usualWait, 4, 14));
     return points.flatMap(([x, y], column) =>
       [points[Math.max(0, column - 1)][1], y].map(
         (height) => /** @type {Point} */ ([Math.round(x), Math.round(height)]),
@@ -141,40 +169,8 @@ export class Plot {
    * @type {(points: Point[], colour: string, width: number, dashed?: boolean) => Shape}
    */
   line(points, colour, width, dashed = false) {
-    for (const [place, [x, y]] of points.slice(1).entries()) {
-      const [fromX, fromY] = points[place];
-      const count = Math.ceil(Math.hypot(x - fromX, y - fromY) / 2);
-      for (let part = 0; part < count; part++)
-        this.taken.push([fromX + ((x - fromX) * part) / count, fromY + ((y - fromY) * part) / count]);
-    }
+    this.labels.avoid(points);
     return line(points, colour, width, dashed);
-  }
-
-  /**
-   * The first of the texts that has room at one of the places, or nothing.
-   * @type {(texts: string[], places: Place[], colour: string, bold?: boolean) => Shape[]}
-   */
-  place(texts, places, colour, bold = false) {
-    const { time, top, bottom, detailed, measure } = this.chart;
-    if (!detailed && this.boxes.length >= MOST_LABELS) return [];
-    for (const text of texts) {
-      const width = measure(text, SIZE) * (bold ? BOLD : 1);
-      for (const [x, y, align] of places) {
-        const left =
-          align === "center"
-            ? clamp(x - width / 2, time.first + 3, time.last - width)
-            : align === "left"
-              ? x
-              : x - width;
-        const right = left + width;
-        if (left < time.first + 2 || right > time.last + 2 || y < top + 5 || y > bottom - 4) continue;
-        if (this.taken.some(([a, b]) => left - 2 < a && a < right + 2 && Math.abs(b - y) < 6.5)) continue;
-        if (this.boxes.some(([a, b, other]) => left - 7 < b && a < right + 7 && Math.abs(other - y) < 12)) continue;
-        this.boxes.push([left, right, y]);
-        return [label(text, left, y, colour, "left", SIZE, bold)];
-      }
-    }
-    return [];
   }
 
   /**
@@ -206,7 +202,7 @@ export class Plot {
    * @type {(time: number, branch: Branch | null) => string}
    */
   colourAt(time, branch) {
-    if (!this.chart.content.leaders) return branch ? "idle" : colourOfTerm(null);
+    if (!this.view.content.leaders) return branch ? "idle" : colourOfTerm(null);
     const apart = (branch ? [branch] : this.commits.branches.filter(({ line: [[start]] }) => start <= time)).flatMap(
       (one) => holdersOf(one, time),
     );
@@ -245,9 +241,7 @@ export class Plot {
     const times = this.times.slice(first);
     // What stands still in a band keeps its own stretch, so that no slope hides it.
     const looks = indexes.map((_, column) =>
-      this.chart.bands
-        .filter(({ start, end }) => start <= times[column] && times[column] < end)
-        .map(({ look }) => look),
+      this.view.bands.filter(({ start, end }) => start <= times[column] && times[column] < end).map(({ look }) => look),
     );
     const isOut = looks.map((some) => some.includes("outage"));
     const colours = indexes.map((_, column) =>
@@ -267,7 +261,7 @@ export class Plot {
         this.point(first + end, indexes[hasFallen ? end - 1 : end]),
       ];
       const [[left], [right]] = [points[0], points[points.length - 1]];
-      const { bottom, detailed } = this.chart;
+      const [{ bottom }, { detailed }] = [this.strip, this.view];
       if (!branch && !isOut[start] && !detailed)
         shapes.push(area([[left, bottom], ...points, [right, bottom]], this.colourAt(times[start], null), 0.06));
       if (fall) {
@@ -287,7 +281,7 @@ export class Plot {
         this.line(
           points,
           colour,
-          branch && !rises({ branch, first, indexes }) ? 1.2 : this.lineWidth,
+          branch && !rises({ branch, first, indexes }) ? 1.2 : this.style.lineWidth,
           Boolean(fall) && hasRival,
         ),
       );
@@ -322,7 +316,7 @@ export class Plot {
         this.fallsOf(side).some(([end, , after]) => time < end && values[column] > after),
       ];
       return names.length
-        ? this.place(
+        ? this.labels.place(
             [`history of ${who}`, who],
             this.placesAlong(first, values, below),
             isLost ? "red" : this.colourAt(time, side),
@@ -342,16 +336,12 @@ export class Plot {
 
   /** @type {(fall: Fall) => Shape[]} */
   fall([time, before, after, texts]) {
-    const [x, top] = [this.chart.time.pixel(time), this.index.clipped(before)];
+    const [x, top] = [this.view.time.pixel(time), this.index.clipped(before)];
     const tip = Math.max(this.index.clipped(after), top + 9);
-    this.line(
-      [
-        [x, top],
-        [x, tip],
-      ],
-      "red",
-      LINE,
-    );
+    this.labels.avoid([
+      [x, top],
+      [x, tip],
+    ]);
     /** @type {Place[]} */
     const places = [
       [x + 8, top + 5, "left"],
@@ -362,13 +352,13 @@ export class Plot {
       [x + 5, top - OFF, "left"],
     ];
     places.push([x - 7, (top + tip) / 2, "right"], [x - 7, tip - 6, "right"]);
-    return [...arrowDown(x, top, tip), ...this.place(texts.slice(-1), places, "red", true)];
+    return [...arrowDown(x, top, tip), ...this.labels.placeBold(texts.slice(-1), places, "red")];
   }
 
   /** @returns {Shape[]} */
   violation() {
-    const { time, content, losses } = this.chart;
-    const mark = this.chart.visible(content.marks).find(({ look }) => look === "violation");
+    const { time, content, losses } = this.view;
+    const mark = this.view.visible(content.marks).find(({ look }) => look === "violation");
     if (!mark || losses.some(([moment]) => Math.abs(time.apart(mark.start, moment)) < OFF)) return []; // the arrow marks that moment
     const [x, y] = [time.pixel(mark.start), this.index.clipped(indexAt(this.commits.group, mark.start))];
     /** @type {Place[]} */
@@ -379,15 +369,20 @@ export class Plot {
       [x + 6, y - OFF, "left"],
       [x, y + 2.5 * OFF, "center"],
     ];
-    return [...dot(x, y, 3.5, "red"), ...dot(x, y, 0.5, "paper"), ...this.place(mark.labels.slice(-2), places, "red")];
+    return [
+      ...dot(x, y, 3.5, "red"),
+      ...dot(x, y, 0.5, "paper"),
+      ...this.labels.place(mark.labels.slice(-2), places, "red"),
+    ];
   }
 
   // -- what else has a name
 
-  /** @type {(first: number) => Shape[]} */
-  originalLabel(first) {
-    const last = this.original.length - 1;
-    return this.place(
+  /** @returns {Shape[]} */
+  originalLabel() {
+    const [first, last] = [this.parting, this.original.length - 1];
+    if (first < 0) return [];
+    return this.labels.place(
       ["original"],
       this.placesAlong(first, this.original.slice(first), this.original[last] <= this.own[last]),
       "quiet",
@@ -402,14 +397,14 @@ export class Plot {
     ];
     if (first < 0 || last <= first) return [];
     const places = [false, true].flatMap((isBelow) => this.placesAlong(first, this.own.slice(first, last), isBelow));
-    return this.place([text], places, this.colourAt(this.times[last], null));
+    return this.labels.place([text], places, this.colourAt(this.times[last], null));
   }
 
   /** @returns {Shape[]} a line for each lag whose name has room */
   lagShapes() {
     return this.lags().flatMap(({ names, first, indexes }) => {
       const places = [true, false].flatMap((isBelow) => this.placesAlong(first, indexes, isBelow));
-      const name = this.place([`${listNames(names, 3)} behind`], places, "quiet");
+      const name = this.labels.place([`${listNames(names, 3)} behind`], places, "quiet");
       if (!name.length) return [];
       return [this.line(this.path(indexes, first), "idle", 1, Math.min(...indexes) < this.index.low), ...name];
     });
@@ -420,7 +415,7 @@ export class Plot {
     const { own, times, index, commits } = this;
     /** @type {Map<string, Lag>} */
     const lags = new Map();
-    const hasLossyDisk = this.chart.faults.some(({ subject }) => subject === "fault" || subject === "unsynced disk"); // "fault": a wipe
+    const hasLossyDisk = this.view.faults.some(({ subject }) => subject === "fault" || subject === "unsynced disk"); // "fault": a wipe
     const mayLose = hasLossyDisk || commits.falls.length + commits.branches.length > 0;
     for (const [name, steps] of commits.peers) {
       const away = commits.absences.filter(({ peer }) => peer === name);
@@ -457,6 +452,13 @@ export function ownIndexes({ group, branches }, times) {
       if (moved[0] <= time && time < moved[1]) own[column] = Math.min(own[column], indexAt(instead, time));
   }
   return own;
+}
+
+/** @type {(commits: Commits, times: number[]) => number[]} those of a fork's original, as far as that has run */
+function originalIndexes({ original }, times) {
+  if (!original) return [];
+  const [end] = original[original.length - 1];
+  return times.filter((time) => time <= end).map((time) => indexAt(original, time));
 }
 
 /** @type {(steps: Steps) => Steps} only the steps that reach a new height */

@@ -1,9 +1,9 @@
 // The key below a tall chart: small samples of its signs, each with a few words. Lengths are pixels.
 
-import { SIZE, label } from "../base/shapes.js";
+import { SIZE, horizontal, label } from "../base/shapes.js";
 
-/** @import {Box} from "./peer_rows.js" */
 /** @import {Measure, Shape} from "../base/shapes.js" */
+/** @typedef {{left: number, right: number, y: number, half: number}} Box `y` is its middle, and `half` half its height */
 /** @typedef {{text: string, isUsed: boolean, draw: (box: Box) => Shape[]}} Sign `isUsed`: the chart has it now */
 
 const SAMPLE = 16;
@@ -27,4 +27,12 @@ export function layOutKey(signs, { left, right, top }, measure) {
     x += Math.round(width + AFTER_TEXT);
   }
   return { shapes, bottom: y + LINE / 2 };
+}
+
+/** @type {(box: Box, colours: string[], width: number) => Shape[]} the sample of a line, with a part in each colour */
+export function stroke({ left, right, y }, colours, width) {
+  const length = (right - left) / colours.length;
+  return colours.map((colour, place) =>
+    horizontal(left + place * length, left + (place + 1) * length, y, colour, width),
+  );
 }

@@ -1,247 +1,171 @@
-// The overview above a tall chart. Hundreds of faults in one chart are a blur. So such a *crowded* run has a summary
-// (tall_summary.js). If the user enlarges a window of time, the overview shows the run in small, with a frame around that
-// window. Lengths are pixels.
+// The overview above a window of a crowded run: the whole run in small, with a frame around that window. Lengths are pixels.
+//
+// From the top: a title, the body, the outages, the axis, and the title of the window.
 
-import { ownIndexes } from "../chart/chart_plot.js";
-import { MAX_OUTAGES } from "../base/constants.js";
+import { brokenSafety, leadersIn, longestOf, plainCurve } from "./crowded_runs.js";
 import { clamp, formatTime } from "../base/drawing.js";
-import { rowName } from "./peer_rows.js";
+import { indexText } from "./index_axis.js";
+import { rowName } from "./row_names.js";
 import {
   BOLD,
   SIZE,
   Scale,
   area,
+  boldLabel,
   durationText,
   fitting,
+  horizontal,
   label,
+  lengthOf,
   line,
   pill,
-  range,
   rectangle,
   timeText,
   timeTicks,
+  vertical,
 } from "../base/shapes.js";
 
-/** @import {Band, Bar, Commits} from "../chart/chart_layout.js" */
-/** @import {Point, Shape} from "../base/shapes.js" */
-/** @import {TallChart} from "./tall_chart.js" */
+/** @import {Band, Commits} from "../chart/chart_layout.js" */
+/** @import {LeaderRow} from "./crowded_runs.js" */
+/** @import {Period, Point, Shape} from "../base/shapes.js" */
+/** @import {Setting, TallView} from "./tall_view.js" */
+/** @typedef {{time: Scale, height: number, shapes: Shape[]}} Overview */
+/** @typedef {{subject: string, height: number, shapes: Shape[]}} Body */
 
-const CROWDED_BARS = 60; // A run with more leaderships and faults is crowded.
-const BARS_IN_WINDOW = 7; // A window has at least so many on average.
-const WINDOW_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
 const TICK_GAP = 18;
-const MAX_LEADER_ROWS = 9; // More leaders share one row.
 const [TITLE, ROW, CURVE, AXIS, WINDOW_TITLE] = [30, 15, 60, 20, 28];
 
-/**
- * The seconds that the chart shows of a run with so many bars, or null if it can show all.
- * @type {(bars: number, seconds: number) => number | null}
- */
-export function windowSpan(bars, seconds) {
-  if (bars <= CROWDED_BARS) return null;
-  return WINDOW_SECONDS.find((span) => span >= (seconds * BARS_IN_WINDOW) / bars && span < seconds) ?? null;
+/** @type {(view: TallView, setting: Setting) => Overview | null} Its body is the committed index. */
+export function commitOverview(view, setting) {
+  const { commits } = view.content;
+  return overviewOf(view, setting, (time) => (commits ? curveBody(commits, time) : outagesOnly()));
 }
 
-/**
- * The first time of an overview or a summary. Before it, bands may be missing, so the run would look healthy.
- * @type {(bands: Band[], first: number) => number}
- */
-export function overviewStart(bands, first) {
-  const kinds = ["outage", "stuck"].map((look) => bands.filter((band) => band.look === look));
-  return Math.max(first, ...kinds.filter((some) => some.length >= MAX_OUTAGES).map(([{ start }]) => start));
+/** @type {(view: TallView, setting: Setting) => Overview | null} Its body has a thin row for each peer that has led. */
+export function leaderOverview(view, setting) {
+  return overviewOf(view, setting, (time) => leadersBody(view, leadersIn(view.content, time), time));
 }
 
-/** @type {(commits: Commits, time: Scale) => number[]} the committed index of the group, for each pixel */
-export const curveOf = (commits, time) =>
-  ownIndexes(
-    commits,
-    range(0, time.last - time.first + 1).map((column) => time.low + column * time.unit),
+/** @returns {Body} */
+const outagesOnly = () => ({ subject: "Outages", height: 0, shapes: [] });
+
+/** @type {(commits: Commits, time: Scale) => Body} */
+function curveBody(commits, time) {
+  const { indexes, index, points, outline } = plainCurve(commits, time, { top: TITLE + 2, bottom: TITLE + CURVE - 3 });
+  const extremes = [...new Set([Math.min(...indexes), Math.max(...indexes)])];
+  const labels = extremes.map((value) =>
+    label(indexText(value), time.first - 10, index.pixel(value) - 1, "quiet", "right"),
   );
-
-/** @type {(leaderships: Bar[]) => string[][]} the names in each row of the peers that have led */
-export function leadersOf(leaderships) {
-  const leaders = [...new Set(leaderships.map(({ leader }) => leader))].sort();
-  return leaders.length > MAX_LEADER_ROWS ? [leaders] : leaders.map((name) => [name]);
+  return {
+    subject: "Commits",
+    height: CURVE,
+    shapes: [area(outline, "slate", 0.08), line(points, "soft", 1.5), ...labels],
+  };
 }
 
-export class Overview {
-  subject = "";
-  bodyHeight = 0; // A subclass draws the body, between the title and the row of the outages.
+/** @type {(view: TallView, rows: LeaderRow[], time: Scale) => Body} */
+function leadersBody(view, rows, time) {
+  const shapes = rows.flatMap(({ names, bars }, place) => {
+    const y = TITLE + ROW * (place + 0.5);
+    return [
+      label(rowName(view, names), time.first - 10, y, "soft", "right"),
+      horizontal(time.first, time.last, y, "grid"),
+      ...bars.map((bar) => thinBar(time, bar, y, "accent")),
+    ];
+  });
+  return { subject: "Leaders", height: ROW * rows.length, shapes };
+}
 
-  /**
-   * @param {TallChart} chart
-   * @param {Band[]} bands of the whole run
-   * @param {number} start
-   */
-  constructor(chart, bands, start) {
-    this.chart = chart;
-    this.time = new Scale(start, chart.content.now, chart.time.first, chart.time.last);
-    this.outages = bands.filter(({ look, end }) => look === "outage" && end >= start);
-  }
+/** @type {(view: TallView, setting: Setting, bodyOn: (time: Scale) => Body) => Overview | null} */
+function overviewOf(view, { overviewFrom, bands }, bodyOn) {
+  if (overviewFrom === null) return null;
+  const time = new Scale(overviewFrom, view.content.now, view.time.first, view.time.last);
+  const outages = bands.filter(({ look, end }) => look === "outage" && end >= overviewFrom);
 
-  get axis() {
-    return TITLE + this.bodyHeight + ROW + 4;
-  }
+  const body = bodyOn(time);
+  const axis = TITLE + body.height + ROW + 4;
+  const height = axis + AXIS + WINDOW_TITLE;
+  const outagesY = axis - ROW / 2 - 1;
 
-  get height() {
-    return this.axis + AXIS + WINDOW_TITLE;
-  }
+  const period = time.low > 0 ? `since ${timeText(Math.round(time.low))} (the start is left out)` : "in the whole run";
+  const shapes = [
+    boldLabel(`${body.subject} ${period}`, 0, TITLE - 15, "ink", "left"),
+    ...windowFrame(time, view.time, axis, height),
+    ...windowTitle(view, time, height - 13),
+    label("Outages", time.first - 10, outagesY, "quiet", "right"),
+    ...outages.map((outage) => thinBar(time, outage, outagesY, outage.open ? "red" : "band")),
+    ...brokenSafety(view.content, time).map((moment) => vertical(time.pixel(moment), TITLE, axis, "red", 1.5)),
+    ...timeAxis(view, time, outages, axis),
+    ...body.shapes,
+  ];
+  return { time, height, shapes };
+}
 
-  /** @returns {Iterable<Shape>} */
-  *shapes() {
-    const { time, axis, chart } = this;
-    const title =
-      time.low > 0
-        ? `${this.subject} since ${timeText(Math.round(time.low))} (the start is left out)`
-        : `${this.subject} in the whole run`;
-    yield label(title, 0, TITLE - 15, "ink", "left", SIZE, true);
-    yield* this.window();
+/** @type {(time: Scale, period: Period, y: number, colour: string) => Shape} */
+function thinBar(time, { start, end }, y, colour) {
+  const left = time.clipped(start);
+  return pill(left, y - 4.5, Math.max(left + 1, time.clipped(end)), y + 4.5, colour, 1, 0);
+}
 
-    const y = axis - ROW / 2 - 1;
-    yield label("Outages", time.first - 10, y, "quiet", "right");
-    for (const outage of this.outages) yield this.bar(outage, y, outage.open ? "red" : "band");
+/** @type {(view: TallView, time: Scale, outages: Band[], axis: number) => Iterable<Shape>} the times, and among them a pointer to the longest outage */
+function* timeAxis({ measure }, time, outages, axis) {
+  /** @type {(text: string, moment: number) => {text: string, x: number, half: number}} */
+  const centred = (text, moment) => {
+    const half = measure(text, SIZE - 1) / 2;
+    return { text, half, x: clamp(time.pixel(moment), time.first + half, time.last - half) };
+  };
+  let ticks = timeTicks(time, measure).map((tick) => centred(timeText(tick), tick));
 
-    const violations = chart.content.marks.filter(({ look }) => look === "violation").map(({ start }) => start);
-    const losses = (chart.content.commits?.falls ?? []).map(([moment]) => moment);
-    for (const moment of [...violations, ...losses].filter((one) => one >= time.low)) {
-      yield line(
-        [
-          [time.pixel(moment), TITLE],
-          [time.pixel(moment), axis],
-        ],
-        "red",
-        1.5,
-      );
-    }
-
-    yield* this.timeAxis();
-  }
-
-  // The times, and among them a pointer to the longest outage.
-  *timeAxis() {
-    const { time, axis, chart } = this;
-    /** @type {(text: string, moment: number) => {text: string, x: number, half: number}} */
-    const centred = (text, moment) => {
-      const half = chart.measure(text, SIZE - 1) / 2;
-      return { text, half, x: clamp(time.pixel(moment), time.first + half, time.last - half) };
-    };
-    let ticks = timeTicks(time, chart.measure).map((tick) => centred(timeText(tick), tick));
-
-    const [longest] = this.outages.toSorted((one, other) => other.end - other.start - (one.end - one.start));
-    if (this.outages.length > 1) {
-      const middle = (Math.max(time.low, longest.start) + longest.end) / 2;
-      const { text, x, half } = centred(`longest outage, ${durationText(longest.end - longest.start)}`, middle);
-      const tip = time.pixel(middle);
-      yield area(
-        [
-          [tip, axis - 3],
-          [tip + 4, axis + 3],
-          [tip - 4, axis + 3],
-        ],
-        "ink",
-      );
-      yield label(text, x, axis + 10, "ink", "center", SIZE - 1, true);
-      ticks = ticks.filter((tick) => Math.abs(tick.x - x) > tick.half + BOLD * half + TICK_GAP);
-    }
-    for (const { text, x } of ticks) yield label(text, x, axis + 10, "quiet", "center", SIZE - 1);
-  }
-
-  // The frame around the window, and a funnel from there to the chart.
-  *window() {
-    const { time, axis, height, chart } = this;
-    const { low, high } = chart.time;
-    const [left, right] = [time.clipped(low), time.clipped(high)];
-    const frame = rectangle(left, TITLE - 3, right, axis);
+  const longest = longestOf(outages);
+  if (longest && outages.length > 1) {
+    const middle = (Math.max(time.low, longest.start) + longest.end) / 2;
+    const { text, x, half } = centred(`longest outage, ${durationText(lengthOf(longest))}`, middle);
+    const tip = time.pixel(middle);
     yield area(
       [
-        [left, axis + AXIS - 2],
-        frame[0],
-        frame[1],
-        [right, axis + AXIS - 2],
-        [time.last, height - 2],
-        [time.first, height - 2],
+        [tip, axis - 3],
+        [tip + 4, axis + 3],
+        [tip - 4, axis + 3],
       ],
-      "accent",
-      0.14,
+      "ink",
     );
-    yield line([...frame, frame[0]], "accent", 1.5);
-
-    const title =
-      high >= time.high
-        ? `The last ${Number((high - low).toPrecision(3))} s`
-        : `${formatTime(low)} to ${formatTime(high)}`;
-    const hint = chart.isWide ? "Click above to enlarge another time" : "";
-    const room = (time.last - chart.measure(hint, SIZE) - TICK_GAP) / BOLD;
-    const texts = [...this.windowSummaries().map((summary) => `${title}, enlarged: ${summary}`), `${title}, enlarged`];
-    yield label(fitting(texts, room, chart.measure), 0, height - 13, "ink", "left", SIZE, true);
-    if (hint) yield label(hint, time.last, height - 13, "quiet", "right");
+    yield boldLabel(text, x, axis + 10, "ink", "center", SIZE - 1);
+    ticks = ticks.filter((tick) => Math.abs(tick.x - x) > tick.half + BOLD * half + TICK_GAP);
   }
-
-  // What happened in the window, the fullest first. The headline is about the whole run.
-  windowSummaries() {
-    const { content, outages, time } = this.chart;
-    if (!content.leaders || time.low < this.time.low) return [];
-
-    const count = `${outages.length || "no"} ${outages.length > 1 ? "outages" : "outage"}`;
-    const bars = this.chart.visible(content.leaders).filter(({ look }) => look === "leads");
-    const leaders = [...new Set(bars.map(({ leader }) => leader))];
-    if (!leaders.length) return [count];
-    return [`${count}, ${leaders.length > 1 ? `${leaders.length} peers led` : `only ${leaders[0]} led`}`, count];
-  }
-
-  /** @type {(period: {start: number, end: number}, y: number, colour: string) => Shape} */
-  bar({ start, end }, y, colour) {
-    const left = this.time.clipped(start);
-    return pill(left, y - 4.5, Math.max(left + 1, this.time.clipped(end)), y + 4.5, colour, 1, 0);
-  }
+  for (const { text, x } of ticks) yield label(text, x, axis + 10, "quiet", "center", SIZE - 1);
 }
 
-// Its body is the committed index.
-export class CommitOverview extends Overview {
-  subject = this.chart.content.commits ? "Commits" : "Outages";
-  bodyHeight = this.chart.content.commits ? CURVE : 0;
-
-  *shapes() {
-    yield* super.shapes();
-    const { time } = this;
-    const { commits } = this.chart.content;
-    if (!commits) return;
-
-    const indexes = curveOf(commits, time);
-    const [least, most] = [Math.min(...indexes), Math.max(...indexes)];
-    const index = new Scale(least, Math.max(most, least + 1), TITLE + CURVE - 3, TITLE + 2);
-    /** @type {Point[]} */
-    const points = indexes.map((value, column) => [time.first + column, index.pixel(value)]);
-    yield area([[time.first, index.first], ...points, [time.last, index.first]], "slate", 0.08);
-    yield line(points, "soft", 1.5);
-    for (const value of new Set([least, most]))
-      yield label(value.toLocaleString("en"), time.first - 10, index.pixel(value) - 1, "quiet", "right");
-  }
+/** @type {(time: Scale, window: Scale, axis: number, height: number) => Shape[]} with a funnel from there to the chart */
+function windowFrame(time, { low, high }, axis, height) {
+  const [left, right] = [time.clipped(low), time.clipped(high)];
+  const frame = rectangle(left, TITLE - 3, right, axis);
+  const [neck, mouth] = [axis + AXIS - 2, height - 2];
+  /** @type {Point[]} */
+  const funnel = [[left, neck], frame[0], frame[1], [right, neck], [time.last, mouth], [time.first, mouth]];
+  return [area(funnel, "accent", 0.14), line([...frame, frame[0]], "accent", 1.5)];
 }
 
-// Its body has a thin row for each peer that has led.
-export class LeaderOverview extends Overview {
-  subject = "Leaders";
-  leaderships = (this.chart.content.leaders ?? []).filter(({ look, end }) => look === "leads" && end >= this.time.low);
-  rows = leadersOf(this.leaderships);
-  bodyHeight = ROW * this.rows.length;
+/** @type {(view: TallView, time: Scale, y: number) => Iterable<Shape>} */
+function* windowTitle(view, time, y) {
+  const { low, high } = view.time;
+  const isNewest = high >= time.high;
+  const title = isNewest
+    ? `The last ${Number((high - low).toPrecision(3))} s`
+    : `${formatTime(low)} to ${formatTime(high)}`;
+  const summaries = low < time.low ? [] : windowSummaries(view);
+  const texts = [...summaries.map((summary) => `${title}, enlarged: ${summary}`), `${title}, enlarged`];
 
-  *shapes() {
-    yield* super.shapes();
-    const { time, chart } = this;
-    for (const [place, names] of this.rows.entries()) {
-      const y = TITLE + ROW * (place + 0.5);
-      const bars = this.leaderships.filter(({ leader }) => names.includes(leader));
-      yield label(rowName(names, time.first - 12, chart.measure), time.first - 10, y, "soft", "right");
-      yield line(
-        [
-          [time.first, y],
-          [time.last, y],
-        ],
-        "grid",
-        1,
-      );
-      for (const bar of bars) yield this.bar(bar, y, "accent");
-    }
-  }
+  const hint = view.isWide ? "Click above to enlarge another time" : "";
+  const room = (time.last - view.measure(hint, SIZE) - TICK_GAP) / BOLD;
+  yield boldLabel(fitting(texts, room, view.measure), 0, y, "ink", "left");
+  if (hint) yield label(hint, time.last, y, "quiet", "right");
+}
+
+/** @type {(view: TallView) => string[]} what happened in the window, the fullest first. The headline is about the whole run */
+function windowSummaries({ content, outages, time }) {
+  if (!content.leaders) return [];
+  const count = `${outages.length || "no"} ${outages.length > 1 ? "outages" : "outage"}`;
+  const leaders = leadersIn(content, time).flatMap(({ names }) => names);
+  if (!leaders.length) return [count];
+  return [`${count}, ${leaders.length > 1 ? `${leaders.length} peers led` : `only ${leaders[0]} led`}`, count];
 }

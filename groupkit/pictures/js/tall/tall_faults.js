@@ -9,7 +9,8 @@ import { listNames } from "../base/drawing.js";
 import { SIZE } from "../base/shapes.js";
 
 /** @import {Lane, Piece, Tone} from "../chart/chart_lanes.js" */
-/** @import {Bar, Chart} from "../chart/chart_layout.js" */
+/** @import {Bar} from "../chart/chart_layout.js" */
+/** @import {View} from "../chart/chart_view.js" */
 
 /** @type {Record<string, Tone>} by the subject of a fault. Down and frozen look as in the rows of Leadership */
 const TONES = {
@@ -21,6 +22,8 @@ const TONES = {
 const OTHER_FAULT = ["amber", 0.22, "amber_text", "amber_text"];
 /** @type {Record<string, string>} what the member of a fault is, by its subject */
 const NOUNS = { down: "peer", frozen: "peer", isolated: "peer", cut: "link" };
+const NETWORK_FAULTS = new Set(["split", "cut", "isolated", "loss", "latency", "duplicate", "reorder"]);
+const FAULTS_IN_ROWS = new Set(["down", "frozen"]); // The rows of the peers name these.
 const MOST_LANES = 5;
 const MOST_NAMES = 4; // Of a side of a split. More are counted.
 const PADDING = 8; // Of a text on a bar.
@@ -28,10 +31,10 @@ const AFTER_TEXT = 21; // From a bar to the next one, in addition to the text be
 
 /**
  * The lanes of the faults that the chart has room for. `faults` also has those before its first time.
- * @type {(faults: Bar[], chart: Chart, name: string) => Lane[]}
+ * @type {(faults: Bar[], view: View, name: string) => Lane[]}
  */
-export function lanesOfFaults(faults, chart, name) {
-  const lanes = namedBars(faults, chart, name) ?? faultLanes(chart.visible(faults), chart.time, Infinity);
+export function lanesOfFaults(faults, view, name) {
+  const lanes = namedBars(faults, view, name) ?? faultLanes(view.visible(faults), view.time, Infinity);
   return lanes.map((lane, place) => ({
     ...lane,
     look: "faults",
@@ -40,18 +43,26 @@ export function lanesOfFaults(faults, chart, name) {
   }));
 }
 
-/** @type {(marks: Bar[], chart: Chart) => Lane[]} the lane of discards, joins, violations and the like, if there are any */
-export const lanesOfEvents = (marks, chart) => faultLanes(chart.visible(marks), chart.time, Infinity);
+/** @type {(view: View) => Lane[]} the lanes of the faults that the rows of the peers do not show */
+export function lanesOfOtherFaults(view) {
+  const faults = view.content.faults.filter(({ subject }) => !FAULTS_IN_ROWS.has(subject));
+  // "Faults" would seem to lack those in the rows.
+  const name = faults.every(({ subject }) => NETWORK_FAULTS.has(subject)) ? "Network" : "Other faults";
+  return lanesOfFaults(faults, view, name);
+}
 
-/** @type {(faults: Bar[], chart: Chart, name: string) => Lane[] | null} null if they need too many lanes */
-function namedBars(faults, chart, name) {
-  const { time } = chart;
+/** @type {(marks: Bar[], view: View) => Lane[]} the lane of discards, joins, violations and the like, if there are any */
+export const lanesOfEvents = (marks, view) => faultLanes(view.visible(marks), view.time, Infinity);
+
+/** @type {(faults: Bar[], view: View, name: string) => Lane[] | null} null if they need too many lanes */
+function namedBars(faults, view, name) {
+  const { time } = view;
   /** @type {{pieces: Piece[], freeFrom: number}[]} */
   const rows = [];
-  for (const piece of piecesOf(faults, chart.content.leaders ?? []).filter(({ start }) => start <= time.high)) {
+  for (const piece of piecesOf(faults, view.content.leaders ?? []).filter(({ start }) => start <= time.high)) {
     let row = rows.find(({ freeFrom }) => freeFrom <= piece.start);
     if (!row) rows.push((row = { pieces: [], freeFrom: 0 }));
-    row.freeFrom = endWithText(piece, chart);
+    row.freeFrom = endWithText(piece, view);
     if (piece.end >= time.low) row.pieces.push(piece);
     if (row.pieces.length && rows.indexOf(row) >= MOST_LANES) return null;
   }
@@ -86,7 +97,7 @@ function piecesOf(faults, leaders) {
   }));
 }
 
-/** @type {(piece: Piece, chart: Chart) => number} the time up to which a piece takes its lane */
+/** @type {(piece: Piece, view: View) => number} the time up to which a piece takes its lane */
 function endWithText({ start, end, texts, lasts }, { time, measure }) {
   if (lasts) return Infinity;
   const width = measure(texts[texts.length - 1], SIZE);

@@ -3,49 +3,37 @@
 
 import { harmLanes, leaderLane } from "../chart/chart_lanes.js";
 import { listNames } from "../base/drawing.js";
-import { durationText } from "../base/shapes.js";
+import { durationText, fitting, label, pill } from "../base/shapes.js";
 
 /** @import {Lane, Piece, Tone} from "../chart/chart_lanes.js" */
-/** @import {Band, Bar, Chart} from "../chart/chart_layout.js" */
-/** @import {Scale} from "../base/shapes.js" */
+/** @import {Band, Bar} from "../chart/chart_layout.js" */
+/** @import {View} from "../chart/chart_view.js" */
+/** @import {Period, Scale, Shape, Strip} from "../base/shapes.js" */
 
-const LEAST_LINGERING = 12; // Pixels, of a wait after an outage.
 /** @type {Tone} */
 const TEXT_ONLY = ["paper", 1, "soft", "soft"];
 const MOST_PEERS = 4; // In the text of a wait. More are counted.
 const LEAST_NAMED = 12; // Pixels, of the bar of a leader.
+const ROOM_FOR_NAME = 24; // Pixels, beside a narrower bar.
 const LEAST_RIVALRY = 6; // Pixels. For so long an old leader must have run beside a new one.
 
 /**
- * The waits of clients. They include those that end soon after an outage, if the curve can be seen to wait for them.
- * @type {(chart: Chart) => Band[]}
+ * The lane of the waits of clients, if there are any. One that stands alone says at which peers the client has tried.
+ * @type {(waits: Band[], view: View) => Lane[]}
  */
-export function waitsOnCurve(chart) {
-  const waits = chart.bands.filter(({ look }) => look === "stuck");
-  for (const [start, end, wait] of chart.content.commits?.lingering ?? []) {
-    const isCovered = waits.some((other) => other.start < end && start < other.end);
-    if (!isCovered && chart.time.apart(start, end) >= LEAST_LINGERING) waits.push(wait);
-  }
-  return chart.visible(waits);
-}
-
-/**
- * The lane of these waits, if there are any. One that stands alone says at which peers the client has tried.
- * @type {(waits: Band[], chart: Chart) => Lane[]}
- */
-export function clientLanes(waits, chart) {
+export function clientLanes(waits, view) {
   /** @type {(piece: Piece) => Piece[]} */
   const inDetail = (piece) => {
     const [wait, ...others] = waits.filter(({ start, end }) => start < piece.end && piece.start < end);
     if (!wait || others.length || wait.began_earlier) return [piece];
 
-    const sequel = { ...piece, start: piece.end, tone: TEXT_ONLY, isSequel: true, texts: textsAfterWait(wait, chart) };
+    const sequel = { ...piece, start: piece.end, tone: TEXT_ONLY, isSequel: true, texts: textsAfterWait(wait, view) };
     return [{ ...piece, texts: textsOfWait(wait) }, ...(sequel.texts.length ? [sequel] : [])];
   };
-  return harmLanes(waits, chart.time).map((lane) => ({ ...lane, pieces: lane.pieces.flatMap(inDetail) }));
+  return harmLanes(waits, view.time).map((lane) => ({ ...lane, pieces: lane.pieces.flatMap(inDetail) }));
 }
 
-/** @type {(wait: Band, chart: Chart) => string[]} how it ended, the fullest first */
+/** @type {(wait: Band, view: View) => string[]} how it ended, the fullest first */
 function textsAfterWait({ start, end, next_peer: peer }, { faults, content, time }) {
   // If a fault has ended meanwhile, that may have ended the wait, and not the move.
   const endsWithFault = faults.some((fault) => !fault.lasts && (start + end) / 2 < fault.end && fault.end <= end);
@@ -75,10 +63,9 @@ function textsOfWait({ start, end, peers = [], is_on_smaller_side: isOnSmallerSi
 
 /**
  * Leaves out the old leaders that were no rivals of a new one: they were frozen, or gave up within an outage.
- * @type {(bars: Bar[], chart: Chart) => Bar[]}
+ * @type {(bars: Bar[], view: View) => Bar[]}
  */
-export function withoutHarmless(bars, { faults, bands, time }) {
-  const outages = bands.filter(({ look }) => look === "outage");
+export function withoutHarmless(bars, { faults, outages, time }) {
   return bars.filter((bar) => {
     if (bar.look !== "minority") return true;
     const freezes = faults.filter(({ subject, members }) => subject === "frozen" && members.includes(bar.leader));
@@ -118,4 +105,41 @@ export function boldLeaderLane(bars, row, time) {
     }
   }
   return { name, pieces, look: "leaders", key: bars[0].look === "leads" ? `leaders ${row}` : name };
+}
+
+/**
+ * Words for the gaps in the lane of the leaders. The time before the first leader is no outage, so it has no band.
+ * @type {(view: View, lane: Lane, strip: Strip) => Iterable<Shape>}
+ */
+export function* gapsBetweenLeaders({ time, measure, outages, content }, { pieces }, { top, bottom }) {
+  const gaps = outages.map(({ start, end }) => ({ start, end, texts: ["no working leader", "none"] }));
+  const firstStart = content.leaders?.find(({ look }) => look === "leads")?.start ?? 0;
+  if (!content.first && !outages.some(({ start }) => start < firstStart))
+    gaps.push({ start: 0, end: firstStart, texts: ["no leader yet", "none yet"] });
+
+  for (const gap of gaps) {
+    const [left, right] = [time.clipped(gap.start), time.clipped(gap.end)];
+    const text = fitting(gap.texts, right - left - 4, measure);
+    if (!text || !pieces.every((piece) => leavesFree(piece, gap, time))) continue;
+    yield pill(left, top, right - 1, bottom, "paper");
+    yield label(text, (left + right) / 2, (top + bottom) / 2, "quiet");
+  }
+}
+
+/**
+ * Whether a leader's bar leaves a gap free for words. The name of a narrow one stands beside it.
+ * @type {(piece: Piece, gap: Period, time: Scale) => boolean}
+ */
+function leavesFree({ start, end, tone: [, , , inkBeside] }, gap, time) {
+  if (inkBeside) return time.apart(end, gap.start) > ROOM_FOR_NAME || time.apart(gap.end, start) > ROOM_FOR_NAME;
+  const middle = (gap.start + gap.end) / 2;
+  return end <= middle || middle <= start;
+}
+
+/** @type {(view: View) => Lane[]} the lane of lost writes, for a chart without the curve that would show them */
+export function lossLanes({ losses }) {
+  /** @type {Tone} */
+  const tone = ["red", 1, "paper", "red"];
+  const pieces = losses.map(([time, , , texts]) => ({ start: time, end: time, tone, texts, bars: [] }));
+  return pieces.length ? [{ name: "Lost writes", pieces }] : [];
 }

@@ -1,22 +1,25 @@
 // The panels of the widgets CommitPlot and Leadership. They take the headline, zooming and rewinding from chart.js,
-// and their shapes from tall_chart.js. Of a crowded run they show a summary (tall_summary.js), until the user picks a time.
+// and their shapes from commit_chart.js and leadership_chart.js.
+// Of a crowded run they show a summary (tall_summary.js), until the user picks a time.
 // Then they show a window of time, below an overview (chart_overview.js).
 
 import { ChartPanel, linkButton, timeAt } from "../chart/chart.js";
-import { overviewStart, windowSpan } from "./chart_overview.js";
+import { commitChart } from "./commit_chart.js";
+import { overviewStart, windowSpan } from "./crowded_runs.js";
 import { formatTime, h, listNames, pointIn, setAttribute, setText } from "../base/drawing.js";
 import { roleTexts } from "../run/peer_roles.js";
-import { CommitChart, LeadershipChart, TallChart, nothingSeen } from "./tall_chart.js";
-import { CommitSummary, LeadershipSummary } from "./tall_summary.js";
+import { leadershipChart } from "./leadership_chart.js";
+import { TallChart, nothingSeen } from "./tall_chart.js";
+import { commitSummary, leadershipSummary } from "./tall_summary.js";
 
 /** @import {Band, Chart, Content} from "../chart/chart_layout.js" */
 /** @import {Measure} from "../base/shapes.js" */
-/** @import {Setting} from "./tall_chart.js" */
+/** @import {Setting} from "./tall_view.js" */
 
 const MAX_TOLD_SPELLS = 6; // For each row, in the text alternative.
 const MAX_TOLD_NAMES = 30;
 
-class TallPanel extends ChartPanel {
+export class TallPanel extends ChartPanel {
   seen = nothingSeen();
 
   /**
@@ -39,6 +42,11 @@ class TallPanel extends ChartPanel {
 
   get isSummary() {
     return this.span !== null && !this.store.closeUp && this.store.viewTime === null && this.canSumUp;
+  }
+
+  // Whether the lanes and signs of earlier drawings keep their room.
+  get keepsRoom() {
+    return !this.store.closeUp && !this.isSummary;
   }
 
   // The first time of the summary, and of the overview.
@@ -91,7 +99,7 @@ class TallPanel extends ChartPanel {
   setting(content, low, high, measure) {
     const { closeUp, meta, rate } = this.store;
     const overviewFrom = this.span === null ? null : this.overviewFrom;
-    const seen = closeUp || this.isSummary ? nothingSeen() : this.seen;
+    const seen = this.keepsRoom ? this.seen : nothingSeen();
     return {
       content,
       bands: this.bandsUntil(content.now),
@@ -105,6 +113,12 @@ class TallPanel extends ChartPanel {
       isPaused: !rate,
       seen,
     };
+  }
+
+  /** @param {any} theme */
+  draw(theme) {
+    super.draw(theme);
+    if (this.keepsRoom && this.chart instanceof TallChart) this.seen = this.chart.seen;
   }
 
   // The box takes the height of the chart, before the canvas takes that of the box.
@@ -155,7 +169,7 @@ export class CommitPanel extends TallPanel {
   /** @type {(content: Content, low: number, high: number, measure: Measure) => Chart} */
   layOut(content, low, high, measure) {
     const setting = this.setting(content, low, high, measure);
-    return this.isSummary ? new CommitSummary(setting) : new CommitChart(setting, this.store.viewTime ?? Infinity);
+    return this.isSummary ? commitSummary(setting) : commitChart(setting, this.store.viewTime ?? Infinity);
   }
 }
 
@@ -171,9 +185,9 @@ export class LeadershipPanel extends TallPanel {
   layOut(content, low, high, measure) {
     const { history, meta } = this.store;
     const setting = this.setting(content, low, high, measure);
-    return this.isSummary
-      ? new LeadershipSummary(setting)
-      : new LeadershipChart(setting, history.roles.rows(low, high, meta.election), Boolean(meta.timeouts));
+    if (this.isSummary) return leadershipSummary(setting);
+    const rows = history.roles.rows(low, high, meta.election);
+    return leadershipChart(setting, { rows, knowsTimers: Boolean(meta.timeouts) });
   }
 
   /**
@@ -181,7 +195,7 @@ export class LeadershipPanel extends TallPanel {
    * @type {(chart: Chart, x: number, y: number) => string[]}
    */
   factsAt(chart, x, y) {
-    const row = chart instanceof LeadershipChart && chart.rowAt(y);
+    const row = chart instanceof TallChart && chart.rowAt(y);
     if (!row) return super.factsAt(chart, x, y);
 
     const time = timeAt(chart.time, x);
@@ -199,7 +213,7 @@ export class LeadershipPanel extends TallPanel {
   /** @param {Chart} chart */
   description(chart) {
     const sentences = [super.description(chart)];
-    for (const { names, spells } of chart instanceof LeadershipChart ? chart.rows : []) {
+    for (const { names, spells } of chart instanceof TallChart ? chart.rows : []) {
       const told = spells
         .slice(-MAX_TOLD_SPELLS)
         .map(({ start, role }) => `${roleTexts(role)[0]} from ${formatTime(start)}`);

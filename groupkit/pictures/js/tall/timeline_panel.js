@@ -9,7 +9,8 @@ import { SIZE, area, label, line, pill, rectangle } from "../base/shapes.js";
 import { AIM, linkButton, timeAt } from "../chart/chart.js";
 import { AXIS } from "../chart/chart_layout.js";
 import { WHOLE_RUN } from "../run/shared_view.js";
-import { LeadershipChart, nothingSeen } from "./tall_chart.js";
+import { leadershipChart } from "./leadership_chart.js";
+import { nothingSeen } from "./tall_chart.js";
 import { LeadershipPanel } from "./tall_panels.js";
 import { moved, roundedIn, windowAround, windowFrom, zoomed } from "./window_moves.js";
 import { findingsIn, laterText, stretchText } from "./window_words.js";
@@ -192,7 +193,7 @@ export class TimelinePanel extends LeadershipPanel {
     if (this.isSummary) return super.layOut(content, low, high, measure);
     const { history, meta } = this.store;
     const rows = history.roles.rows(low, high, meta.election);
-    return new LeadershipChart(this.setting(content, low, high, measure), rows, Boolean(meta.timeouts));
+    return leadershipChart(this.setting(content, low, high, measure), { rows, knowsTimers: Boolean(meta.timeouts) });
   }
 
   /** @param {Chart} chart */

@@ -1,0 +1,133 @@
+// What a chart has to show between two times: its bands, faults and leaders. It has a time scale, but no heights yet.
+
+import { range } from "../base/shapes.js";
+
+/** @import {Band, Bar, Content, Span} from "./chart_layout.js" */
+/** @import {Measure, Period, Scale} from "../base/shapes.js" */
+/**
+ * @typedef {object} ViewSetting
+ * @property {Content} content
+ * @property {Band[]} bands of the whole run
+ * @property {Scale} time
+ * @property {Measure} measure
+ * @property {boolean} detailed as in a close-up
+ * @property {boolean} hadOldLeader an earlier drawing had the lane of old leaders. It stays when its bars get narrow
+ */
+
+// Pixels
+const THINNEST = 2; // of a bar
+const NAMED_BAR = 12; // a leader without a majority has a bar only if that has room for its name
+
+const MOST_LEADER_ROWS = 3;
+
+export class View {
+  /** @param {ViewSetting} setting */
+  constructor({ content, bands, time, measure, detailed, hadOldLeader }) {
+    this.content = content;
+    this.time = time;
+    this.measure = measure;
+    this.detailed = detailed;
+
+    this.bands = this.visible(bands);
+    this.outages = this.bands.filter(({ look }) => look === "outage");
+    this.losses = (content.commits?.falls ?? []).filter(([moment]) => time.low <= moment && moment <= time.high);
+    this.faults = [...this.visible(content.faults), ...this.visible(content.marks)];
+    this.leaderRows = leaderRowsOf(this, hadOldLeader ? 0 : NAMED_BAR);
+  }
+
+  /**
+   * @template {Period} T
+   * @param {T[]} bars
+   */
+  visible(bars) {
+    return bars.filter(({ start, end }) => start <= this.time.high && end >= this.time.low);
+  }
+
+  /** @type {(start: number, end: number) => Span} the pixels of a bar, which is never too thin to be seen */
+  ends(start, end) {
+    const left = Math.min(this.time.clipped(start), this.time.last - THINNEST);
+    return [left, Math.max(left + THINNEST, this.time.clipped(end))];
+  }
+
+  // A time for each pixel, up to now.
+  columns() {
+    const { time } = this;
+    const count = Math.max(1, Math.ceil(time.last - time.first));
+    const seconds = Math.min(time.high, this.content.now) - time.low;
+    return range(0, count + 1).map((step) => time.low + (seconds * step) / count);
+  }
+}
+
+/**
+ * The bars of each lane of leaders: those with a majority, those without one, and those of a fork's original.
+ * A bar without a majority must be wider than `narrowest` pixels.
+ * @type {(view: View, narrowest: number) => Bar[][]}
+ */
+function leaderRowsOf(view, narrowest) {
+  const { time, content, outages } = view;
+  if (!content.leaders) return [];
+
+  const bars = view.visible(withoutShortBreaks(withOutages(content.leaders, outages), time));
+  bars.sort((one, other) => one.start - other.start);
+  /** @type {(one: Bar, other: Bar) => boolean} */
+  const overlap = (one, other) => time.apart(Math.max(one.start, other.start), Math.min(one.end, other.end)) > THINNEST;
+
+  /** @type {Bar[][]} */
+  const rows = range(0, MOST_LEADER_ROWS).map(() => []);
+  for (const bar of bars.filter(({ look }) => look === "leads")) {
+    const free = rows.find((row) => !row.some((other) => overlap(bar, other)));
+    (free ?? rows[rows.length - 1]).push(bar);
+  }
+
+  const pale = bars.filter(({ look, start, end }) => look === "minority" && time.apart(start, end) > narrowest);
+  const stale = pale.filter((bar, place) => !pale.slice(0, place).some((other) => overlap(bar, other)));
+  const original = view.visible(content.original).filter(({ look }) => look === "leads");
+  return [...rows, stale, original.map((bar) => ({ ...bar, look: "original" }))].filter((row) => row.length);
+}
+
+/**
+ * See `without_short_breaks` in groupkit/pictures/figure/rows.py.
+ * @type {(leaders: Bar[], time: Scale) => Bar[]}
+ */
+function withoutShortBreaks(leaders, time) {
+  const [bars, hidden] = [/** @type {Bar[]} */ ([]), new Set()];
+  /** @type {Map<string, number[]>} */
+  const places = new Map();
+  for (const bar of leaders) {
+    const own = places.get(bar.subject) ?? [];
+    places.set(bar.subject, own);
+    const [before, pale] = own.slice(-2).map((index) => bars[index]);
+    const resumes = bar.look === "leads" && pale?.look === "minority" && before.look === "leads";
+    if (resumes && time.apart(before.end, bar.start) < THINNEST) {
+      hidden.add(own.pop());
+      bars[own[own.length - 1]] = { ...bar, start: before.start };
+    } else {
+      own.push(bars.length);
+      bars.push(bar);
+    }
+  }
+  return bars.filter((_, index) => !hidden.has(index));
+}
+
+/**
+ * See `with_outages` in groupkit/timeline/content/bars/leader_bars.py.
+ * @type {(leaders: Bar[], outages: Band[]) => Bar[]}
+ */
+function withOutages(leaders, outages) {
+  /** @type {Bar[]} */
+  const bars = [];
+  /** @type {Map<string, number>} */
+  const pale = new Map();
+  for (const bar of leaders) {
+    const [outage, place] = [outages.find(({ end }) => end >= bar.end), pale.get(`${bar.subject} ${bar.start}`)];
+    if (bar.look === "leads" && outage && bar.start <= outage.start && outage.start < bar.end) {
+      bars.push(
+        { ...bar, end: outage.start },
+        { ...bar, start: outage.start, look: "minority", labels: [`${bar.labels[0]} without a majority`] },
+      );
+      pale.set(`${bar.subject} ${bar.end}`, bars.length - 1);
+    } else if (bar.look === "minority" && place !== undefined) bars[place] = { ...bar, start: bars[place].start };
+    else bars.push(bar);
+  }
+  return bars;
+}

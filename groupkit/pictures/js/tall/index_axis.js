@@ -1,0 +1,47 @@
+// The axis of the committed index with its grid, and the total. The curve and the summary share them. Lengths are pixels.
+
+import { SIZE, boldLabel, horizontal, label } from "../base/shapes.js";
+
+/** @import {LabelBox} from "../chart/label_room.js" */
+/** @import {Label, Scale, Shape} from "../base/shapes.js" */
+
+export const AXIS_STYLE = { above: 16, below: 4 }; // The room above the highest index, and below the lowest.
+const TICKS_APART = 30;
+const TOTAL_SIZE = 17;
+
+/** @param {number} index */
+export const indexText = (index) => Math.abs(index).toLocaleString("en"); // The lowest tick can be -0.
+
+/**
+ * The title of the axis stands above `top`. The grid leaves a gap for each of the `labels`.
+ * @type {(time: Scale, index: Scale, top: number, labels: LabelBox[]) => Iterable<Shape>}
+ */
+export function* indexAxis(time, index, top, labels) {
+  yield label("Committed", time.first - 10, top - 18, "soft", "right");
+  yield label("index", time.first - 10, top - 6, "soft", "right");
+  for (const tick of index.ticks(TICKS_APART, 1)) {
+    const y = Math.round(index.pixel(tick)) + 0.5;
+    yield label(indexText(tick), time.first - 10, y, "quiet", "right");
+    yield* gridLine(time, y, labels);
+  }
+}
+
+/** @type {(time: Scale, y: number, labels: LabelBox[]) => Iterable<Shape>} */
+function* gridLine(time, y, labels) {
+  const crossed = labels.filter((box) => Math.abs(box.y - y) < 7).sort((one, other) => one.left - other.left);
+  let x = time.first;
+  for (const { left, right } of crossed) {
+    yield horizontal(x, left - 3, y, "grid");
+    x = right + 3;
+  }
+  if (x < time.last) yield horizontal(x, time.last, y, "grid");
+}
+
+/** @type {(time: Scale, count: number, y: number) => Shape[]} */
+export const totalInMargin = (time, count, y) => [
+  boldLabel(indexText(count), time.last + 9, y, "ink", "left", count < 1e5 ? TOTAL_SIZE : SIZE),
+  label("committed", time.last + 9, y + 15, "quiet", "left"),
+];
+
+/** @type {(time: Scale, text: string, top: number) => Label} The curve rises, so the upper left corner is free. */
+export const totalInCorner = (time, text, top) => boldLabel(text, time.first + 4, top + 6, "ink", "left");

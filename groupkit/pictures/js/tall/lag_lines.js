@@ -1,0 +1,120 @@
+// Draws the lags of lags.js. The line of one goes from where its peers leave the curve to where they catch up.
+// A line whose name has no room is left out. Lengths are pixels.
+
+import { listNames } from "../base/drawing.js";
+import { indexText } from "./index_axis.js";
+import { LEAST_DEPTH } from "./lags.js";
+import { SIZE, area, dot } from "../base/shapes.js";
+
+/** @import {Plot} from "../chart/chart_plot.js" */
+/** @import {Place} from "../chart/label_room.js" */
+/** @import {SizedLag} from "./lags.js" */
+/** @import {Point, Shape} from "../base/shapes.js" */
+/** @import {Standstill} from "./standstills.js" */
+/** @import {TallView} from "./tall_view.js" */
+
+const COLOUR = "amber_text";
+const OVERHANG = 16; // A text may be so much longer than its line, or it would seem to belong to the next one.
+const LEAST_LABELLED_RISE = 32; // For the words "catches up".
+const FEW_LAGS = 3;
+
+/** @type {(view: TallView, plot: Plot, lags: SizedLag[], standstills: Standstill[]) => {drawn: SizedLag[], shapes: Shape[]}} */
+export function drawLags(view, plot, lags, standstills) {
+  /** @type {SizedLag[]} */
+  const drawn = [];
+  const shapes = [];
+  const areMany = lags.length > FEW_LAGS || view.isCrowded;
+  for (const lag of lags) {
+    const isTooSmall = plot.index.apart(0, lag.size) < LEAST_DEPTH;
+    const isOneTooMany = view.isCrowded && drawn.length >= FEW_LAGS;
+    if (!lag.lasts && (isTooSmall || isOneTooMany || (areMany && crosses(plot, lag, drawn)))) continue;
+
+    const points = plot.path(lag.indexes, lag.first);
+    const name = placeName(plot, lag, points, standstills);
+    if (!name.length) continue;
+    drawn.push(lag);
+    shapes.push(...lineShapes(plot, lag, points), ...name);
+  }
+
+  const hasRoomForMore = drawn.length <= FEW_LAGS && !view.isCrowded;
+  if (hasRoomForMore) shapes.push(...drawn.flatMap((lag) => catchUpLabel(plot, lag)));
+  return { drawn, shapes };
+}
+
+/** @type {(plot: Plot, lag: SizedLag) => Shape[]} the area between a lag and the curve */
+export function lagTint(plot, { first, end, indexes }) {
+  const outline = [...plot.path(indexes, first), ...plot.path(plot.own.slice(first, end), first).reverse()];
+  return [area(outline, "paper"), area(outline, "amber", 0.09)];
+}
+
+/** @type {(plot: Plot, lag: SizedLag, others: SizedLag[]) => boolean} whether a lag that is over would cross a label or another lag */
+function crosses(plot, { first, end, indexes }, others) {
+  const [left, bottom] = plot.point(first, indexes[0]);
+  const [right, top] = plot.point(end, plot.own[end]);
+  const crossesLabel = plot.labels.boxes.some(
+    (box) => box.left < right && left < box.right && top - SIZE / 2 < box.y && box.y < bottom + SIZE / 2,
+  );
+  return crossesLabel || others.some((other) => other.first < end && first < other.end);
+}
+
+/** @type {(plot: Plot, lag: SizedLag, points: Point[]) => Shape[]} */
+function lineShapes(plot, { end, indexes, lasts, catchesUp }, points) {
+  const [x, y] = points[points.length - 1];
+  /** @type {Point[]} */
+  const rise = catchesUp ? [[x, plot.index.clipped(plot.own[end])]] : [];
+  const isBelowAxis = Math.min(...indexes) < plot.index.low;
+  return [plot.line([...points, ...rise], COLOUR, 1.3, isBelowAxis), ...(lasts ? dot(x, y, 2.5, COLOUR) : [])];
+}
+
+/** @type {(plot: Plot, lag: SizedLag, points: Point[], standstills: Standstill[]) => Shape[]} */
+function placeName(plot, lag, points, standstills) {
+  const { time, measure } = plot.view;
+  const { first, indexes } = lag;
+  const [[left], [right, y]] = [points[0], points[points.length - 1]];
+
+  // While the curve stands still, the peers are hardly behind. The text stands below the part after that.
+  const deepFrom = Math.max(left, ...standstills.map(({ end }) => time.pixel(end)).filter((x) => x < right));
+  const middle = plot.index.clipped(indexes[indexes.length >> 1]);
+  /** @type {Place[]} */
+  const places = [
+    [(deepFrom + right) / 2, middle + 11, "center"],
+    ...plot.placesAlong(first, indexes, true),
+    [right - 6, y - 9, "right"],
+    [right + 6, y, "left"],
+  ];
+  if (lag.lasts) places.unshift([right, y + 12, "right"], [right, y + 22, "right"]);
+
+  const { long, short } = lagTexts(lag);
+  const texts = [...long.filter((text) => measure(text, SIZE) < right - left + OVERHANG), ...short];
+  return plot.labels.place(texts, places, COLOUR);
+}
+
+/** @type {(lag: SizedLag) => {long: string[], short: string[]}} the fullest first */
+function lagTexts({ names, sizes, lasts }) {
+  const who = listNames(names, 3);
+  const most = Math.max(...sizes);
+  const size = sizes.every((one) => one === most) ? indexText(most) : `up to ${indexText(most)}`;
+  const present = names.length > 1 ? "are" : "is";
+  const clause = `${who} ${lasts ? present : "fell"} ${size}`;
+  const noun = names.length > 1 ? "" : "peer ";
+  return {
+    long: [`${noun}${clause} ${most === 1 ? "entry" : "entries"} behind`, `${noun}${clause} behind`],
+    short: [`${clause} behind`, `${who}: ${size} behind`, `${who} behind`],
+  };
+}
+
+/** @type {(plot: Plot, lag: SizedLag) => Shape[]} */
+function catchUpLabel(plot, { names, size, end, catchesUp }) {
+  if (!catchesUp || plot.index.apart(0, size) < LEAST_LABELLED_RISE) return [];
+  const { time, measure, outages } = plot.view;
+  const [x, top] = plot.point(end, plot.own[end]);
+  const who = listNames(names, 3);
+  const texts =
+    names.length > 1 ? [`${who} catch up`, "they catch up"] : [`peer ${who} catches up`, `${who} catches up`];
+
+  // Across an outage, the words would seem to say that it happened then.
+  const outage = outages.find(({ start }) => time.pixel(start) > x);
+  const room = outage ? time.pixel(outage.start) - x - 5 : Infinity;
+  const clear = texts.filter((text) => measure(text, SIZE) < room);
+  return plot.labels.place(clear, [[x + 5, top + LEAST_LABELLED_RISE / 2, "left"]], COLOUR);
+}

@@ -1,0 +1,94 @@
+// The lags in a window, as plain data; lag_lines.js draws them. A lag is a period in which peers are behind the group.
+//
+// They depend on the window: a lag that is too small to see is left out, and lags that look alike are one.
+
+import { indexAt } from "../chart/chart_layout.js";
+import { ownIndexes } from "../chart/chart_plot.js";
+import { firstAfter } from "../base/drawing.js";
+import { range } from "../base/shapes.js";
+
+/** @import {Lag, Plot} from "../chart/chart_plot.js" */
+/**
+ * Lags that look alike. All but `names` and `sizes` is of the longest of them.
+ * @typedef {object} SizedLag
+ * @property {string[]} names of all their peers
+ * @property {number[]} sizes of each of them
+ * @property {number} size by how many entries the peers are behind now, or were at most if the lag is over
+ * @property {number} first its first column
+ * @property {number} end the column after its last one
+ * @property {number[]} indexes of the peers, in each of its columns
+ * @property {boolean} lasts to the end of the window
+ * @property {boolean} catchesUp It also ends when its peer leaves the group, or when the group loses writes.
+ */
+
+// Pixels
+const SAME_HEIGHT = 3; // Two lags that are so close are one,
+const SAME_END = 16; // even if they differ in so many columns: peers do not catch up at the same moment.
+export const LEAST_DEPTH = 8; // A smaller lag is left out once it is over.
+
+/** @type {(plot: Plot, election: number) => SizedLag[]} those that last come first, and then the largest */
+export function findLags(plot, election) {
+  /** @type {SizedLag[]} */
+  const found = [];
+  for (const lag of plot.lags().map((one) => sized(plot, one))) {
+    if (isRoutine(plot, lag, election)) continue;
+    const twin = found.find((other) => looksAlike(plot, lag, other));
+    if (twin) {
+      twin.names = [...new Set([...twin.names, ...lag.names])].sort();
+      twin.sizes.push(lag.size);
+    } else found.push(lag);
+  }
+  return found.sort((one, other) => Number(other.lasts) - Number(one.lasts) || other.size - one.size);
+}
+
+/** @type {(plot: Plot, lag: Lag) => SizedLag} */
+function sized(plot, lag) {
+  const { own, times, commits } = plot;
+  const { names, first, indexes } = lag;
+  const end = first + indexes.length;
+  const lasts = end === own.length;
+  const lastIndex = indexes[indexes.length - 1];
+  const size = lasts ? own[end - 1] - lastIndex : widestGap(plot, lag);
+
+  const reached = lasts ? lastIndex : indexAt(commits.peers.get(names[0]) ?? [], times[end]);
+  const catchesUp = reached > lastIndex && reached >= own[end];
+  return { names: names.toSorted(), sizes: [size], size, first, end, indexes, lasts, catchesUp };
+}
+
+/** @type {(plot: Plot, lag: Lag) => number} in entries */
+function widestGap({ own, times, commits }, { names, first, indexes }) {
+  const gaps = indexes.map((index, column) => own[first + column] - index);
+
+  // The gap is widest just before the peer's index rises, between two columns. Without that exact moment, the size
+  // would change with the scale.
+  const steps = commits.peers.get(names[0]) ?? [];
+  const widest = gaps.lastIndexOf(Math.max(...gaps));
+  const [column, index] = [first + widest, indexes[widest]];
+  const between = steps.slice(firstAfter(steps, times[column]), firstAfter(steps, times[column + 1]));
+  const rise = between.find(([, later]) => later > index);
+  if (rise) gaps.push(ownIndexes(commits, [rise[0]])[0] - index);
+  return Math.max(...gaps);
+}
+
+/**
+ * A healthy follower is one entry behind, too, until the next message of its leader.
+ * @type {(plot: Plot, lag: SizedLag, election: number) => boolean}
+ */
+function isRoutine({ view, index }, { size, indexes }, election) {
+  const levelColumns = indexes.length - indexes.indexOf(indexes[indexes.length - 1]);
+  const canBeSeen = index.apart(0, 1) >= LEAST_DEPTH;
+  return size === 1 && (levelColumns * view.time.unit < election || !canBeSeen);
+}
+
+/** @type {(plot: Plot, one: SizedLag, other: SizedLag) => boolean} */
+function looksAlike({ own, index }, one, other) {
+  const shared = Math.min(one.end, other.end) - Math.max(one.first, other.first);
+  if (shared <= 0 || one.lasts !== other.lasts) return false;
+
+  /** @type {(lag: SizedLag, column: number) => number} */
+  const valueOf = ({ first, indexes }, column) => indexes[column - first] ?? own[column];
+  const tolerance = Math.max(1, SAME_HEIGHT * index.unit);
+  const columns = range(Math.min(one.first, other.first), Math.max(one.end, other.end));
+  const different = columns.filter((column) => Math.abs(valueOf(one, column) - valueOf(other, column)) > tolerance);
+  return different.length <= Math.min(SAME_END, shared / 4);
+}

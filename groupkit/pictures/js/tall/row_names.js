@@ -1,0 +1,72 @@
+// The names of the rows of the peers, and the brackets that count the peers of shared rows. Lengths are pixels.
+
+import { BOLD, SIZE, boldLabel, fitting, label, line } from "../base/shapes.js";
+
+/** @import {View} from "../chart/chart_view.js" */
+/** @import {PeerRow} from "../run/peer_roles.js" */
+/** @import {Shape, Strip} from "../base/shapes.js" */
+
+/** @type {(view: View, names: string[]) => string} what a row of these peers is called, in the room left of the chart */
+export function rowName({ time, measure }, names) {
+  const room = (time.first - 12) / BOLD;
+  const firstThatFits = (/** @type {string[]} */ texts) =>
+    fitting(texts, room, measure, SIZE + 1) || texts[texts.length - 1];
+  if (names.length > 1) return firstThatFits([names.join(", "), `${names.length} peers`]);
+
+  const [name] = names; // Names that begin alike often differ at the end.
+  return firstThatFits([name, ...[4, 3, 2].map((kept) => `${name.slice(0, kept)}…${name.slice(-kept)}`)]);
+}
+
+/**
+ * The name of a row whose middle is at `y`. If it only counts its peers, a second line names them, as far as there is room.
+ * The tooltip has all.
+ * @type {(view: View, rows: PeerRow[], row: PeerRow, place: {y: number, height: number}) => Shape[]}
+ */
+export function nameShapes(view, rows, row, { y, height }) {
+  const { names } = row;
+  const x = view.time.first - 10;
+  const name = rowName(view, names);
+  const isCounted = names.length > 1 && name !== names.join(", ");
+  const isTheRest = rows.length > 1 && row === rows.at(-1);
+  const lists = [names.join(", "), names.join(","), isTheRest ? "all others" : ""];
+  const members = isCounted && height >= 2 * SIZE ? fitting(lists, x, view.measure, SIZE - 1) : "";
+
+  if (!members) return [boldLabel(name, x, y, "ink", "right", SIZE + 1)];
+  return [boldLabel(name, x, y - 6, "ink", "right", SIZE + 1), label(members, x, y + 7, "quiet", "right", SIZE - 1)];
+}
+
+/**
+ * If rows are shared, those of the peers that were cut off come first. Brackets in the margin count the peers of both parts.
+ * @type {(view: View, strip: Strip, rows: PeerRow[]) => Shape[]}
+ */
+export function sideBrackets({ time }, { top, bottom }, rows) {
+  const boundary = rows.findIndex(({ spells }) => !spells.some(({ role }) => role.isCutOff));
+  if (boundary < 1 || rows.every(({ names }) => names.length === 1)) return [];
+
+  const countOf = (/** @type {PeerRow[]} */ some) => some.flatMap(({ names }) => names).length;
+  const [cutOff, others] = [countOf(rows.slice(0, boundary)), countOf(rows.slice(boundary))];
+  const x = Math.round(time.last) + 8.5;
+  const middle = top + ((bottom - top) / rows.length) * boundary;
+  return [
+    ...bracket(x, { top, bottom: middle }, [cutOff > 1 ? `${cutOff} were` : "1 was", "cut off"], "amber_text"),
+    ...bracket(x, { top: middle, bottom }, ["the", `other ${others}`], "quiet"),
+  ];
+}
+
+/** @type {(x: number, strip: Strip, lines: string[], colour: string) => Shape[]} */
+function bracket(x, { top, bottom }, lines, colour) {
+  const [upper, lower] = [top + 4, bottom - 4];
+  return [
+    line(
+      [
+        [x - 4, upper],
+        [x, upper],
+        [x, lower],
+        [x - 4, lower],
+      ],
+      colour,
+      1,
+    ),
+    ...lines.map((text, place) => label(text, x + 5, (upper + lower) / 2 + 12 * place - 6, colour, "left")),
+  ];
+}

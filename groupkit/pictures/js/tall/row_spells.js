@@ -1,0 +1,118 @@
+// The bars in the row of a peer, and their words: which spells of peer_roles.js can be seen on this time scale.
+// peer_rows.js draws them. Lengths are pixels.
+
+import { ORDINARY_KINDS, isSameRole, roleTexts } from "../run/peer_roles.js";
+import { LEAST_OUTLINED } from "./role_bars.js";
+import { lengthOf } from "../base/shapes.js";
+
+/** @import {PeerRow, Role, Spell} from "../run/peer_roles.js" */
+/** @import {Scale} from "../base/shapes.js" */
+/** @import {TallView} from "./tall_view.js" */
+/** @typedef {{rows: PeerRow[], knowsTimers: boolean}} Peers Those of a user's protocol may stand for election without a timeout. */
+/** @typedef {Spell & {texts: string[]}} WordedSpell `texts`: the fullest first. One may have two lines */
+
+const THINNEST = 2; // A shorter break does not part a bar.
+const LEAST_WORDED = 48; // A narrower bar has no room for the words "cut off".
+export const ALWAYS_SEEN = new Set(["leads", "down", "frozen"]);
+/** @type {Role} It stands for several spells. */
+const CUT_OFF = { kind: "up", leader: null, term: null, title: "", isCutOff: true };
+
+/** @type {(view: TallView, peers: Peers) => WordedSpell[][]} for each row, the shortest last so that nothing covers them */
+export function spellsToDraw({ time, isZoomed }, { rows, knowsTimers }) {
+  // A large group is busy enough without the lost elections of the peers that are cut off.
+  const isLarge = rows.some(({ names }) => names.length > 1);
+  const hasSplitBrain = rows.some(({ spells }) => spells.some(({ role }) => role.isCutOff && role.kind === "leads"));
+  const joinedBelow = isLarge && !hasSplitBrain && !isZoomed ? Infinity : LEAST_WORDED;
+
+  return rows.map((row) => {
+    const timeouts = knowsTimers ? visibleTimeouts(time, row) : [];
+    const spells = visibleSpells(time, row, joinedBelow).sort((one, other) => lengthOf(other) - lengthOf(one));
+    return spells.map((spell) => ({ ...spell, texts: spellTexts(spell, row, timeouts) }));
+  });
+}
+
+/**
+ * The spells of a peer that is cut off are one bar if they are narrower than `joinedBelow`. That bar has room to say so.
+ * @type {(time: Scale, row: PeerRow, joinedBelow: number) => Spell[]}
+ */
+function visibleSpells(time, { spells }, joinedBelow) {
+  /** @type {(spell: Spell) => boolean} */
+  const canBeSeen = (spell) =>
+    time.apart(spell.start, spell.end) >= 1 || ALWAYS_SEEN.has(spell.role.kind) || spell === spells.at(-1);
+  /** @type {(spell: Spell) => boolean} */
+  const canBeJoined = ({ start, end, role }) =>
+    role === CUT_OFF || (role.isCutOff && ORDINARY_KINDS.has(role.kind) && time.apart(start, end) < joinedBelow);
+
+  /** @type {Spell[]} */
+  const visible = [];
+  for (const spell of spells.filter(canBeSeen)) {
+    const last = visible.at(-1);
+    const touches = last && time.apart(last.end, spell.start) < THINNEST;
+    if (touches && isSameRole(last.role, spell.role)) last.end = spell.end;
+    else if (touches && canBeJoined(last) && canBeJoined(spell)) Object.assign(last, { end: spell.end, role: CUT_OFF });
+    else visible.push({ ...spell });
+  }
+  return visible;
+}
+
+/**
+ * The spells that begin with a won election. The election itself takes milliseconds, so it gets a sign in place of a bar.
+ * @param {PeerRow} row
+ */
+export function victoriesIn({ spells }) {
+  return spells.filter(
+    ({ role }, place) => ["leads", "believes"].includes(role.kind) && spells[place - 1]?.role.kind === "candidate",
+  );
+}
+
+/**
+ * The spells that begin when a leader that is cut off gives up.
+ * @param {PeerRow} row
+ */
+function stepsDownIn({ spells }) {
+  return spells.filter(
+    ({ role }, place) => role.kind === "waits" && role.isCutOff && spells[place - 1]?.role.kind === "believes",
+  );
+}
+
+/** @type {(time: Scale, row: PeerRow) => number[]} the moments at which a candidacy begins that can be seen, as a bar or as a victory */
+function visibleTimeouts(time, row) {
+  const wins = victoriesIn(row).map(({ start }) => start);
+  const candidacies = row.spells.filter(({ role }) => role.kind === "candidate");
+  const visible = candidacies.filter(
+    ({ start, end }) => time.apart(start, end) >= LEAST_OUTLINED || wins.includes(end),
+  );
+  return visible.map(({ start }) => start);
+}
+
+/**
+ * The words of the role, and some more for wide and for narrow bars.
+ * @type {(spell: Spell, row: PeerRow, timeouts: number[]) => string[]}
+ */
+function spellTexts({ start, end, role }, row, timeouts) {
+  if (role === CUT_OFF) return ["cut off from the majority", "cut off"];
+  if (stepsDownIn(row).some((spell) => spell.start === start))
+    return ["cut off, has stepped down", "stepped down", "stepped\ndown", "cut off"];
+
+  const texts = roleTexts(role);
+  const isLast = row.spells[row.spells.length - 1].start === start;
+  switch (role.kind) {
+    case "leads":
+      return role.term && !role.title ? texts.toSpliced(-1, 0, `leads\nterm ${role.term}`) : texts;
+    case "believes":
+      return [
+        `${texts[0]}, but has no majority`,
+        ...texts.toSpliced(texts.indexOf("no majority"), 0, "believes\nit leads"),
+      ];
+    case "candidate":
+      if (role.isCutOff) return [texts[0], "cut off,\ntoo few votes", "too few\nvotes"];
+      return isLast ? ["asks for votes, has too few", ...texts] : texts;
+    case "follows":
+      return role.isCutOff || role.title ? texts : [...texts, `follows\n${role.leader}`];
+    case "waits":
+      if (role.isCutOff || role.leader === null) return texts;
+      return timeouts.includes(end) ? [`${texts[0]}, and times out`, "times out", "times\nout"] : [...texts, "waits"];
+    default:
+      return texts;
+  }
+}

@@ -1,0 +1,69 @@
+// The two bodies of the summary of a crowded run: the curve, and the rows of the peers that have led. Lengths are pixels.
+
+import { plainCurve } from "./crowded_runs.js";
+import { AXIS_STYLE, indexAxis, indexText, totalInCorner, totalInMargin } from "./index_axis.js";
+import { rowName } from "./row_names.js";
+import { SIZE, area, boldLabel, dot, horizontal, label, line, pill } from "../base/shapes.js";
+import { shareOf } from "./summary_facts.js";
+
+/** @import {Sign} from "./chart_key.js" */
+/** @import {LeaderRow} from "./crowded_runs.js" */
+/** @import {Period, Shape, Strip} from "../base/shapes.js" */
+/** @import {TallView} from "./tall_view.js" */
+
+const COLOUR = "accent"; // As in the overview. The colour of a term would point to one leader.
+
+/** @type {Sign} */
+export const LEADER_SIGN = {
+  text: "the peer leads",
+  isUsed: true,
+  draw: ({ left, right, y }) => [pill(left, y - 5, right, y + 5, COLOUR)],
+};
+
+/** @type {(view: TallView, strip: Strip) => Iterable<Shape>} */
+export function* summaryCurve(view, { top, bottom }) {
+  const { time, content } = view;
+  if (!content.commits) return;
+  const inner = { top: top + AXIS_STYLE.above, bottom: bottom - AXIS_STYLE.below };
+  const { indexes, index, points, outline } = plainCurve(content.commits, time, inner);
+  const total = indexes[indexes.length - 1];
+
+  for (const { start, end } of view.outages) {
+    const [left, right] = view.ends(start, end);
+    yield pill(left, top, right, bottom, "band", 0.1, 0);
+  }
+  yield* indexAxis(time, index, top, []);
+  yield area(outline, COLOUR, 0.06);
+  yield line(points, COLOUR, 2.5);
+  yield* dot(time.last, index.pixel(total), 2.5, COLOUR);
+  if (view.isWide) yield* totalInMargin(time, total, index.pixel(total));
+  else yield totalInCorner(time, `${indexText(total)} committed in all`, top);
+}
+
+/** @type {(view: TallView, strip: Strip, rows: LeaderRow[]) => Iterable<Shape>} */
+export function* summaryRows(view, { top, bottom }, rows) {
+  const { time } = view;
+  const height = (bottom - top) / rows.length;
+  const half = Math.min(8, Math.floor(height / 2) - 2);
+
+  yield label("Leader", time.first - 10, top - 6, "soft", "right");
+  for (const [place, { names, bars }] of rows.entries()) {
+    const y = top + height * (place + 0.5);
+    yield boldLabel(rowName(view, names), time.first - 10, y, "ink", "right", SIZE + 1);
+    yield rule(view, y);
+    yield* bars.map((bar) => plainBar(view, bar, { y, half }, COLOUR));
+    yield* inMargin(view, `led ${shareOf(bars, time)}`, y);
+  }
+}
+
+/** @type {(view: TallView, y: number) => Shape} the line behind a row of bars */
+export const rule = ({ time }, y) => horizontal(time.first, time.last, y + 0.5, "grid");
+
+/** @type {(view: TallView, period: Period, row: {y: number, half: number}, colour: string) => Shape} */
+export function plainBar(view, { start, end }, { y, half }, colour) {
+  const [left, right] = view.ends(start, end);
+  return pill(left, y - half, right, y + half, colour, 1, 0);
+}
+
+/** @type {(view: TallView, text: string, y: number) => Shape[]} nothing in a narrow chart */
+export const inMargin = ({ time, isWide }, text, y) => (isWide ? [label(text, time.last + 9, y, "soft", "left")] : []);

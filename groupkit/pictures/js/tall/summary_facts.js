@@ -1,0 +1,61 @@
+// The figures and sentences in the summary of a crowded run. tall_summary.js draws them.
+
+import { SAME_TIME } from "./outage_texts.js";
+
+/** @import {Lane, Piece} from "../chart/chart_lanes.js" */
+/** @import {Band} from "../chart/chart_layout.js" */
+/** @import {Period, Scale} from "../base/shapes.js" */
+/** @import {TallView} from "./tall_view.js" */
+
+/** @type {Record<string, string>} by the `reason` of an outage */
+const CAUSES = { kill: "crash", freeze: "freeze", isolate: "isolation", partition: "split", cut: "cut link" };
+const OTHER_CAUSE = "other";
+
+/** @type {(view: TallView) => string[]} */
+export function summarySentences(view) {
+  const { time, outages, isWide } = view;
+  const faults = view.visible(view.content.faults);
+  const subject = isWide ? "Outages, in which no leader had a majority," : "Outages";
+
+  const sentences = [];
+  if (time.low > 0) sentences.push(`The first ${Math.round(time.low)} s are left out.`);
+  if (faults.length) sentences.push(`Faults were present ${shareOf(faults, time)} of the time.`);
+  if (outages.length) sentences.push(`${subject} took ${shareOf(outages, time)}.`);
+  return sentences;
+}
+
+/** @type {(periods: Period[], time: Scale) => string} which part of the time they cover. Overlaps count once */
+export function shareOf(periods, { low, high }) {
+  let [seconds, reached] = [0, low];
+  for (const { start, end } of periods.toSorted((one, other) => one.start - other.start)) {
+    seconds += Math.max(0, end - Math.max(start, reached));
+    reached = Math.max(reached, end);
+  }
+  return `${Math.round((100 * seconds) / (high - low))} %`;
+}
+
+/** @type {(view: TallView) => Lane[]} the outages, by the kind of fault that began them */
+export function lanesByCause({ outages }) {
+  /** @type {(outage: Band) => Piece} */
+  const pieceOf = ({ start, end, open }) => ({
+    start,
+    end,
+    lasts: open,
+    tone: [open ? "red" : "band", 1, "paper"],
+    texts: [],
+    bars: [],
+  });
+  const lanes = [...Object.values(CAUSES), OTHER_CAUSE].map((name) => ({
+    name,
+    pieces: outages.filter(({ reason }) => (CAUSES[reason] ?? OTHER_CAUSE) === name).map(pieceOf),
+  }));
+  return lanes.filter(({ pieces }) => pieces.length);
+}
+
+/** @type {(view: TallView, outage: Band) => boolean} whether it has ended without an election */
+export function keepsLeader(view, { start, end }) {
+  const leaderships = view.visible(view.content.leaders ?? []).filter(({ look }) => look === "leads");
+  const before = leaderships.findLast((bar) => bar.start < start);
+  const after = leaderships.find((bar) => bar.end > end + SAME_TIME);
+  return before !== undefined && before.leader === after?.leader && before.term === after.term;
+}
