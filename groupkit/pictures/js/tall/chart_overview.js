@@ -46,6 +46,9 @@ export function leaderOverview(view, setting) {
   return overviewOf(view, setting, (time) => leadersBody(view, leadersIn(view.content, time), time));
 }
 
+/** @type {(view: TallView, setting: Setting) => Overview | null} It has no body, and so is the lowest. */
+export const outageOverview = (view, setting) => overviewOf(view, setting, outagesOnly);
+
 /** @returns {Body} */
 const outagesOnly = () => ({ subject: "Outages", height: 0, shapes: [] });
 
@@ -109,9 +112,9 @@ function thinBar(time, { start, end }, y, colour) {
 
 /** @type {(view: TallView, time: Scale, outages: Band[], axis: number) => Iterable<Shape>} the times, and among them a pointer to the longest outage */
 function* timeAxis({ measure }, time, outages, axis) {
-  /** @type {(text: string, moment: number) => {text: string, x: number, half: number}} */
-  const centred = (text, moment) => {
-    const half = measure(text, SIZE - 1) / 2;
+  /** @type {(text: string, moment: number, widening?: number) => {text: string, x: number, half: number}} */
+  const centred = (text, moment, widening = 1) => {
+    const half = (widening * measure(text, SIZE - 1)) / 2;
     return { text, half, x: clamp(time.pixel(moment), time.first + half, time.last - half) };
   };
   let ticks = timeTicks(time, measure).map((tick) => centred(timeText(tick), tick));
@@ -119,7 +122,7 @@ function* timeAxis({ measure }, time, outages, axis) {
   const longest = longestOf(outages);
   if (longest && outages.length > 1) {
     const middle = (Math.max(time.low, longest.start) + longest.end) / 2;
-    const { text, x, half } = centred(`longest outage, ${durationText(lengthOf(longest))}`, middle);
+    const { text, x, half } = centred(`longest outage, ${durationText(lengthOf(longest))}`, middle, BOLD);
     const tip = time.pixel(middle);
     yield area(
       [
@@ -130,7 +133,7 @@ function* timeAxis({ measure }, time, outages, axis) {
       "ink",
     );
     yield boldLabel(text, x, axis + 10, "ink", "center", SIZE - 1);
-    ticks = ticks.filter((tick) => Math.abs(tick.x - x) > tick.half + BOLD * half + TICK_GAP);
+    ticks = ticks.filter((tick) => Math.abs(tick.x - x) > tick.half + half + TICK_GAP);
   }
   for (const { text, x } of ticks) yield label(text, x, axis + 10, "quiet", "center", SIZE - 1);
 }
@@ -148,11 +151,11 @@ function windowFrame(time, { low, high }, axis, height) {
 /** @type {(view: TallView, time: Scale, y: number) => Iterable<Shape>} */
 function* windowTitle(view, time, y) {
   const { low, high } = view.time;
-  const isNewest = high >= time.high;
+  const isNewest = Math.abs(view.time.apart(high, time.high)) < 1;
   const title = isNewest
     ? `The last ${Number((high - low).toPrecision(3))} s`
     : `${formatTime(low)} to ${formatTime(high)}`;
-  const summaries = low < time.low ? [] : windowSummaries(view);
+  const summaries = low < time.low || view.isInFuture ? [] : windowSummaries(view);
   const texts = [...summaries.map((summary) => `${title}, enlarged: ${summary}`), `${title}, enlarged`];
 
   const hint = view.isWide ? "Click above to enlarge another time" : "";

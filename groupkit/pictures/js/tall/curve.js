@@ -4,15 +4,15 @@
 // standstill (standstills.js).
 
 import { stroke } from "./chart_key.js";
-import { Plot } from "../chart/chart_plot.js";
+import { Plot, ownIndexes } from "../chart/chart_plot.js";
+import { formatTime } from "../base/drawing.js";
 import { AXIS_STYLE, indexAxis, indexText, totalInCorner, totalInMargin } from "./index_axis.js";
 import { drawLags, lagTint } from "./lag_lines.js";
 import { findLags } from "./lags.js";
-import { BOLD, SIZE, label } from "../base/shapes.js";
+import { BOLD, SIZE, colourOfTerm, label } from "../base/shapes.js";
 import { standstillLabel, standstillTint } from "./standstills.js";
 
 /** @import {Sign} from "./chart_key.js" */
-/** @import {Commits} from "../chart/chart_layout.js" */
 /** @import {Shape, Strip} from "../base/shapes.js" */
 /** @import {Standstill} from "./standstills.js" */
 /** @import {TallView} from "./tall_view.js" */
@@ -22,9 +22,13 @@ const STYLE = { ...AXIS_STYLE, lineWidth: 2.5, leastStep: 7 };
 
 /**
  * Draws the curve into a strip. The total is that of `shownTime`.
- * @type {(view: TallView, strip: Strip, facts: {commits: Commits, standstills: Standstill[], shownTime: number}) => Curve}
+ * @type {(view: TallView, strip: Strip, facts: {standstills: Standstill[], shownTime: number}) => Curve}
  */
-export function curveShapes(view, strip, { commits, standstills, shownTime }) {
+export function curveShapes(view, strip, { standstills, shownTime }) {
+  const { commits } = view.content;
+  if (!commits) return missingCurve(view, strip);
+  if (view.isInFuture) return { tints: [], shapes: [], hasLags: false };
+
   const plot = new Plot(view, commits, strip, STYLE);
   const lags = findLags(plot, view.election);
 
@@ -34,7 +38,7 @@ export function curveShapes(view, strip, { commits, standstills, shownTime }) {
   const signs = [...plot.signs(), ...plot.namesOfHistories(), ...plot.originalLabel()];
   const lagLines = drawLags(view, plot, lags, standstills);
   const reasons = standstills.flatMap((standstill) => standstillLabel(view, plot, standstill));
-  const axis = indexAxis(view.time, plot.index, strip.top, plot.labels.boxes);
+  const axis = indexAxis(view.time, plot.index, plot.labels.boxes);
 
   return {
     tints: [
@@ -47,32 +51,40 @@ export function curveShapes(view, strip, { commits, standstills, shownTime }) {
 }
 
 /** @type {(view: TallView, strip: Strip) => Curve} what stands in place of the curve if there is no index to draw */
-export function missingCurve({ time }, { top, bottom }) {
+function missingCurve({ time }, { top, bottom }) {
   const words = label("This protocol has no committed index", time.first, (top + bottom) / 2, "quiet", "left");
   return { tints: [], shapes: [words], hasLags: false };
 }
 
 /**
- * The total stands at the end of the curve. Without a margin, or for an earlier time, it stands in the free corner.
+ * The total stands at the end of the curve. Without a margin, or for a rewound time, it stands in the free corner.
+ * If the window ends before now, it says of which time it is.
  * @type {(view: TallView, plot: Plot, shownTime: number) => Shape[]}
  */
-function totalShapes({ time, measure, isWide }, plot, shownTime) {
-  const [count, all] = plot.counts(shownTime);
-  if (isWide && count === plot.own.at(-1)) return totalInMargin(time, count, plot.index.clipped(count));
+function totalShapes({ time, measure, isWide, content, end }, plot, shownTime) {
+  const isRewound = time.low <= shownTime && shownTime < end;
+  const moment = isRewound ? shownTime : end;
+  const [count, atEnd, all] = ownIndexes(plot.commits, [moment, end, content.now]);
+  const by = `by ${formatTime(end)}`;
+  if (isWide && count === atEnd)
+    return totalInMargin(time, count, plot.index.clipped(count), count === all ? ["committed"] : ["committed", by]);
 
-  const text =
-    count === all ? `${indexText(count)} committed in all` : `${indexText(count)} of ${indexText(all)} committed`;
+  let text = `${indexText(count)} committed ${count === all ? "in all" : by}`;
+  if (isRewound && count !== all) text = `${indexText(count)} of ${indexText(all)} committed`;
   const total = totalInCorner(time, text, plot.strip.top);
   plot.labels.reserve({ left: total.x, right: total.x + measure(text, SIZE) * BOLD, y: total.y });
   return [total];
 }
 
-/** @type {(view: TallView, colours: string[]) => Sign} */
-export const curveSign = ({ content }, colours) => ({
-  text: content.leaders ? "committed, in the leader's colour" : "committed entries",
-  isUsed: Boolean(content.commits),
-  draw: (box) => stroke(box, colours, STYLE.lineWidth),
-});
+/** @type {(view: TallView, text: string) => Sign} `text` is for a protocol with leaders. The sample has the colours of the last two. */
+export function curveSign({ content, leaderRows, isInFuture }, text) {
+  const newest = leaderRows[0]?.slice(-2).map(({ colour, term }) => colourOfTerm(colour ?? term));
+  return {
+    text: content.leaders ? text : "committed entries",
+    isUsed: Boolean(content.commits) && !isInFuture,
+    draw: (box) => stroke(box, newest ?? [colourOfTerm(null)], STYLE.lineWidth),
+  };
+}
 
 /** @type {(curve: Curve) => Sign} */
 export const lagSign = ({ hasLags }) => ({

@@ -6,20 +6,24 @@ import { SIZE, boldLabel, horizontal, label } from "../base/shapes.js";
 /** @import {Label, Scale, Shape} from "../base/shapes.js" */
 
 export const AXIS_STYLE = { above: 16, below: 4 }; // The room above the highest index, and below the lowest.
-const TICKS_APART = 30;
+const TICKS_APART = 30; // A low curve has them closer, or it would get only one.
 const TOTAL_SIZE = 17;
 
 /** @param {number} index */
 export const indexText = (index) => Math.abs(index).toLocaleString("en"); // The lowest tick can be -0.
 
-/**
- * The title of the axis stands above `top`. The grid leaves a gap for each of the `labels`.
- * @type {(time: Scale, index: Scale, top: number, labels: LabelBox[]) => Iterable<Shape>}
- */
-export function* indexAxis(time, index, top, labels) {
-  yield label("Committed", time.first - 10, top - 18, "soft", "right");
-  yield label("index", time.first - 10, top - 6, "soft", "right");
-  for (const tick of index.ticks(TICKS_APART, 1)) {
+/** @type {(time: Scale, top: number) => Shape[]} It stands above `top`. */
+export const indexTitle = (time, top) => [
+  label("Committed", time.first - 10, top - 18, "soft", "right"),
+  label("index", time.first - 10, top - 6, "soft", "right"),
+];
+
+/** @type {(time: Scale, top: number) => Shape} It stands below `top`, for a curve that has rows above it. */
+export const shortIndexTitle = (time, top) => label("Index", time.first - 10, top + 4, "soft", "right");
+
+/** @type {(time: Scale, index: Scale, labels: LabelBox[]) => Iterable<Shape>} The grid leaves a gap for each of the `labels`. */
+export function* indexAxis(time, index, labels) {
+  for (const tick of index.ticks(Math.min(TICKS_APART, (index.first - index.last) / 3), 1)) {
     const y = Math.round(index.pixel(tick)) + 0.5;
     yield label(indexText(tick), time.first - 10, y, "quiet", "right");
     yield* gridLine(time, y, labels);
@@ -37,10 +41,10 @@ function* gridLine(time, y, labels) {
   if (x < time.last) yield horizontal(x, time.last, y, "grid");
 }
 
-/** @type {(time: Scale, count: number, y: number) => Shape[]} */
-export const totalInMargin = (time, count, y) => [
+/** @type {(time: Scale, count: number, y: number, lines?: string[]) => Shape[]} with `lines` below the number */
+export const totalInMargin = (time, count, y, lines = ["committed"]) => [
   boldLabel(indexText(count), time.last + 9, y, "ink", "left", count < 1e5 ? TOTAL_SIZE : SIZE),
-  label("committed", time.last + 9, y + 15, "quiet", "left"),
+  ...lines.map((text, place) => label(text, time.last + 9, y + 15 + 12 * place, "quiet", "left")),
 ];
 
 /** @type {(time: Scale, text: string, top: number) => Label} The curve rises, so the upper left corner is free. */

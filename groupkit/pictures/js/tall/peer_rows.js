@@ -6,7 +6,7 @@ import { clamp } from "../base/drawing.js";
 import { ORDINARY_KINDS } from "../run/peer_roles.js";
 import { LEAST_OUTLINED, barShapes, diamond, inkOf, isOnlyALine, lineAround } from "./role_bars.js";
 import { nameShapes, sideBrackets } from "./row_names.js";
-import { ALWAYS_SEEN, spellsToDraw, victoriesIn } from "./row_spells.js";
+import { ALWAYS_SEEN, spellsToDraw, untilNow, victoriesIn } from "./row_spells.js";
 import { BOLD, SIZE, boldLabel, colourOfTerm, label, plainPatch } from "../base/shapes.js";
 
 /** @import {Sign} from "./chart_key.js" */
@@ -15,21 +15,38 @@ import { BOLD, SIZE, boldLabel, colourOfTerm, label, plainPatch } from "../base/
 /** @import {Shape, Strip} from "../base/shapes.js" */
 /** @import {TallView} from "./tall_view.js" */
 /** @typedef {Spell & {left: number, right: number, lines: string[]}} RoleBar `lines`: the words that fit on it */
+/**
+ * The rows with their bars. They have their places in time, but no heights yet.
+ * @typedef {object} Rows
+ * @property {PeerRow[]} rows
+ * @property {RoleBar[][]} bars of each row
+ * @property {Sign[]} signs for the key
+ * @property {number} leastHeight of all rows together, in which the bars have room for their words
+ * @property {number} usualHeight if the chart is free to choose it
+ */
 
-const [LEAST_ROW, FULL_ROW] = [18, 32];
+const [LEAST_ROW, TWO_LINES, FULL_ROW] = [18, 24, 32]; // The heights of a row.
 const ALL_ROWS = 320; // Rows get thinner when together they would be higher than this.
 const DIAMOND = 14; // The words of a leader leave room for it.
 const LEAST_LINE = 8; // On each side of the words of a peer that waits.
 
-/** @type {(count: number) => number} the height of each of so many rows, if the chart is free to choose it */
-export const rowHeight = (count) => clamp(Math.floor(ALL_ROWS / count), LEAST_ROW, FULL_ROW);
+/** @type {(view: TallView, peers: Peers) => Rows} */
+export function layOutRows(view, peers) {
+  const rows = untilNow(view, peers.rows);
+  const usual = clamp(Math.floor(ALL_ROWS / rows.length), LEAST_ROW, FULL_ROW);
+  const mostLines = usual >= TWO_LINES ? 2 : 1;
+  const least = usual >= TWO_LINES ? TWO_LINES : LEAST_ROW;
+  const bars = spellsToDraw(view, { ...peers, rows }).map((spells) =>
+    spells.map((spell) => layOutBar(view, spell, mostLines)),
+  );
+  const signs = rowSigns(view, rows, bars.flat());
+  return { rows, bars, signs, leastHeight: least * rows.length, usualHeight: usual * rows.length };
+}
 
-/** @type {(view: TallView, strip: Strip, peers: Peers) => {shapes: Shape[], signs: Sign[]}} The rows share the strip evenly. */
-export function rowShapes(view, strip, peers) {
-  const { rows } = peers;
+/** @type {(view: TallView, strip: Strip, rows: Rows) => Shape[]} The rows share the strip evenly. */
+export function rowShapes(view, strip, { rows, bars }) {
   const height = (strip.bottom - strip.top) / rows.length;
-  const half = Math.min(12, Math.floor(height / 2) - 2); // of a bar
-  const bars = spellsToDraw(view, peers).map((spells) => spells.map((spell) => layOutBar(view, spell, half)));
+  const half = halfOfBar(height);
 
   const shapes = [];
   for (const [place, row] of rows.entries()) {
@@ -40,16 +57,22 @@ export function rowShapes(view, strip, peers) {
       shapes.push(...diamond(view.time.pixel(start), y, Math.min(7, 0.7 * half), colourOf(view, role)));
   }
   if (view.isWide) shapes.push(...sideBrackets(view, strip, rows));
-  return { shapes, signs: rowSigns(view, rows, bars.flat()) };
+  return shapes;
 }
 
-/** @type {(view: TallView, spell: WordedSpell, half: number) => RoleBar} */
-function layOutBar(view, { start, end, role, texts }, half) {
+/** @type {(rowHeight: number) => number} half the height of a bar */
+function halfOfBar(rowHeight) {
+  if (rowHeight < TWO_LINES) return Math.floor(rowHeight / 2) - 2;
+  return clamp(Math.floor(0.375 * rowHeight), SIZE, FULL_ROW / 2);
+}
+
+/** @type {(view: TallView, spell: WordedSpell, mostLines: number) => RoleBar} */
+function layOutBar(view, { start, end, role, texts }, mostLines) {
   const [left, right] = view.ends(start, end).map(Math.round);
   const padding = isOnlyALine(role) ? 2 * LEAST_LINE : 6;
   const room = role.kind === "leads" ? (right - left - DIAMOND) / BOLD : right - left - padding;
   /** @type {(lines: string[]) => boolean} */
-  const fits = (lines) => (lines.length === 1 || SIZE * lines.length < 2 * half) && widthOf(view, lines) <= room;
+  const fits = (lines) => lines.length <= mostLines && widthOf(view, lines) <= room;
   return { start, end, role, left, right, lines: texts.map((text) => text.split("\n")).find(fits) ?? [] };
 }
 

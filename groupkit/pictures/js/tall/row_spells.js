@@ -17,6 +17,14 @@ export const ALWAYS_SEEN = new Set(["leads", "down", "frozen"]);
 /** @type {Role} It stands for several spells. */
 const CUT_OFF = { kind: "up", leader: null, term: null, title: "", isCutOff: true };
 
+/** @type {(view: TallView, rows: PeerRow[]) => PeerRow[]} without the time that the run has not reached yet */
+export function untilNow({ end }, rows) {
+  return rows.map(({ names, spells }) => {
+    const begun = spells.filter(({ start }) => start <= end);
+    return { names, spells: begun.map((spell) => ({ ...spell, end: Math.min(spell.end, end) })) };
+  });
+}
+
 /** @type {(view: TallView, peers: Peers) => WordedSpell[][]} for each row, the shortest last so that nothing covers them */
 export function spellsToDraw({ time, isZoomed }, { rows, knowsTimers }) {
   // A large group is busy enough without the lost elections of the peers that are cut off.

@@ -34,7 +34,7 @@ export function waitsOnCurve(view) {
 /** @type {(view: TallView, waits: Band[]) => Standstill[]} */
 export function findStandstills(view, waits) {
   const { commits } = view.content;
-  if (!commits) return [];
+  if (!commits || view.isInFuture) return [];
   const times = view.columns();
   const own = ownIndexes(commits, times);
   const isOutage = (/** @type {number} */ time) => view.outages.some(({ start, end }) => start <= time && time < end);

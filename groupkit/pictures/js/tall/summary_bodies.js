@@ -32,7 +32,7 @@ export function* summaryCurve(view, { top, bottom }) {
     const [left, right] = view.ends(start, end);
     yield pill(left, top, right, bottom, "band", 0.1, 0);
   }
-  yield* indexAxis(time, index, top, []);
+  yield* indexAxis(time, index, []);
   yield area(outline, COLOUR, 0.06);
   yield line(points, COLOUR, 2.5);
   yield* dot(time.last, index.pixel(total), 2.5, COLOUR);

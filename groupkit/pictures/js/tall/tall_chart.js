@@ -29,8 +29,8 @@ import { outageBands, outageLabels } from "./tall_outages.js";
  */
 /** @typedef {Strip & {rows: PeerRow[]}} RowStrip */
 
-export const OUTAGE_LABELS = 42;
-export const LANE = 23;
+export const ROOMY = { labels: 42, lane: 23 }; // The heights of the labels of outages, and of a lane.
+export const TIGHT = { labels: 32, lane: 20 }; // In a chart that has to fit a height.
 const LANE_GAP = 4;
 const LOOKS = ["leaders", "faults", "stuck", undefined]; // Of the lanes, from the top.
 
@@ -82,11 +82,11 @@ export function arrangeLanes(view, lanes, seen) {
   return { shown, known };
 }
 
-/** @type {(ceiling: number, bodyHeight: number, lanes: Lane[]) => Places} */
-export function stack(ceiling, bodyHeight, lanes) {
-  const top = ceiling + OUTAGE_LABELS;
+/** @type {(ceiling: number, bodyHeight: number, lanes: Lane[], spacing?: typeof ROOMY) => Places} */
+export function stack(ceiling, bodyHeight, lanes, spacing = ROOMY) {
+  const top = ceiling + spacing.labels;
   const bottom = top + bodyHeight;
-  return { ceiling, top, bottom, lanes, row: LANE, axis: bottom + SPACE + LANE * lanes.length };
+  return { ceiling, top, bottom, lanes, row: spacing.lane, axis: bottom + SPACE + spacing.lane * lanes.length };
 }
 
 /** @type {(places: Places, place: number) => Strip} */
@@ -99,12 +99,12 @@ export function laneStrip({ bottom, row }, place) {
  * The key below the axis. A sign that has been `seen` leaves its room free, and so does a lane that is not shown.
  * @type {(view: TallView, places: Places, signs: Sign[], seen: Seen) => {shapes: Shape[], bottom: number, seen: Seen}}
  */
-export function keyBelow({ isWide, width, measure }, { axis, lanes }, signs, seen) {
+export function keyBelow({ isWide, width, measure }, { axis, lanes, row }, signs, seen) {
   const room = { left: isWide ? GUTTER : 0, right: width, top: axis + AXIS + SPACE };
   const used = signs.filter(({ isUsed }) => isUsed);
   const texts = new Set([...seen.signs, ...used.map(({ text }) => text)]);
   const known = signs.filter(({ text }) => texts.has(text));
-  const spare = LANE * Math.max(0, seen.lanes.size - lanes.length);
+  const spare = row * Math.max(0, seen.lanes.size - lanes.length);
   return {
     shapes: layOutKey(used, room, measure).shapes,
     bottom: layOutKey(known, room, measure).bottom + spare,

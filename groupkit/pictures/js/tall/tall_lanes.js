@@ -61,11 +61,17 @@ function textsOfWait({ start, end, peers = [], is_on_smaller_side: isOnSmallerSi
   return [...(isOnSmallerSide ? [`${where}, on the smaller side`] : []), where, length];
 }
 
+/** @type {(view: View) => Lane[]} the lanes of the leaders, for a chart without the rows of the peers */
+export function leaderLanes(view) {
+  const rows = view.leaderRows.map((bars) => withoutHarmless(bars, view)).filter((bars) => bars.length);
+  return rows.map((bars, row) => boldLeaderLane(bars, row, view.time));
+}
+
 /**
  * Leaves out the old leaders that were no rivals of a new one: they were frozen, or gave up within an outage.
  * @type {(bars: Bar[], view: View) => Bar[]}
  */
-export function withoutHarmless(bars, { faults, outages, time }) {
+function withoutHarmless(bars, { faults, outages, time }) {
   return bars.filter((bar) => {
     if (bar.look !== "minority") return true;
     const freezes = faults.filter(({ subject, members }) => subject === "frozen" && members.includes(bar.leader));
@@ -80,7 +86,7 @@ export function withoutHarmless(bars, { faults, outages, time }) {
  * A lane of leaders with the colours and the words that they have in Leadership.
  * @type {(bars: Bar[], row: number, time: Scale) => Lane}
  */
-export function boldLeaderLane(bars, row, time) {
+function boldLeaderLane(bars, row, time) {
   const { name, pieces } = leaderLane(bars, row);
   for (const [place, { look, leader, term, lasts }] of bars.entries()) {
     const piece = pieces[place];
@@ -109,9 +115,10 @@ export function boldLeaderLane(bars, row, time) {
 
 /**
  * Words for the gaps in the lane of the leaders. The time before the first leader is no outage, so it has no band.
- * @type {(view: View, lane: Lane, strip: Strip) => Iterable<Shape>}
+ * @type {(view: View, topLane: Lane | undefined, strip: Strip) => Iterable<Shape>}
  */
-export function* gapsBetweenLeaders({ time, measure, outages, content }, { pieces }, { top, bottom }) {
+export function* gapsBetweenLeaders({ time, measure, outages, content }, topLane, { top, bottom }) {
+  if (topLane?.look !== "leaders") return;
   const gaps = outages.map(({ start, end }) => ({ start, end, texts: ["no working leader", "none"] }));
   const firstStart = content.leaders?.find(({ look }) => look === "leads")?.start ?? 0;
   if (!content.first && !outages.some(({ start }) => start < firstStart))
@@ -120,7 +127,7 @@ export function* gapsBetweenLeaders({ time, measure, outages, content }, { piece
   for (const gap of gaps) {
     const [left, right] = [time.clipped(gap.start), time.clipped(gap.end)];
     const text = fitting(gap.texts, right - left - 4, measure);
-    if (!text || !pieces.every((piece) => leavesFree(piece, gap, time))) continue;
+    if (!text || !topLane.pieces.every((piece) => leavesFree(piece, gap, time))) continue;
     yield pill(left, top, right - 1, bottom, "paper");
     yield label(text, (left + right) / 2, (top + bottom) / 2, "quiet");
   }
@@ -143,3 +150,6 @@ export function lossLanes({ losses }) {
   const pieces = losses.map(([time, , , texts]) => ({ start: time, end: time, tone, texts, bars: [] }));
   return pieces.length ? [{ name: "Lost writes", pieces }] : [];
 }
+
+/** @type {(view: View) => Lane[]} the lane of the leaders of a fork's original, if there is one */
+export const originalLanes = ({ leaderRows }) => leaderRows.filter(([{ look }]) => look === "original").map(leaderLane);

@@ -23,9 +23,9 @@ export function outageBands(view, { top, bottom }) {
   });
 }
 
-/** @type {(view: TallView) => Sign} */
-export const outageSign = ({ outages }) => ({
-  text: "outage: no leader has a majority",
+/** @type {(view: TallView, text?: string) => Sign} */
+export const outageSign = ({ outages }, text = "outage: no leader has a majority") => ({
+  text,
   isUsed: outages.length > 0,
   draw: ({ left, right, y }) => band(left, y - 6, right, y + 6, outages.every(({ open }) => open) ? "red" : "band"),
 });

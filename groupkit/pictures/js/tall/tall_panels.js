@@ -97,7 +97,7 @@ export class TallPanel extends ChartPanel {
 
   /** @type {(content: Content, low: number, high: number, measure: Measure) => Setting} */
   setting(content, low, high, measure) {
-    const { closeUp, meta, rate } = this.store;
+    const { meta, rate } = this.store;
     const overviewFrom = this.span === null ? null : this.overviewFrom;
     const seen = this.keepsRoom ? this.seen : nothingSeen();
     return {
@@ -109,7 +109,7 @@ export class TallPanel extends ChartPanel {
       width: this.box.clientWidth,
       measure,
       overviewFrom,
-      isZoomed: Boolean(closeUp),
+      isZoomed: this.isZoomed,
       isPaused: !rate,
       seen,
     };

@@ -6,11 +6,12 @@
 
 import { SPACE, timeAxis } from "../chart/chart_layout.js";
 import { brokenSafety, leadersIn, longestOf } from "./crowded_runs.js";
+import { indexTitle, shortIndexTitle } from "./index_axis.js";
 import { lengthText } from "./outage_texts.js";
 import { BOLD, SIZE, boldLabel, fitting, label, pill, vertical } from "../base/shapes.js";
 import { LEADER_SIGN, inMargin, plainBar, rule, summaryCurve, summaryRows } from "./summary_bodies.js";
 import { keepsLeader, lanesByCause, summarySentences } from "./summary_facts.js";
-import { TallChart, keyBelow, laneName, stack } from "./tall_chart.js";
+import { ROOMY, TIGHT, TallChart, keyBelow, laneName, stack } from "./tall_chart.js";
 import { labelAbove, labelShapes } from "./tall_outages.js";
 import { TallView } from "./tall_view.js";
 
@@ -18,37 +19,84 @@ import { TallView } from "./tall_view.js";
 /** @import {Places} from "../chart/chart_layout.js" */
 /** @import {Shape, Strip} from "../base/shapes.js" */
 /** @import {Setting} from "./tall_view.js" */
-/** @typedef {{height: number, signs: Sign[], draw: (strip: Strip) => Iterable<Shape>}} Body */
+/** @import {Show} from "./timeline_chart.js" */
+/** @typedef {{usualHeight: number, leastHeight: number, signs: Sign[], draw: (strip: Strip) => Iterable<Shape>}} Body */
 
-const [LINE, ROW, CURVE] = [16, 28, 200];
+const LINE = 16;
+const [ROW, LEAST_ROW] = [28, 14];
+const [CURVE, LEAST_CURVE] = [200, 64];
 const [LANES_TITLE, LANE] = [26, 16];
 const NOTE_GAP = 16;
 
 /** @param {Setting} setting */
 export function commitSummary(setting) {
   const view = new TallView(setting);
-  return summaryOf(view, setting, { height: CURVE, signs: [], draw: (strip) => summaryCurve(view, strip) });
+  return summaryOf(view, setting, curveBody(view), null);
 }
 
 /** @param {Setting} setting */
 export function leadershipSummary(setting) {
   const view = new TallView(setting);
-  const rows = leadersIn(view.content, view.time);
-  const draw = (/** @type {Strip} */ strip) => summaryRows(view, strip, rows);
-  return summaryOf(view, setting, { height: ROW * rows.length, signs: [LEADER_SIGN], draw });
+  return summaryOf(view, setting, rowsBody(view), null);
 }
 
-/** @type {(view: TallView, setting: Setting, body: Body) => TallChart} */
-function summaryOf(view, { seen }, body) {
+/** @type {(setting: Setting, options: {show: Show, height: number}) => TallChart} It is higher only if it cannot fit. */
+export function timelineSummary(setting, { show, height }) {
+  const view = new TallView(setting);
+  if (show === "commits") return summaryOf(view, setting, curveBody(view), height);
+  if (show === "leadership" || !view.content.commits) return summaryOf(view, setting, rowsBody(view), height);
+  return summaryOf(view, setting, view.content.leaders ? rowsAboveCurve(view) : curveBody(view), height);
+}
+
+/** @type {(view: TallView) => Body} */
+const curveBody = (view) => ({
+  usualHeight: CURVE,
+  leastHeight: LEAST_CURVE,
+  signs: [],
+  draw: (strip) => [...indexTitle(view.time, strip.top), ...summaryCurve(view, strip)],
+});
+
+/** @type {(view: TallView) => Body} */
+function rowsBody(view) {
+  const rows = leadersIn(view.content, view.time);
+  return {
+    usualHeight: ROW * rows.length,
+    leastHeight: LEAST_ROW * rows.length,
+    signs: [LEADER_SIGN],
+    draw: (strip) => summaryRows(view, strip, rows),
+  };
+}
+
+/** @type {(view: TallView) => Body} */
+function rowsAboveCurve(view) {
+  const rows = rowsBody(view);
+  const leastHeight = rows.leastHeight + LEAST_CURVE;
+  /** @param {Strip} strip */
+  function draw({ top, bottom }) {
+    const border = top + Math.min(rows.usualHeight, (rows.leastHeight * (bottom - top)) / leastHeight);
+    const curve = { top: border + SPACE, bottom };
+    return [...rows.draw({ top, bottom: border }), shortIndexTitle(view.time, curve.top), ...summaryCurve(view, curve)];
+  }
+  return { usualHeight: rows.usualHeight + CURVE, leastHeight, signs: rows.signs, draw };
+}
+
+/** @type {(view: TallView, setting: Setting, body: Body, height: number | null) => TallChart} With null, the body has its usual height. */
+function summaryOf(view, { seen }, body, height) {
   const lines = wrapped(view, summarySentences(view));
   const lanes = lanesByCause(view);
   const harms = brokenSafety(view.content, view.time);
+  const signs = [...body.signs, ...harmSigns(view, harms)];
 
-  const above = stack(LINE * lines.length + SPACE, body.height, []);
-  const lanesHeight = lanes.length ? LANES_TITLE + LANE * lanes.length : 0;
-  const places = { ...above, lanes, row: LANE, axis: above.axis + lanesHeight };
+  /** @type {(bodyHeight: number) => Places} */
+  function placesFor(bodyHeight) {
+    const above = stack(LINE * lines.length + SPACE, bodyHeight, [], height === null ? ROOMY : TIGHT);
+    const lanesHeight = lanes.length ? LANES_TITLE + LANE * lanes.length : 0;
+    return { ...above, lanes, row: LANE, axis: above.axis + lanesHeight };
+  }
+  const withoutBody = keyBelow(view, placesFor(0), signs, seen).bottom;
+  const places = placesFor(height === null ? body.usualHeight : Math.max(body.leastHeight, height - withoutBody));
 
-  const key = keyBelow(view, places, [...body.signs, ...harmSigns(view, harms)], seen);
+  const key = keyBelow(view, places, signs, seen);
   const shapes = [
     ...lines.map((text, place) => label(text, 0, LINE * (place + 0.5), "ink", "left", SIZE + 1)),
     ...longestOutage(view, places),

@@ -34,6 +34,8 @@ export class TallView extends View {
     const time = new Scale(low, high, GUTTER, Math.max(GUTTER + 40, right)); // A time has the same x in all tall charts.
     super({ content, bands, time, measure, detailed: true, hadOldLeader: seen.lanes.has(OLD_LEADER) });
 
+    this.end = Math.min(high, content.now); // The run may not have reached the end of the window yet.
+    this.isInFuture = low > content.now;
     this.election = election;
     this.width = width;
     this.isWide = isWide;

@@ -9,9 +9,10 @@ import { SIZE, area, label, line, pill, rectangle } from "../base/shapes.js";
 import { AIM, linkButton, timeAt } from "../chart/chart.js";
 import { AXIS } from "../chart/chart_layout.js";
 import { WHOLE_RUN } from "../run/shared_view.js";
-import { leadershipChart } from "./leadership_chart.js";
 import { nothingSeen } from "./tall_chart.js";
 import { LeadershipPanel } from "./tall_panels.js";
+import { timelineSummary } from "./tall_summary.js";
+import { timelineChart } from "./timeline_chart.js";
 import { moved, roundedIn, windowAround, windowFrom, zoomed } from "./window_moves.js";
 import { findingsIn, laterText, stretchText } from "./window_words.js";
 
@@ -190,10 +191,13 @@ export class TimelinePanel extends LeadershipPanel {
 
   /** @type {(content: Content, low: number, high: number, measure: Measure) => Chart} */
   layOut(content, low, high, measure) {
-    if (this.isSummary) return super.layOut(content, low, high, measure);
-    const { history, meta } = this.store;
-    const rows = history.roles.rows(low, high, meta.election);
-    return leadershipChart(this.setting(content, low, high, measure), { rows, knowsTimers: Boolean(meta.timeouts) });
+    const { history, meta, viewTime } = this.store;
+    const setting = this.setting(content, low, high, measure);
+    const options = { show: this.halves, height: this.roomForChart() };
+    if (this.isSummary) return timelineSummary(setting, options);
+
+    const peers = { rows: history.roles.rows(low, high, meta.election), knowsTimers: Boolean(meta.timeouts) };
+    return timelineChart(setting, { ...options, ...peers, shownTime: viewTime ?? Infinity });
   }
 
   /** @param {Chart} chart */
