@@ -40,13 +40,13 @@ class Peer(HelpfulHandle):
     @property
     def alive(self) -> bool:
         """Whether the peer is up. A frozen peer is alive. False after the network was closed."""
-        self._run.pump.reactions.note_read()
+        self._run.pump.note_read()
         return not self._run.ended and self._run.world.processes[self.id].alive
 
     @property
     def frozen(self) -> bool:
         """Whether the peer is frozen, see ``Network.freeze``."""
-        self._run.pump.reactions.note_read()
+        self._run.pump.note_read()
         return self._run.world.processes[self.id].frozen
 
     @property
@@ -59,7 +59,7 @@ class Peer(HelpfulHandle):
 
         While the peer is down, this is its last state before the crash, so its ``role`` may still be "leader".
         """
-        self._run.pump.reactions.note_read()
+        self._run.pump.note_read()
         text, attributes, cls = self._protocol.node(self.id)
         return ReadOnly(text, attributes, cls)
 
@@ -101,8 +101,15 @@ class Peer(HelpfulHandle):
         OutcomeUnknown
             If the peer goes down before it answers, or the timeout runs out.
         """
-        answer: Wait[Any] = self._protocol.request(self.id, value, timeout, key)
+        try:
+            answer: Wait[Any] = self._protocol.request(self.id, value, timeout, key)
+        except Exception:
+            self._note_call()  # A valid request does this itself.
+            raise
         return answer
+
+    def _note_call(self) -> None:
+        self._run.pump.note_call()
 
     def _where(self, name: str) -> str:
         """Returns what the ``AttributeError`` for the missing attribute ``name`` suggests instead, or ""."""

@@ -37,10 +37,14 @@ class HelpfulHandle(Handle):
         """Returns the call that does what ``name`` suggests, such as "cluster.clock.now"; "" if none is known."""
         return ""
 
+    def _note_call(self) -> None:
+        """Calls ``Pump.note_call``, so that a notebook shows the typo that ends a task in the background."""
+
     def _missing(self, name: str) -> AttributeError:
         text = f"{type(self).__name__!r} object has no attribute {name!r}"
         if name.startswith("_"):  # pickle, IPython and others ask for such names all the time
             return AttributeError(text, name=name, obj=self)
+        self._note_call()
         if place := self._where(name):
             return AttributeError(f"{text}: it is {place}", name=name)
         return AttributeError(f"{text}. {advice(name, dir(self), self._main)}", name=name)

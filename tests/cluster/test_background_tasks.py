@@ -104,3 +104,65 @@ def test_a_cell_may_handle_the_failure_late(front):
 def test_a_task_that_no_variable_holds_is_shown_too(front):
     text = front.run(f"go.set(); await asyncio.wait([asyncio.create_task(fail(KeyError()))]); {PAST_GRACE}")
     assert text.count("Traceback") == 1 and REPORT in text
+
+
+def test_a_task_that_fails_before_its_first_future_is_shown(front):
+    text = front.run(f"""
+async def typo():
+    await group.when().leader_change()
+task = asyncio.create_task(typo()); {LET_FAIL}""")
+    assert text.count(REPORT) == 1 and "leader_change" in text
+
+
+def test_a_query_is_shown_if_the_machine_has_raised_and_not_if_a_kill_has_ended_it(front):
+    quiet = front.run(f"""
+async def read(query):
+    while True:
+        await group.query(query)
+class Broken(groupkit.Counter):
+    def query(self, query):
+        return 1 / query
+cluster = groupkit.Cluster(3, machine=Broken, seed=7, pace=20)
+group = cluster["b"].group
+await cluster.when().converged()
+task = asyncio.create_task(read(1))
+cluster.at(0.5, "kill", "b"); {LET_FAIL}""")
+    assert quiet == "" and front.run(AWAIT) == "QueryError"
+
+    shown = front.run(f"group = cluster['a'].group; task = asyncio.create_task(read(0)); {LET_FAIL}")
+    assert shown.count(REPORT) == 1 and "ZeroDivisionError" in shown
+
+
+def test_an_error_that_ends_many_tasks_is_shown_once(front):
+    text = front.run(f"""
+class Failing(groupkit.Node):
+    def on_start(self):
+        self.after(1, self.tick)
+    def tick(self):
+        1 / 0
+nodes = groupkit.Cluster(1, node=Failing, pace=float("inf"))
+async def sleep():
+    await nodes.clock.sleep(100)
+tasks = [asyncio.create_task(sleep()) for _ in range(5)]
+await asyncio.wait(tasks); {PAST_GRACE}""")
+    assert text.count(REPORT) == 1 and "NodeFailed" in text
+
+
+def test_a_failure_that_was_read_does_not_keep_its_cluster(front):
+    assert (
+        front.run(f"""
+import weakref
+async def trial():
+    global made
+    own = groupkit.Cluster(3)
+    made = weakref.ref(own)
+    raise KeyError
+async def read_failure():
+    task = asyncio.create_task(trial())
+    await asyncio.wait([task])
+    task.exception()
+await read_failure(); {PAST_GRACE}
+gc.collect()
+print(made())""")
+        == "None"
+    )

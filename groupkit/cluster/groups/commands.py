@@ -45,16 +45,20 @@ def submit(member: Member, group: Group, verb: Verb, given: Commands, timeout: f
     """Check the commands that the method ``verb`` of ``group`` was ``given``, submit them, and return their future."""
     host, run = member.host, member.run
 
-    # ``commands`` has the form for the log. Errors carry the user's own objects, which are in ``given``.
-    if len(given) == 1:
-        only = checked(given[0])
-        commands = given if only is given[0] else (only,)
-    else:
-        commands = tuple([checked(command) for command in given])
-    for command in given:
-        check_command(host.replica.machine, command)
-    if timeout is not None:
-        timeout = seconds(timeout, "timeout")
+    try:
+        # ``commands`` has the form for the log. Errors carry the user's own objects, which are in ``given``.
+        if len(given) == 1:
+            only = checked(given[0])
+            commands = given if only is given[0] else (only,)
+        else:
+            commands = tuple([checked(command) for command in given])
+        for command in given:
+            check_command(host.replica.machine, command)
+        if timeout is not None:
+            timeout = seconds(timeout, "timeout")
+    except Exception:
+        run.pump.note_call()  # Otherwise ``check_call`` does it, and twice would slow down each command.
+        raise
     member.check_call(verb)
 
     wait: Wait[Any] = RevealingWait(run.pump, f"{verb}() on {host.id}", ANSWER)
