@@ -14,6 +14,7 @@ import base64
 import html
 import os
 import sys
+import threading
 import time
 import weakref
 from typing import Any
@@ -55,6 +56,8 @@ class SavedWidget(anywidget.AnyWidget):
     # The picture in the notebook, by MIME type. None turns its updates off, as before the widget is shown and after it
     # is closed. An empty dict means that ``_update_after_cells`` has turned them on, but nothing is drawn yet.
     _drawn: dict[str, str] | None = None
+    # What has shown the picture. ``%%capture`` replaces the shell's publisher by one that would swallow an update.
+    _publisher: Any = None
 
     def __init__(self, **options: Any) -> None:
         uid = uuid4().hex
@@ -91,6 +94,7 @@ class SavedWidget(anywidget.AnyWidget):
         shell = jupyter_shell()
         if shell is not None and self._drawn is None:
             self._drawn = {}
+            self._publisher = None if _is_captured(shell) else shell.display_pub
             shell.events.register("post_run_cell", _after_cell_callback(weakref.ref(self), shell.events))
 
     @property
@@ -120,7 +124,8 @@ class SavedWidget(anywidget.AnyWidget):
         shell = jupyter_shell()
         if shell is not None and output != self._drawn:
             self._drawn = output
-            shell.display_pub.publish(output, transient=self._transient, update=True)
+            publisher = self._publisher or shell.display_pub
+            publisher.publish(output, transient=self._transient, update=True)
 
     def close(self) -> None:
         """Removes the widget from all pages, and its picture from the notebook."""
@@ -134,6 +139,9 @@ def _after_cell_callback(widget_ref: weakref.ref[SavedWidget], events: Any) -> A
     """Returns a callback for ``post_run_cell``. It does not keep the widget alive, and unregisters itself after it."""
 
     def update(*_: Any) -> None:
+        if threading.current_thread() is not threading.main_thread():
+            return  # The cell has run on a subshell, while the simulation goes on in the main thread.
+
         widget = widget_ref()
         if widget is None or widget.comm is None:
             events.unregister("post_run_cell", update)
@@ -141,6 +149,13 @@ def _after_cell_callback(widget_ref: weakref.ref[SavedWidget], events: Any) -> A
             widget._cell_ended()
 
     return update
+
+
+def _is_captured(shell: Any) -> bool:
+    """Whether ``%%capture`` is collecting the outputs now."""
+    from IPython.core.displaypub import CapturingDisplayPublisher
+
+    return isinstance(shell.display_pub, CapturingDisplayPublisher)
 
 
 def _can_hide_pictures(shell: Any) -> bool:

@@ -1,0 +1,84 @@
+"""In a real kernel: live plots and saved pictures beside cells on a subshell, ``%%capture``, and warnings."""
+
+import ipykernel
+import pytest
+
+from tests.front_end import front_end
+
+pytestmark = pytest.mark.slow
+
+SETUP = """
+import threading, warnings
+from groupkit import Cluster, Counter
+from groupkit_widgets import Dashboard, LivePlot
+
+cluster = Cluster(3, machine=Counter, seed=7)
+await cluster.clock.advance(4)
+cluster.clock.pause()
+"""
+
+
+@pytest.fixture(scope="module")
+def kernel(tmp_path_factory):
+    with front_end(tmp_path_factory.mktemp("kernel")) as front:
+        yield front
+
+
+@pytest.fixture
+def front(kernel):
+    kernel.run(SETUP, cellId="setup")
+    return kernel
+
+
+def test_a_plot_shows_each_warning_once(front):
+    text = front.run("""
+def draw(ax):
+    with warnings.catch_warnings():  # as pandas does; Python then forgets which warnings it has shown
+        pass
+    warnings.warn("always")
+    if not cluster["c"].alive:
+        warnings.warn("later")
+
+plot = LivePlot(cluster, draw)
+for peer in "abc":
+    cluster.kill(peer)
+    plot.png
+plot.close()
+warnings.warn("always")""")
+    assert text.count("UserWarning: always") == 2  # The second one is the cell's own.
+    assert text.count("UserWarning: later") == 1
+
+
+def test_the_saved_picture_follows_a_captured_cell(front):
+    front.run("dashboard = Dashboard(cluster); display(dashboard)")
+    captured = front.finish(front.start("%%capture output\ncluster.kill('c')"))
+    assert front.answers(captured, "update_display_data")
+    assert front.run("dashboard.close(); print(output.outputs)") == "[]"
+
+
+def test_a_picture_that_was_captured_is_updated_after_it_is_shown(front):
+    front.run("%%capture output\ndashboard = Dashboard(cluster); display(dashboard)")
+    front.run("output.show()")
+    assert front.answers(front.finish(front.start("cluster.kill('c')")), "update_display_data")
+    front.run("dashboard.close()")
+
+
+@pytest.mark.skipif(ipykernel.version_info < (7,), reason="this kernel has no subshells")
+def test_a_cell_on_a_subshell_draws_nothing(front):
+    front.run("""
+threads = set()
+def note_thread(*_):
+    threads.add(threading.current_thread().name)
+
+class Noting(Dashboard):
+    _cell_ended = note_thread
+
+dashboard, plot = Noting(cluster), LivePlot(cluster, note_thread)
+display(dashboard, plot)""")
+    front.subshell = front.control("create_subshell_request")["subshell_id"]
+    try:
+        # The plot is out of date when this cell ends, and the main thread is not told.
+        front.run("plot._updater._pause_ends = 0; plot._updater._mark = plot._updater._value = None")
+    finally:
+        front.subshell = None
+    assert front.run("dashboard.close(); plot.close(); print(threads)") == "{'MainThread'}"
