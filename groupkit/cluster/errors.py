@@ -168,7 +168,8 @@ def apply_failed(host: RaftHost, failed: ApplyError) -> ApplyFailed:
         where = f"in {failed.call}, for the state after index {failed.index}"
     text = (
         f"{host.id} has stopped: its {type(host.replica.machine).__name__} raised {short_repr(failed.cause)} {where}"
-        f"{host.replica.missing_attribute(failed.cause)}. Mend the machine; restart the peer to try again"
+        f"{host.replica.missing_attribute(failed.cause)}. "
+        "Mend the machine, and make a new cluster. A restart of the peer runs the same code again"
     )
     error = ApplyFailed(text, [opened(failed.command)] if applying else [], host.id, failed.index)
     error.__cause__ = failed.cause

@@ -133,7 +133,7 @@ async def test_01_the_solid_line_goes_on_under_run_all(pause):
 @virtual
 async def test_01_three_of_five_accept_a_write_and_the_health_line_warns(pause):
     reader, cluster = await begin(1, pause)
-    reader.reads("Any two peers may fail now", "A second line warns when one more failure would stop the group")
+    reader.reads("Any two peers may fail now", "a warning appears there: the next failure would stop the group")
     await reader.run("leader_elected()")
     for name, is_last in [("a", False), ("e", True)]:
         cluster.kill(name)

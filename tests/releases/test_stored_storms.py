@@ -14,7 +14,11 @@ KNOWN = json.loads((FOLDER / "facts.json").read_text(encoding="utf-8"))
 
 
 def as_worded_today(text):
-    """Since 0.14.0, a failure also names the attribute that the snapshot has lost."""
+    """Since 0.14.0, a failure also names the attribute that the snapshot has lost.
+
+    Since 0.15.0, the advice after an exception in ``apply`` is a new cluster."""
+    new_advice = "Mend the machine, and make a new cluster. A restart of the peer runs the same code again"
+    text = text.replace("Mend the machine; restart the peer to try again", new_advice)
     return text.replace("must keep all state", "must keep all state. The difference comes from self.total")
 
 
@@ -29,7 +33,7 @@ def test_a_stored_storm_opens_whole_and_fails_again(name):
     assert pickle.loads(pickle.dumps(old)) == old
 
     again = old.shrunk()
-    assert not again and again.harm.splitlines()[0] in str(old)
+    assert not again and again.harm.splitlines()[0] in as_worded_today(str(old))
 
 
 @pytest.mark.parametrize("name", STORMS)

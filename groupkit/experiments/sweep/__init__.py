@@ -150,8 +150,8 @@ def _unused_seeds(plan: SweepPlan, outcomes: dict[int, RunOutcome]) -> str:
     compared = [set(of_seeds.values()) for of_seeds in points.values() if len(of_seeds) > 1]
     if compared and all(len(fingerprints) == 1 for fingerprints in compared):  # one point may be a baseline
         texts.append(
-            f"all seeds gave the same run, since {name_of(plan.scenario)} gives its cluster a fixed seed: leave out "
-            "seed=, or use seeds=1 if you mean one run. A fork repeats its recording, unless it gets seed=seed"
+            f"all seeds gave the same run, since {name_of(plan.scenario)} gives its cluster a fixed seed, or its fork "
+            "no seed: write Cluster(..., seed=seed) or fork(..., seed=seed). If you mean one run, use seeds=1"
         )
     if len(with_default_faults) > 1:
         texts.append(
