@@ -269,7 +269,10 @@ def read_by_apply(machine: StateMachine, commands: Sequence[Any], subjects: Sequ
     functions = [call.function for call in (*calls.clocks, *calls.draws) if call.function != SLEEP]
     if not functions:
         return ""
-    return (
+    warning = (
         f"{type(machine).__name__}.apply calls {functions[0]}(), which gives another value on each real server and "
         "after each restart: let the client put the value into the command"
     )
+    if all("perf_counter" in function or "monotonic" in function for function in functions):
+        warning += ". A metric is harmless, if it changes no result and is not in the snapshot"
+    return warning

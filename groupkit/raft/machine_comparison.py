@@ -28,7 +28,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from groupkit.raft.machine import ApplyError
-from groupkit.raft.machine_prints import MachineFingerprint, difference, fingerprint_of, keep_snapshot, outline
+from groupkit.raft.machine_prints import MachineFingerprint, differences, fingerprint_of, keep_snapshot, outline
 from groupkit.raft.violations import Violations, Watched
 from groupkit.sim.releases import Release
 
@@ -179,8 +179,10 @@ class MachineComparison:
 
         index = host.replica.applied
         class_name = type(host.replica.machine).__name__
-        reason = ("machines_differ", host.id, index, other, class_name, *difference(host.replica, expected))
-        self._violations.add(host, "Machines Equal", reason, index=index, peers=(host.id, other))
+        texts, closer_look = differences(host.replica, expected)
+        reason = ("machines_differ", host.id, index, other, class_name, *texts)
+        peers = (host.id, other)
+        self._violations.add(host, "Machines Equal", reason, index=index, peers=peers, closer_look=closer_look)
 
 
 @dataclass(slots=True)

@@ -38,12 +38,22 @@ class Violations:
     def __init__(self, report: Callable[[BrokenProperty], None]) -> None:
         self._report: Callable[[BrokenProperty], None] | None = report  # None after ``close``.
 
-    def add(self, host: Watched, property: str, reason: Reason, *, index: int = 0, peers: tuple[str, ...] = ()) -> None:
+    def add(
+        self,
+        host: Watched,
+        property: str,
+        reason: Reason,
+        *,
+        index: int = 0,
+        peers: tuple[str, ...] = (),
+        closer_look: tuple[str, ...] = (),
+    ) -> None:
         """Record and report that a change in ``host`` has broken ``property``.
 
         ``reason`` is a code followed by values, of which ``timeline/sentences.py`` makes a sentence. Saved runs hold
         it, so neither the code nor the order of the values may change. ``index`` is the place in the log, if the
-        violation has one. ``peers`` are all who are involved, by default only ``host``.
+        violation has one. ``peers`` are all who are involved, by default only ``host``. ``closer_look`` is reported,
+        and not recorded.
         """
         peers = peers or (host.id,)
         reason = with_cause(host.world, reason)
@@ -51,7 +61,7 @@ class Violations:
 
         host.record("violation", property, reason, peers, index, int(term))
         if self._report is not None:
-            self._report(BrokenProperty(property, peers, index, term, host.world.now, reason))
+            self._report(BrokenProperty(property, peers, index, term, host.world.now, reason, closer_look=closer_look))
 
     def close(self) -> None:
         """Stop reporting."""

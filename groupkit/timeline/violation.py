@@ -18,6 +18,7 @@ from groupkit.timeline.sentences import (
     AFTER_OTHER_COMMANDS,
     AFTER_SAME_COMMANDS,
     AFTER_SAME_COMMANDS_WITH_VALUES,
+    POSSIBLE_CAUSES,
     reason_code,
     reason_text,
     sentence,
@@ -60,10 +61,16 @@ class Violation(BrokenProperty):
         """What did not hold, as a sentence."""
         match self.reason:
             case ("machines_differ", peer, index, other, machine, place, ours, theirs, *_):
+                if self.closer_look:
+                    place, ours, theirs = self.closer_look
                 difference = f"{place} is {ours} on {peer}, but {theirs} on {other}"
+                if ours == theirs:
+                    difference = f"{place} differs between {peer} and {other}"
+
                 cause = self._why_machines_differ()
                 if cause is AFTER_SAME_COMMANDS:
-                    return AFTER_SAME_COMMANDS_WITH_VALUES.format(peer, index, other, difference, machine)
+                    found = AFTER_SAME_COMMANDS_WITH_VALUES.format(peer, index, other, difference)
+                    return found + POSSIBLE_CAUSES.format(machine)
                 return f"{cause.format(peer, index, other) or reason_text(self.reason)}. {difference}"
             case ("machines_differ", peer, index, other, machine):  # the values are not known, as in earlier versions
                 return self._why_machines_differ().format(peer, index, other, machine) or reason_text(self.reason)
@@ -162,7 +169,8 @@ class Violation(BrokenProperty):
 
     def __reduce__(self) -> tuple[Any, ...]:
         """Pickles the violation without its recorder."""
-        return Violation, tuple([getattr(self, attribute.name) for attribute in fields(BrokenProperty)])
+        arguments = [getattr(self, attribute.name) for attribute in fields(BrokenProperty) if not attribute.kw_only]
+        return Violation, tuple(arguments), {"closer_look": self.closer_look}
 
     def __repr__(self) -> str:
         return f"<{self.property} violated at {self.time:.3f} s{self._where()}>"

@@ -10,7 +10,7 @@ import pytest
 from groupkit import Index, StateMachine
 from groupkit.raft import machine_prints
 from groupkit.raft.machine import ApplyError, Replica
-from groupkit.raft.machine_prints import difference, fingerprint_of, keep_snapshot
+from groupkit.raft.machine_prints import differences, fingerprint_of, keep_snapshot
 
 
 class EqualToAll(int):
@@ -75,7 +75,7 @@ def compared(first, second):
     first.machine.x = "later"
     if fingerprint_of(second, like=expected) is expected:
         return expected.size, None
-    return expected.size, difference(second, expected)
+    return expected.size, differences(second, expected)
 
 
 @pytest.mark.parametrize("kind", KINDS)

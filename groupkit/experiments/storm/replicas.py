@@ -12,8 +12,8 @@ from contextlib import suppress
 from copy import deepcopy
 from typing import Any, NamedTuple
 
-from groupkit.experiments.storm.twins.pair import Kind
-from groupkit.experiments.storm.twins.texts import DETERMINISTIC, attributes_text
+from groupkit.experiments.storm.twins.pair import Kind, closer_look
+from groupkit.experiments.storm.twins.texts import DETERMINISTIC, EQUAL_SNAPSHOTS, attributes_text
 from groupkit.experiments.storm.twins.trials import restart_after_each
 from groupkit.experiments.storm.twins.verdict import find_failure
 from groupkit.internal.bytecode import attributes_read, attributes_set, globals_read
@@ -47,11 +47,13 @@ def compare_replicas(make: Callable[[], StateMachine], commands: Sequence[Any], 
         call, so_far = f"{name}.apply({short_repr(command)})", tuple(commands[:index])
         if not same(result, again):
             results = f"{short_repr(result)} on one peer and {short_repr(again)} on another"
-            return Comparison(f"{call} returns {results}: it {DETERMINISTIC}", so_far)
+            harm = f"{call} returns {results}: it {DETERMINISTIC}"
+            return Comparison(harm + _closer_line(result, again, "result"), so_far)
         try:
             restored = _apply(restarted.machine, command, index)
-            if difference := _difference(running, result, restarted, restored):
-                return Comparison(f"{call} {difference} {_why_restarted_differs(make, so_far)}", so_far)
+            difference, closer_line = _difference(running, result, restarted, restored)
+            if difference:
+                return Comparison(f"{call} {difference} {_why_restarted_differs(make, so_far)}{closer_line}", so_far)
             restarted.restore(restarted.snapshot(), index)
         except Exception as error:
             cause = short_repr(error.__cause__ or error)
@@ -76,7 +78,7 @@ def _why_restarted_differs(make: Callable[[], StateMachine], commands: Sequence[
 
 
 def machine_mistake(make: Callable[[], StateMachine], commands: Sequence[Any], queries: Sequence[Any]) -> str:
-    """Returns a sentence on what new machines get wrong with the commands and queries of a failed run, or ""."""
+    """Returns lines on what new machines get wrong with the commands and queries of a failed run, or ""."""
     finding = None
     with suppress(Exception):  # The run may have failed because no further machine can be made.
         finding = find_failure(make, restart_after_each(commands))
@@ -86,11 +88,13 @@ def machine_mistake(make: Callable[[], StateMachine], commands: Sequence[Any], q
     if finding is None or finding.difference.kind in (Kind.APPLY_ERROR, Kind.SNAPSHOT_ERROR):
         return ""
     if not finding.by_disturbance:
-        return f"Two machines differ even without a restart: apply {DETERMINISTIC}."
-    if not finding.attributes:
+        cause = f"Two machines differ even without a restart: apply {DETERMINISTIC}."
+    elif finding.attributes:
+        lost = attributes_text(finding.attributes)
+        cause = f"After snapshot() and restore(), the machine behaves differently. The difference comes from {lost}."
+    else:
         return ""
-    lost = attributes_text(finding.attributes)
-    return f"After snapshot() and restore(), the machine behaves differently. The difference comes from {lost}."
+    return f"{cause}\n{EQUAL_SNAPSHOTS}" if finding.difference.kind is Kind.SNAPSHOT else cause
 
 
 def equal_after(machines: Sequence[StateMachine], command: Any) -> bool:
@@ -117,13 +121,23 @@ def _apply(machine: StateMachine, command: Any, index: int) -> Any:
     return machine.apply(deepcopy(command), context)
 
 
-def _difference(replica: Replica, result: Any, other: Replica, other_result: Any) -> str:
-    """Returns how two replicas differ in the result of a command or in their state; "" if they do not."""
+def _difference(replica: Replica, result: Any, other: Replica, other_result: Any) -> tuple[str, str]:
+    """Returns how two replicas differ in a result or in their state, and the ``_closer_line``; "" if they do not."""
     if not same(result, other_result):
-        return f"returns {short_repr(result)}, but {short_repr(other_result)}"
+        text = f"returns {short_repr(result)}, but {short_repr(other_result)}"
+        return text, _closer_line(result, other_result, "result")
     if machines_equal(replica, other):
-        return ""
-    return f"leads to {short_repr(replica.state())}, but to {short_repr(other.state())}"
+        return "", ""
+
+    state, other_state = replica.state(), other.state()
+    text = f"leads to {short_repr(state)}, but to {short_repr(other_state)}"
+    return text, _closer_line(state, other_state, "snapshot()")
+
+
+def _closer_line(ours: Any, theirs: Any, name: str) -> str:
+    """Returns a further line with the place at which two values differ, or "" if their ``short_repr`` shows it."""
+    sentence = closer_look(ours, theirs, name, shown=short_repr)
+    return sentence and f"\n{sentence}"
 
 
 def _lost_attributes(running: StateMachine, restarted: StateMachine, new: StateMachine) -> Iterator[str]:

@@ -236,3 +236,18 @@ async def test_a_set_of_voters_gives_the_same_run_as_their_sorted_list():
         await cluster["a"].group.change_voters(remove=leaving)
         digests.add(cluster.timeline.digest())
     assert len(digests) == 1
+
+
+@virtual
+async def test_a_slow_newcomer_is_refused_with_advice_that_works() -> None:
+    cluster, leader = await led(3)
+    group = cluster[leader].group
+    await group.execute_many([Counter.Increment(1)] * 20)
+    new = cluster.add_peer()
+    cluster.set_latency(0.35, peer=new)
+    with pytest.raises(ChangeFailed, match=r"answers too slowly.*try again later"):
+        await group.add_voter(new)
+
+    await cluster.clock.advance(10)
+    await group.add_voter(new)
+    assert new.id in group.voters()

@@ -20,8 +20,11 @@ RELATIVE_ROUNDING: Final = 1e-13
 ABSOLUTE_ROUNDING: Final = 1e-9
 
 
-def equal_answers(one: Any, other: Any, tolerance: float = 0.0, depth: int = 0) -> bool:
-    """Whether two values differ at most in order. Floats may differ by rounding, and by ``tolerance``."""
+def equal_answers(one: Any, other: Any, tolerance: float = 0.0, depth: int = 0, *, in_order: bool = False) -> bool:
+    """Whether two values differ at most in order. Floats may differ by rounding, and by ``tolerance``.
+
+    With ``in_order``, the order of each text and sequence counts, at any depth. That of a set or a dict never does.
+    """
     with suppress(Exception):  # The ``==`` of an array gives no truth value.
         if one == other:
             return True
@@ -31,6 +34,9 @@ def equal_answers(one: Any, other: Any, tolerance: float = 0.0, depth: int = 0) 
     def both(*kinds: type) -> bool:
         return isinstance(one, kinds) and isinstance(other, kinds)
 
+    def equal_parts(ours: Any, theirs: Any) -> bool:
+        return equal_answers(ours, theirs, tolerance, depth + 1, in_order=in_order)
+
     if both(int):
         return False
     if both(int, float):
@@ -38,21 +44,23 @@ def equal_answers(one: Any, other: Any, tolerance: float = 0.0, depth: int = 0) 
             return math.isnan(other)
         return math.isclose(one, other, rel_tol=RELATIVE_ROUNDING, abs_tol=ABSOLUTE_ROUNDING + tolerance)
     if both(str, bytes):
-        return sorted(one) == sorted(other)
+        return not in_order and sorted(one) == sorted(other)
     if both(Mapping):
         if one.keys() != other.keys():
             return same(one, other)  # The keys may be objects without an ``==``.
-        return all(equal_answers(one[key], other[key], tolerance, depth + 1) for key in one)
+        return all(equal_parts(one[key], other[key]) for key in one)
+    if in_order and both(list, tuple, deque):
+        return len(one) == len(other) and all(map(equal_parts, one, other))
     if both(list, tuple, deque, Set):
         return _equal_items(one, other, tolerance, depth + 1)
 
     if type(one) is not type(other):
         return False
     if hasattr(type(one), "tolist"):  # An array has its items in no attribute.
-        return equal_answers(one.tolist(), other.tolist(), tolerance, depth + 1)
+        return equal_parts(one.tolist(), other.tolist())
     if same(one, other):
         return True
-    return bool(attributes(one)) and equal_answers(attributes(one), attributes(other), tolerance, depth + 1)
+    return bool(attributes(one)) and equal_parts(attributes(one), attributes(other))
 
 
 def _equal_items(ours: Collection[Any], theirs: Collection[Any], tolerance: float, depth: int) -> bool:

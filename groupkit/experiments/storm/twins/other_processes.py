@@ -96,13 +96,26 @@ def _call_with_modules(process: Executor, function: Callable[[], Any]) -> Any:
     with ExitStack() as stack:
         while True:
             try:
-                return process.submit(_call, cloudpickle.dumps(function)).result(PROCESS_TIMEOUT)
+                return process.submit(_call, _pickled(function)).result(PROCESS_TIMEOUT)
             except ModuleNotFoundError as error:
                 module = sys.modules.get(error.name or "")
                 if module is None or module.__name__ in cloudpickle.list_registry_pickle_by_value():
                     raise
                 cloudpickle.register_pickle_by_value(module)
                 stack.callback(cloudpickle.unregister_pickle_by_value, module)
+
+
+def _pickled(function: Callable[[], Any]) -> bytes:
+    """Returns ``function`` as a pickle. A class from a notebook cannot be imported, so the pickle holds all of it."""
+    import cloudpickle
+
+    try:
+        return bytes(cloudpickle.dumps(function))
+    except Exception as error:  # such as for the lock inside a ``cached_property`` of Python 3.11
+        raise NotCompared(
+            f"the machine cannot run in a new process: {short_repr(error)}. If its class is defined in a notebook or "
+            "in the main script, move the class into a file of its own, and import it"
+        ) from error
 
 
 # -- in the new processes

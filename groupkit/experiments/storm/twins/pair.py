@@ -22,6 +22,7 @@ from groupkit.experiments.storm.trace import value_text
 from groupkit.experiments.storm.twins.answers import equal_answers
 from groupkit.experiments.storm.twins.trials import Step, Trial
 from groupkit.plain import copied, short_repr
+from groupkit.plain.differences import first_difference, looks_unclear
 from groupkit.plain.objects import set_state, state_of
 from groupkit.raft.fingerprints import same
 from groupkit.raft.machine import ApplyError, Context, Replica, StateMachine
@@ -56,6 +57,7 @@ class Difference:
     twin: str = ""
     error: BaseException | None = None
     only_order: bool = False  # The two results have the same items.
+    closer_look: str = ""  # A sentence with the place of the difference, if ``original`` and ``twin`` hide it.
 
 
 @dataclass
@@ -65,7 +67,7 @@ class Played:
     fatal: Difference | None = None  # The difference that has ended it.
     answers: dict[int, Difference] = field(default_factory=dict)  # The answers that differ, by place.
     equal_answers: int = 0
-    reordered_answers: int = 0  # Those of the equal answers that are sequences in different orders.
+    reordered_answers: int = 0  # Those of the equal answers that are or hold sequences in different orders.
     failed_queries: int = 0  # Both machines have raised the same kind of error.
     attributes: set[str] = field(default_factory=set)  # The names that the original had when the twin was disturbed.
 
@@ -88,6 +90,18 @@ class Outcome:
         if self.error is not None:
             return f"raises {short_repr(self.error)}"
         return f"returns {value_text(self.value)}"
+
+
+def closer_look(ours: Any, theirs: Any, name: str, shown: Callable[[Any], str] = value_text) -> str:
+    """Returns a sentence on where two values, called ``name``, differ; or "" if the texts from ``shown`` show that."""
+    texts = shown(ours), shown(theirs)
+    is_cut = any(text.endswith("…") for text in texts)
+    if not (is_cut or looks_unclear(*texts)):
+        return ""
+    found = first_difference(ours, theirs, same)
+    if found is None:
+        return ""
+    return f"The first difference: {name}{found.path} is {found.ours} on one machine, and {found.theirs} on the other."
 
 
 def apply_command(machine: StateMachine, command: Any, index: int, term: int = 1) -> Outcome:
@@ -199,7 +213,8 @@ class Pair:
         if same(ours.value, theirs.value):
             return None
         only_order = isinstance(ours.value, list | tuple) and equal_answers(ours.value, theirs.value)
-        return Difference(Kind.RESULT, place, str(ours), str(theirs), only_order=only_order)
+        closer = closer_look(ours.value, theirs.value, "result")
+        return Difference(Kind.RESULT, place, str(ours), str(theirs), only_order=only_order, closer_look=closer)
 
     def _compare_answers(self, query: Any, place: int) -> None:
         # Each reading moves the clock a little, and a machine with an empty cache may read it more often. An answer
@@ -214,17 +229,20 @@ class Pair:
             self._played.failed_queries += 1
         elif same_error and equal_answers(ours.value, theirs.value, tolerance):
             self._played.equal_answers += 1
-            if isinstance(ours.value, list | tuple | str) and not same(ours.value, theirs.value):
+            if not equal_answers(ours.value, theirs.value, tolerance, in_order=True):
                 self._played.reordered_answers += 1
         else:
-            self._played.answers[place] = Difference(Kind.ANSWER, place, str(ours), str(theirs), error=theirs.error)
+            closer = closer_look(ours.value, theirs.value, "answer") if same_error else ""
+            difference = Difference(Kind.ANSWER, place, str(ours), str(theirs), error=theirs.error, closer_look=closer)
+            self._played.answers[place] = difference
 
     def _compare_snapshots(self, place: int) -> Difference | None:
         if self._clock.call(machines_equal, self._original, self._twin):
             return None
         ours = Outcome(self._clock.call(self._original.state))
         theirs = Outcome(self._clock.call(self._twin.state))
-        return Difference(Kind.SNAPSHOT, place, str(ours), str(theirs))
+        closer = closer_look(ours.value, theirs.value, "snapshot()")
+        return Difference(Kind.SNAPSHOT, place, str(ours), str(theirs), closer_look=closer)
 
     # -- disturbances
 

@@ -14,6 +14,10 @@ from groupkit.plain.objects import ITEMS
 from groupkit.timeline.sentences import counted
 
 DETERMINISTIC: Final = "must not use random numbers, the time, or a class attribute or global variable that changes"
+EQUAL_SNAPSHOTS: Final = (
+    "If clients cannot see this difference: keep caches out of the snapshot, and let equal states give equal "
+    "snapshots. For example, sort each set, and save the rows of a database instead of its file."
+)
 
 # For each disturbance: when the twin differs, and what the user should do.
 CIRCUMSTANCES: Final = {
@@ -42,6 +46,18 @@ def failure_text(make: MakeMachine, finding: Finding) -> str:
         return f"{happened}\nThat would stop every server. Return an error, or refuse the command in check_command."
 
     happened += f", but its twin {difference.twin}"
+    text = _twins_differ(happened, finding)
+    if difference.closer_look:
+        first_line, _, further_lines = text.partition("\n")
+        text = f"{first_line}\n{difference.closer_look}\n{further_lines}"
+    if difference.kind is Kind.SNAPSHOT:
+        text += f"\n{EQUAL_SNAPSHOTS}"
+    return text
+
+
+def _twins_differ(happened: str, finding: Finding) -> str:
+    """Returns ``happened``, which says how the twins differ, with the circumstances and with lines of advice."""
+    trial, difference = finding.trial, finding.difference
     if trial.hash_seeds:
         return (
             f"{happened} in a process with another hash seed\n"

@@ -1,0 +1,203 @@
+"""What the reports of storms say about a state machine: the place of a difference, its cause, and the way out."""
+
+import json
+import pickle
+import threading
+import time
+from functools import partial
+
+import pytest
+
+from groupkit import Cluster, StateMachine, StormWarning, run, storm
+from groupkit.experiments.storm.twins.answers import equal_answers
+from groupkit.experiments.storm.twins.other_processes import NotCompared, _pickled
+from groupkit.experiments.storm.twins.texts import EQUAL_SNAPSHOTS
+from tests.experiments.storm.twin_machines import names
+
+GUESS = "as reading a defaultdict does"
+PADDING = "x" * 400
+SMALL = {"commands": names, "faults": [], "seconds": 5, "shrink": False}
+
+
+class Names(StateMachine):
+    def __init__(self):
+        self.names = []
+
+    def apply(self, name, ctx):
+        self.names.append(name)
+
+    def query(self, name):
+        return self.names.count(name)
+
+
+class Ticket:
+    def __init__(self, owner):
+        self.owner = owner
+
+
+class Unequal(Names):
+    """Each machine gets another number."""
+
+    made = 0
+
+    def __init__(self, outbox=None):
+        super().__init__()
+        self.send = (lambda name: None) if outbox is None else outbox.append
+        Unequal.made += 1
+        self.number = Unequal.made
+
+    def apply(self, name, ctx):
+        self.send(name)
+        self.names.append(self.number)
+
+    def snapshot(self):
+        return self.names
+
+    def restore(self, data):
+        self.names = data
+
+
+def violation_after_a_change(machine, value):
+    """Returns the violation of two machines that hold ``value("ann")`` and ``value("bob")``, and the recorded one."""
+    owners = iter(["ann", "bob"])
+
+    class Holder(machine):
+        def apply(self, name, ctx):
+            self.names.append(value(next(owners)))
+
+    async def main():
+        async with Cluster(2, machine=Holder, seed=1, strict=False) as cluster:
+            await cluster["a"].group.execute("go")
+            await cluster.when().converged()
+            return *cluster.violations, *cluster.timeline.violations
+
+    return run(main)
+
+
+def test_a_violation_shows_what_is_inside_of_objects_and_its_row_stays():
+    live, recorded = violation_after_a_change(Names, Ticket)
+    assert "[Ticket(owner='bob')] on" in live.text and "[Ticket(owner='ann')] on" in live.text
+    assert "[Ticket(owner='bob')] on" in pickle.loads(pickle.dumps(live)).text
+    assert recorded == live and "Ticket object>" in recorded.reason[-1]
+    assert "Holder.names differs between" in recorded.text
+
+
+def test_a_violation_shows_long_texts_where_they_differ():
+    live, _ = violation_after_a_change(Names, lambda owner: PADDING + owner)
+    assert f"Holder.names[0][380:] is '{'x' * 20}bob' on" in live.text
+
+
+def test_a_storm_that_knows_the_cause_lists_no_other():
+    result = storm(2, machine=Unequal, peers=2, **SMALL)
+    assert "Machines Equal" in result.harm and "differ even without a restart" in result.harm
+    assert GUESS not in str(result)
+
+
+def test_a_cache_in_the_snapshot_gets_advice():
+    class Cached(Names):
+        def query(self, name):
+            self.last_query = name
+            return 0
+
+    result = storm(2, machine=Cached, queries=names, peers=2, **SMALL)
+    assert "Machines Equal" in result.harm and result.harm.endswith(EQUAL_SNAPSHOTS)
+
+
+@pytest.mark.parametrize("is_plain_data", [False, True])
+def test_the_search_for_the_cause_writes_to_no_service(is_plain_data):
+    class Service:
+        def append(self, name):
+            sent.append(name)
+
+    sent = []
+    result = storm(2, machine=partial(Unequal, sent if is_plain_data else Service()), peers=2, **SMALL)
+    searched = len(sent)
+    assert not result and ("without a restart" in result.harm) == is_plain_data
+
+    sent.clear()  # With a lambda, no further machine is ever made.
+    assert not storm(2, machine=lambda: Unequal(Service()), peers=2, **SMALL)
+    assert searched == len(sent) > 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("deep", [False, True])
+def test_long_results_are_shown_where_they_differ(deep):
+    class Forgetful(Names):
+        def apply(self, name, ctx):
+            self.names.append(name)
+            return [PADDING, len(self.names)]
+
+        def snapshot(self):
+            return None
+
+        def restore(self, data):
+            pass
+
+    harm = storm(2, machine=Forgetful, peers=1, deep=deep, **SMALL).harm
+    assert "\nThe first difference: result[1] is " in harm and EQUAL_SNAPSHOTS not in harm
+
+
+@pytest.mark.slow
+def test_twins_whose_snapshots_alone_differ_get_the_place_and_advice():
+    class Counting(Names):
+        restores = 0
+
+        def snapshot(self):
+            return json.dumps([PADDING, self.restores, self.names])
+
+        def restore(self, data):
+            _, restores, self.names = json.loads(data)
+            self.restores = restores + 1
+
+    harm = storm(2, machine=Counting, peers=1, deep=True, **SMALL).harm
+    assert "The first difference: snapshot()[385:] is " in harm and harm.endswith(EQUAL_SNAPSHOTS)
+
+
+@pytest.mark.parametrize(
+    "wrap", [list, "".join, lambda order: {"queue": list(order)}, lambda order: [(1, Ticket(tuple(order)))]]
+)
+def test_another_order_is_noticed_at_any_depth(wrap):
+    assert equal_answers(wrap("ab"), wrap("ba"))
+    assert equal_answers(wrap("ab"), wrap("ab"), in_order=True)
+    assert not equal_answers(wrap("ab"), wrap("ba"), in_order=True)
+
+
+def test_a_rounding_error_is_no_other_order():
+    assert equal_answers([0.1 + 0.2, {1.0, 2.0}], [0.3, {2.0, 1.0}], in_order=True)
+
+
+@pytest.mark.slow
+def test_a_pass_admits_that_the_order_inside_a_dict_has_differed():
+    class Sorting(Names):
+        def query(self, name):
+            return {"queue": self.names[:]}
+
+        def snapshot(self):
+            return sorted(self.names)
+
+        def restore(self, data):
+            self.names = data
+
+    result = storm(2, machine=Sorting, queries=names, peers=1, deep=True, **SMALL)
+    assert result and "Not compared: the order within answers" in str(result)
+
+
+@pytest.mark.parametrize("reads_the_date", [False, True])
+def test_only_a_stopwatch_is_called_harmless(reads_the_date):
+    class Timed(Names):
+        def apply(self, name, ctx):
+            time.perf_counter()
+            if reads_the_date:
+                time.time()
+
+    with pytest.warns(StormWarning, match="Timed.apply calls time") as warned:
+        assert storm(2, machine=Timed, peers=1, **SMALL)
+    assert ("A metric is harmless" in str(warned[0].message)) != reads_the_date
+
+
+def test_a_class_that_cannot_be_sent_to_a_process_gets_the_way_out():
+    class Locked(Names):
+        lock = threading.RLock()
+
+    with pytest.raises(NotCompared, match=r"cannot pickle.*move the class into a file"):
+        _pickled(Locked)
