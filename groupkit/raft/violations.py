@@ -61,7 +61,7 @@ class Violations:
 
         host.record("violation", property, reason, peers, index, int(term))
         if self._report is not None:
-            self._report(BrokenProperty(property, peers, index, term, host.world.now, reason, closer_look=closer_look))
+            self._report(BrokenProperty(property, peers, index, term, host.world.now, reason, _closer_look=closer_look))
 
     def close(self) -> None:
         """Stop reporting."""

@@ -1,0 +1,25 @@
+"""What a widget says while its kernel has not answered."""
+
+import json
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+REVIVE = Path(__file__).parents[2] / "widgets" / "groupkit_widgets" / "revive.js"
+SCRIPT = """
+const { waitingText } = await import(process.argv[1]);
+const kernels = [{ status: "busy" }, { status: "idle" }, null, undefined];
+console.log(JSON.stringify([false, true].map((long) => kernels.map((kernel) => waitingText(kernel, long)))));
+"""
+
+
+@pytest.mark.skipif(shutil.which("node") is None, reason="it needs Node.js")
+def test_a_front_end_that_hides_its_kernel_does_not_call_it_dead():
+    printed = subprocess.check_output(["node", "--input-type=module", "-e", SCRIPT, REVIVE.as_uri()], timeout=60)
+    at_first, (busy, idle, missing, hidden) = json.loads(printed)
+
+    assert all("is busy" in text for text in [*at_first, busy])
+    assert "does not answer" in idle and "does not answer" in missing
+    assert "when the running cell ends" in hidden
