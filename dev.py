@@ -3,7 +3,7 @@
 
     python3 dev.py lab      open JupyterLab on your copies of the lessons    (--edit opens the lessons themselves)
     python3 dev.py demo     run the demo in the terminal
-    python3 dev.py test     run the main tests on all cores   (--all runs every test, --quick fewer)
+    python3 dev.py test     run the main tests on all cores   (--ci runs the further ones of CI, --all every test)
     python3 dev.py check    check style, types and habits     (--fix corrects what it can)
     python3 dev.py bundle   bundle the JavaScript and CSS after a change    (this and check need Node.js)
     python3 dev.py bench    run the benchmarks
@@ -48,17 +48,20 @@ EXTRAS = {
     "check": "dev",
     "bench": "dev",
 }
-# The tests that `dev.py test` runs, and those of its options. pyproject.toml explains the markers.
-MAIN_TESTS = "(central or not (slow or browser)) and not (long or registry or release or habit)"
-OTHER_TESTS = f"not ({MAIN_TESTS}) and not habit"
+# The three tiers of tests. pyproject.toml explains the markers, and tests/tiers.py gives some of them to single cases.
+MAIN_TESTS = "(central or not (further or slow or browser)) and not (long or registry or release or habit)"
+CI_TESTS = f"not ({MAIN_TESTS}) and not (exhaustive or habit)"  # beside the main tests and the habits of `check`
+ALL_TESTS = ""
 SELECTIONS = {
-    "--all": "",
-    "--quick": f"{MAIN_TESTS} and not central",
-    "--rest": OTHER_TESTS,  # with `test` and `check`, each test runs once
-    "--sample": f"{OTHER_TESTS} and not exhaustive",  # what CI runs of them
-    "--exhaustive": f"{OTHER_TESTS} and exhaustive",  # what it leaves out
-    "--measure": f"{OTHER_TESTS} and not exhaustive",  # the sample without its budget; see tests/sample.py
-    "--long": "long",
+    "--ci": CI_TESTS,
+    "--all": ALL_TESTS,
+    # Other names for the tiers:
+    "--quick": MAIN_TESTS,
+    "--sample": CI_TESTS,
+    "--measure": CI_TESTS,
+    "--rest": ALL_TESTS,
+    "--exhaustive": ALL_TESTS,
+    "--long": ALL_TESTS,
 }
 
 
@@ -246,7 +249,7 @@ def test(arguments: "list[str]") -> int:
     `-k`, run unless they are long.
     """
     chosen = [word for word in arguments if word in SELECTIONS]
-    for_pytest = [word for word in arguments if word not in SELECTIONS or word == "--measure"]
+    for_pytest = [word for word in arguments if word not in SELECTIONS]
     if len(chosen) > 1:
         sys.exit(f"dev.py: test takes only one of {', '.join(SELECTIONS)}, not {' and '.join(chosen)}")
     if chosen:
@@ -255,9 +258,9 @@ def test(arguments: "list[str]") -> int:
         markers = "not long"
     else:
         markers = MAIN_TESTS
-    # A process gets quick tests in batches, since neighbours share what they have computed. It gets slow tests one by
-    # one, or it could end minutes after the others.
-    batch = 50 if markers.startswith(MAIN_TESTS) else 1
+    # A process gets its tests in batches, since neighbours share kernels and what they have computed. Batches of slow
+    # tests are small, or one process could end minutes after the others.
+    batch = 50 if markers == MAIN_TESTS else 5
     processes = [f"--numprocesses={min(4, os.cpu_count() or 1)}", f"--maxschedchunk={batch}"]
     return run_python("-m", "pytest", *processes, "-m", markers, *for_pytest)
 

@@ -38,7 +38,8 @@ def by_hand(folder, *words, hash_seed="0", encoding="utf-8", **more):
     return subprocess.run(command, capture_output=True, cwd=folder, env={**plain, **settings}, timeout=600)
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(2)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(12))
 def test_the_story_holds_for_every_seed(seed):
     text, timeline, moments = output(seed)

@@ -115,7 +115,8 @@ def test_an_unknown_shape_lists_those_there_are():
         quiet(papers.divided, {"shape": ["round"], "quorum": ["members"]}, 1)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("shape", papers.SHAPES)
 def test_the_numbers_of_a_partition_are_those_of_its_recording(shape, quorum):

@@ -44,6 +44,8 @@ def test_without_its_rule_a_schedule_does_harm(rule: str) -> None:
     run(main)
 
 
+@pytest.mark.sampled(36)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("rule", schedules.ALL)
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_with_its_rule_a_schedule_does_none(rule: str, seed: int) -> None:

@@ -34,6 +34,7 @@ assert groupkit.run(main) == groupkit.run(main) == [100, mock.ANY]
 """
 
 
+@pytest.mark.further
 def test_a_mock_at_the_first_use_does_not_last():
     subprocess.run([sys.executable, "-c", UNDER_A_MOCK], check=True, timeout=60)
 

@@ -18,9 +18,9 @@ jobs:
       matrix:
         include:
           - { os: ubuntu-latest, python: "3.11", run: bash .ci/run }
-          - { os: ubuntu-latest, python: "3.15", run: 'python dev.py test -m "not (browser or long or registry or release or habit)"' }
-          - { os: windows-latest, python: "3.11", run: 'python dev.py test -m "not (browser or long or registry or release or habit)"' }
-          - { os: macos-latest, python: "3.13", run: 'python dev.py test -m "not (browser or long or registry or release or habit)"' }
+          - { os: ubuntu-latest, python: "3.15", run: 'python dev.py test -m "not (browser or exhaustive or registry or release or habit)"' }
+          - { os: windows-latest, python: "3.11", run: 'python dev.py test -m "not (browser or exhaustive or registry or release or habit)"' }
+          - { os: macos-latest, python: "3.13", run: 'python dev.py test -m "not (browser or exhaustive or registry or release or habit)"' }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:
@@ -30,19 +30,15 @@ jobs:
           python-version: ${{ matrix.python }}
       - run: ${{ matrix.run }}
 
-  exhaustive: # what .ci/run leaves out
-    strategy:
-      fail-fast: false
-      matrix:
-        tests: [browser, long and not browser, not (long or browser)]
+  all: # every case, also those that .ci/run leaves out
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
-      - run: bash .ci/tests python dev.py test -m "exhaustive and (${{ matrix.tests }})"
+      - run: bash .ci/tests python dev.py test --all
 
   unpinned:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

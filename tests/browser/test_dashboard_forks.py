@@ -91,6 +91,7 @@ def test_a_click_on_the_bar_of_a_fault_forks_without_it(notebook):
     assert focused(nb) == "Without this"
 
 
+@pytest.mark.slow
 def test_drag_try_another_future_and_come_back(notebook):
     cells = [CRASH, "unrelated = Cluster(3)", "print(cluster.timeline.digest() == digest)", BUSY]
     nb = notebook(cells, shared=True)

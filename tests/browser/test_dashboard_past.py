@@ -52,6 +52,7 @@ def test_older_rows_are_asked_for_again_and_a_fork_begins_at_the_handle(page):
     assert page.evaluate(TWICE, modules(page)) == [[[0, 5], [0, 20]], 0, 0]
 
 
+@pytest.mark.slow
 def test_after_a_reload_one_can_look_back_to_the_beginning_once_the_kernel_has_time(notebook):
     nb = led_dashboard(notebook, LONG, BUSY, build=PLOTS)
     nb.run_cell(1)

@@ -83,7 +83,7 @@ def check_band(nb):
     assert box["y"] + box["height"] <= nb.page.evaluate("innerHeight")
 
 
-@pytest.mark.exhaustive  # It takes as long as the lecture.
+@pytest.mark.slow  # It takes as long as the lecture.
 def test_the_lecture_with_two_leaders_by_clicks(notebook):
     nb = notebook([lecture_cell(), 'cluster.timeline.commands()["outcome"].tolist()'])
     nb.page.set_viewport_size({"width": 1366, "height": 635})

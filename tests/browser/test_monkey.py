@@ -159,6 +159,7 @@ def act(luck, root, used):
     return kind, ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_each_control_does_what_its_label_says_and_nothing_else(notebook, seed):
     nb = notebook([BUILD.format(seed=seed)], shared=True)

@@ -62,6 +62,7 @@ def lab(tmp_path, playwright):
         assert not [line for line in seven.console if not HARMLESS.search(line)], "the page printed errors"
 
 
+@pytest.mark.slow
 def test_clicks_menus_reload_and_themes_in_notebook_7(lab):
     nb = lab.open(lab.write("seven.ipynb", [BUILD, WAIT, SLOW, "cluster.clock.resume()", "cluster.clock.paused"]))
     nb.run_cell(0)

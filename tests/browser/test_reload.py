@@ -29,6 +29,7 @@ def shown(nb, number, css=".gk[data-term='1']"):
     return cell.locator(css).first
 
 
+@pytest.mark.slow
 def test_pictures_are_back_after_a_reload_even_while_a_cell_awaits(notebook):
     nb = notebook(CELLS, shared=True)
     for number in range(WAITING):

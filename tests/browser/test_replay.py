@@ -101,7 +101,6 @@ def show(chromium, tmp_path):
     assert all(url.startswith("file:") for url in asked) and len(asked) == next(number)
 
 
-@pytest.mark.central
 def test_it_plays_pauses_and_ends(show):
     shown = show(a_run())
     assert (shown.fact("state"), shown.now) == ("paused", 0.0)
@@ -121,7 +120,6 @@ def test_it_plays_pauses_and_ends(show):
     shown.until("r.state === 'ended'")
 
 
-@pytest.mark.central
 def test_any_moment_is_shown_as_it_was(show):
     timeline = a_run()
     shown = show(timeline)

@@ -14,7 +14,7 @@ import pytest
 
 from tests.notebooks.hurry import hurry
 
-pytestmark = [pytest.mark.slow, pytest.mark.browser, pytest.mark.registry]
+pytestmark = [pytest.mark.long, pytest.mark.browser, pytest.mark.registry]
 
 ROOT = Path(__file__).parents[2]
 LESSON = "01_first_group.ipynb"

@@ -57,6 +57,7 @@ def use_ipykernel(nb, version, folder):
     nb.wait_open()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("older", "subshells"),
     [
@@ -115,7 +116,7 @@ print(await lab.when().leader_elected(), "leads now")
 """
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_a_laboratory_loses_and_gets_a_leader_by_mouse(notebook):
     imports = "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard, LivePlot, bind"
     label = "from ipywidgets import Label\nbind(Label(), lab, lambda status: f'leader: {status.leader}.')"

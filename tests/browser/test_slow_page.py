@@ -24,6 +24,7 @@ CELLS = [
 ]
 
 
+@pytest.mark.slow
 def test_every_widget_recovers_by_itself(notebook):
     nb = notebook(CELLS)
     nb.page.evaluate("() => localStorage.setItem('groupkit.side', true)")

@@ -12,6 +12,8 @@ from hypothesis import strategies as st
 from groupkit.check import CounterModel, KeyValueModel, LinearizabilityResult, Operation, RegisterModel, linearizable
 from tests.check.histories import answered, by_permutation, explains, prefixes
 
+pytestmark = pytest.mark.further
+
 small = st.integers(0, 3)
 text = st.text("xy", max_size=3)
 value = st.one_of(st.none(), text)

@@ -15,6 +15,8 @@ import pytest
 from groupkit.check import KeyValueModel, linearizable, read_history
 from groupkit.check import __main__ as command
 
+pytestmark = pytest.mark.further
+
 Check = Callable[..., tuple[int, str]]
 HEADER = "client,call,start,end,result\n"
 

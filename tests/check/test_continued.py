@@ -75,6 +75,8 @@ class Adder(Node):
         self.answer(request, self.value)
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("protocol", ["raft", "node"])
 def test_five_times_the_commands_ask_the_model_about_five_times_as_often(protocol):
     async def main(count):

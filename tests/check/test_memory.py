@@ -10,6 +10,8 @@ from groupkit import check
 from groupkit.check import monitor
 from groupkit.check.__main__ import NOT_KNOWN, main
 
+pytestmark = pytest.mark.further
+
 QUEUE = """
 import psutil
 from groupkit import check

@@ -13,6 +13,8 @@ from groupkit.check import Operation, RegisterModel, linearizable
 from groupkit.check.models import RegisterSwap
 from tests.check.histories import by_permutation
 
+pytestmark = pytest.mark.further
+
 
 class Plain:
     """Its ``==`` and its hash ignore ``last``."""

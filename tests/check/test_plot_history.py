@@ -7,6 +7,8 @@ import pytest
 
 from groupkit.check import Operation, RegisterModel, linearizable, plot_history
 
+pytestmark = pytest.mark.further
+
 
 def test_each_operation_is_a_bar_from_its_call_to_its_return():
     stale = [Operation("ann", 0, 3, ("write", 1)), Operation("bob", 4, 7, ("read",), None)]

@@ -15,6 +15,8 @@ import pytest
 from groupkit.check import Operation, read_history
 from groupkit.check.__main__ import main
 
+pytestmark = pytest.mark.further
+
 Calls = list[tuple[Operation, str]]  # with ok, fail or info
 VALUES = [0, -7, 2.5, True, None, "Ł", "a b", "a,b;c", 'a"b', "1.10", "timeout", [1, 2, 3]]
 TIMES: list[Callable[[Any], Any]] = [

@@ -19,6 +19,8 @@ from groupkit import check
 from groupkit.check import CounterModel, KeyValueModel, Operation, RegisterModel, read_history
 from tests.check.histories import answered, by_permutation
 
+pytestmark = pytest.mark.further
+
 MODELS = [RegisterModel, KeyValueModel, CounterModel]
 COLUMNS = ["client", "call", "start", "end", "result"]
 SEEDS = [range(12), pytest.param(range(12, 300), marks=pytest.mark.slow)]

@@ -56,6 +56,8 @@ class Caches(InPlace):
         return True, new
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("model", [InPlace, ShallowCopy, SharedStart, Caches])
 def test_no_wrong_verdict(model):
     random, verdicts = Random(1), set()

@@ -323,6 +323,8 @@ async def test_a_posted_function_may_be_async_and_its_exception_fails_the_script
             await cluster.clock.sleep(100)
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("protocol", [{}, {"node": textbook.Raft}])
 @pytest.mark.parametrize("peers", [1, 3])
 @virtual

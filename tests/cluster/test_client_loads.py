@@ -254,7 +254,8 @@ async def test_wrong_rates_and_reads_are_refused_and_start_nothing():
 # -- who has called
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(12))
 @virtual
 async def test_each_call_has_its_client_and_its_end_and_no_value_is_written_twice(seed, tmp_path):

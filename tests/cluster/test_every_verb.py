@@ -65,7 +65,7 @@ def test_each_verb_has_a_description_and_a_public_method():
             assert len(DESCRIPTIONS[name].lasted) == 2, "it needs words for the cause of an outage"
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("verb, protocol", CASES)
 @virtual
 async def test_a_verb_from_its_cause_to_its_undo(verb, protocol, tmp_path):
@@ -143,6 +143,8 @@ async def test_the_menu_of_a_peer_causes_it_and_undoes_it(verb, protocol):
         assert simulated(cluster) == healthy
 
 
+@pytest.mark.sampled(9)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("verb, protocol", CASES)
 @virtual
 async def test_the_button_recover_is_on_while_it_lasts_and_ends_it(verb, protocol):
@@ -157,6 +159,7 @@ async def test_the_button_recover_is_on_while_it_lasts_and_ends_it(verb, protoco
     assert settings(cluster) == built and not writer.delta(cluster)["broken"]
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("verb", LASTING)
 @virtual

@@ -142,6 +142,8 @@ async def with_idle_app(with_app):
     return cluster, cluster[leader].group.execute(INC(13))
 
 
+@pytest.mark.sampled(20)
+@pytest.mark.in_ci
 @pytest.mark.parametrize(("with_app", "in_task"), [(False, True), (True, True), (True, False)])
 @pytest.mark.parametrize("way", WAYS)
 def test_an_exception_that_the_main_task_gets_is_no_oversight_and_is_logged_unless_raised_there(
@@ -159,6 +161,8 @@ def test_an_exception_that_the_main_task_gets_is_no_oversight_and_is_logged_unle
     assert len(caplog.messages) == (0 if raises and not in_task else 1) and not overlooked()
 
 
+@pytest.mark.sampled(23)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("main_awaits", ["the clock", "the task", "a gather", "a wait"])
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("with_app", [False, True])

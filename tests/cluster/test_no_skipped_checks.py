@@ -55,6 +55,7 @@ async def two_leaderships(roles, entries, layout, mistake, slow, seed):
 SPELLINGS = list(product(ROLES, ENTRIES, ["plain", "groups"], [False, True]))
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("count", [6, pytest.param(len(SPELLINGS), marks=pytest.mark.slow)])
 @virtual
 async def test_raft_safety_fails_exactly_if_two_acknowledged_writes_share_an_index(count):

@@ -148,7 +148,7 @@ async def once(folder: Any, door: Door, name: str, junk: Any) -> None:
     assert bench.cluster.timeline.digest() == twin.cluster.timeline.digest(), f"{shown} was refused, and left a trace"
 
 
-@pytest.mark.sampled(39)
+@pytest.mark.sampled(20)
 @pytest.mark.parametrize("times", [4, pytest.param(12, marks=pytest.mark.long)])
 @pytest.mark.parametrize(
     ("door", "name"), [pytest.param(d, n, id=f"{d.label}-{n}") for d in DOORS for n in d.names]

@@ -50,6 +50,7 @@ async def change_voters(cluster, random):
         await cluster.clock.sleep(0.5)
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(8))
 @pytest.mark.parametrize("features", [" ".join(FEATURES), *FEATURES])
@@ -119,6 +120,7 @@ async def test_an_entry_that_is_lost_behind_a_snapshot_is_still_found(wipe):
             invariant([old, cluster[new].node])
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("new_leader", ["the caller", "another"])
 @pytest.mark.parametrize(
     ("most", "sizes"),

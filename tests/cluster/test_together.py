@@ -320,7 +320,7 @@ CHECKS = [
 ]
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_features_work_together(seed, tmp_path, monkeypatch):
     monkeypatch.setattr(world, "TRIM_EVERY", 50)

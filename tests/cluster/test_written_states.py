@@ -123,6 +123,7 @@ STORES = {  # how to make one, to add a number to it, and to count these
 FLAT = "list", "set", "deque", "Counter"
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("depth", [0, 1, pytest.param(2, marks=pytest.mark.slow)])
 @virtual
 async def test_a_writing_peer_is_shown_in_its_earlier_state_or_not_at_all_and_goes_on_unchanged(depth):

@@ -118,7 +118,8 @@ def graded(run, solution, **options):
     return Exercise("one", "", "", parts=parts, **options).check(solution)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("run", [awaits, gathers, waits, in_a_group, catches, holds, steps, storms])
 def test_a_mistake_costs_its_part(run):
     assert graded(run, Right).points(10) == graded(run, Late).points(10) == 10
@@ -138,6 +139,7 @@ def test_an_invariant_does_not_read_a_flood_again_and_again():
     assert sum(read) < 1000
 
 
+@pytest.mark.further
 def test_a_long_run_can_have_more_events():
     async def long(run, **options):
         run.start(**options)

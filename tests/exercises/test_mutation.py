@@ -32,7 +32,7 @@ def test_a_sample_of_mutants_shows_no_hole(exercise, tmp_path):
         assert verdict not in command.FAILURES, (mutant.change, why)
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "exercise, change",
     [
@@ -48,7 +48,7 @@ def test_judge_and_grader_both_break_a_wrong_mutant(exercise, change):
     assert first_failure(exercise, solution, runs_of(exercise))
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_a_weak_grader_has_holes_and_a_second_call_repeats_no_work(tmp_path, monkeypatch, capsys):
     first = exercises.two_phase_commit._parts[0]
     monkeypatch.setattr(exercises.two_phase_commit, "_parts", [first._replace(runs=first.runs[:1])])

@@ -64,6 +64,7 @@ def cell(source, name, **more):
     return new_code_cell(source, metadata={"nbgrader": {**kind, **more}})
 
 
+@pytest.mark.long
 @pytest.mark.registry
 def test_students_get_points(nbgrader):
     answer = f"{BEGIN}        ### BEGIN SOLUTION{ANSWER}        ### END SOLUTION"

@@ -13,6 +13,8 @@ from groupkit.exercises.grading.grading_process import judge
 from tests.exercises.classroom.test_submissions import packed, table
 from tests.repository import tree
 
+pytestmark = pytest.mark.further
+
 PAGE = (tree.ROOT / "docs" / "own-exercises.md").read_text(encoding="utf-8")
 MY = re.search(r"```python\n(.*?)```", PAGE, re.DOTALL)[1]
 RIGHT = """

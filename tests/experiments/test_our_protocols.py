@@ -55,7 +55,7 @@ async def test_two_clients_of_one_paxos_peer_get_one_value(place):
         assert await cluster["b"].request("z", timeout=1) == await first
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize("place", ["17_paxos", "protocols.md"])
 def test_paxos(place):
     task = {"node": defined(place)["Paxos"], "invariants": [OneOutcome("chosen", range(3))]}
@@ -65,7 +65,7 @@ def test_paxos(place):
     holds(node=task["node"], invariants=[defined(place)["agreement"]], requests=[("a", 0), ("a", 1), ("b", 2)])
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_the_acceptor_of_lesson_17_passes_four_parts_and_needs_both_attributes_on_its_disk():
     names = defined("17_paxos")
     assert [part.passed for part in exercises.paxos.check(names["Paxos"]).parts] == [False, *[True] * 4]
@@ -119,7 +119,7 @@ def test_the_primary_answers_each_client_after_the_backup_has_its_value():
     holds(**task, requests=requests, settled=answered)
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_ordered_broadcast():
     def one_order(nodes):
         return all(len(set(texts)) == 1 for texts in zip(*[node.delivered for node in nodes]))
@@ -132,7 +132,7 @@ def test_ordered_broadcast():
     holds(**task, peers=2, requests=[("a", 1), ("a", 2), ("b", 3)])
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_the_snapshot_has_all_money():
     def complete(nodes):
         return all(node.saved is not None and node.closed == node.others for node in nodes)
@@ -146,7 +146,7 @@ def test_the_snapshot_has_all_money():
         holds(**task, peers=2, requests=[("a", 1), ("a", 2), ("b", 3)], timers=2)
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_a_request_that_is_sent_again_counts_once():
     def once(nodes):
         return nodes["server"].value == len(nodes["server"].answers)
@@ -160,7 +160,7 @@ def test_a_request_that_is_sent_again_counts_once():
     holds(peers=peers, invariants=[once], settled=counted, timers=1, losses=1)
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize("place, name", [("06_what_can_fail", "Detector"), ("protocols.md", "Heartbeat")])
 def test_no_peer_stays_suspected(place, name):
     task = {"node": defined(place)[name], "settled": lambda nodes: not any(node.suspects for node in nodes)}
@@ -168,6 +168,7 @@ def test_no_peer_stays_suspected(place, name):
     holds(**task, peers=2, timers=2, crashes=1)
 
 
+@pytest.mark.further
 def test_the_careful_election():
     names = defined("explore.md")
     task = {"node": names["Careful"], "invariants": [names["one_leader"]]}
@@ -175,7 +176,7 @@ def test_the_careful_election():
     holds(**task, requests=[("a", 1), ("a", 2), ("b", 3)], crashes=1)
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_the_raft_of_lesson_11():
     lesson = Lesson("11_write_raft")
     exec("\n".join(lesson.solutions), lesson.names)

@@ -22,7 +22,7 @@ from groupkit import Cluster, Counter, SweepWarning, exercises, explore, rerun, 
 from groupkit.__main__ import main
 from groupkit.runtime.event_loop.background_thread import BackgroundThread
 
-pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="Windows has few signals")
+pytestmark = [pytest.mark.further, pytest.mark.skipif(sys.platform == "win32", reason="Windows has few signals")]
 
 
 def times_out():

@@ -169,7 +169,7 @@ kernel._publish_status("busy", "control", None, more=2)
 """
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_a_wrapper_passes_on_arguments_that_it_does_not_know(tmp_path):
     with front_end(tmp_path) as front:
         assert "Warning" not in front.run(OTHER_ARGUMENTS) + run_in_kernel(front)
@@ -187,7 +187,7 @@ import groupkit, groupkit_widgets
 """
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize("switch", "01")
 def test_the_switch_leaves_nothing_of_the_import(switch, tmp_path):
     with front_end(tmp_path, GROUPKIT_ADAPT_KERNEL=switch) as front:

@@ -34,6 +34,8 @@ async def a_run():
     return cluster.timeline
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("name", CALLS)
 @virtual
 async def test_only_a_long_call_in_a_terminal_has_a_bar(name, monkeypatch, tmp_path):

@@ -20,7 +20,9 @@ from random import Random
 
 from tests.mutation.switches import changes, with_switches
 
-QUICK = runpy.run_path(str(Path(__file__).parents[2] / "dev.py"))["SELECTIONS"]["--quick"]
+MAIN_TESTS = runpy.run_path(str(Path(__file__).parents[2] / "dev.py"))["MAIN_TESTS"]
+QUICK = f"{MAIN_TESTS} and not central"
+ALSO_OF_CI = "not (browser or exhaustive or registry or release or habit)"
 
 
 def git(*arguments: str) -> list[str]:
@@ -52,6 +54,7 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--sample", type=int, default=100, help="the most mutants that are tried (default: 100)")
     parser.add_argument("--seed", type=int, default=1, help="chooses the sample")
     parser.add_argument("--seconds", type=float, default=10, help="processor time of tests for a mutant (default: 10)")
+    parser.add_argument("--ci", action="store_true", help="also use the further and slow tests that CI runs")
     options = parser.parse_args(arguments)
     if options.sample < 1 or options.seconds <= 0:
         parser.error("--sample and --seconds must be more than 0")
@@ -74,7 +77,8 @@ def main(arguments: list[str] | None = None) -> int:
         for file, tree in trees.items():
             if numbered := {number: change for number, (its_file, change) in enumerate(sample) if its_file == file}:
                 (copy / file).write_text(with_switches(tree, numbered), encoding="utf-8")
-        command = [sys.executable, "-m", "pytest", "-qq", "--tb=line", "-p", "tests.mutation.trial", "-m", QUICK]
+        markers = ALSO_OF_CI if options.ci else QUICK
+        command = [sys.executable, "-m", "pytest", "-qq", "--tb=line", "-p", "tests.mutation.trial", "-m", markers]
         environment = {**os.environ, "PYTHONPATH": os.pathsep.join([folder, str(copy / "widgets")])}
         return subprocess.call([*command, *map(os.path.relpath, options.tests)], cwd=copy, env=environment)
 

@@ -29,6 +29,8 @@ def edit(entries, draw):
             entries[-1][1].append(0)
 
 
+@pytest.mark.sampled(2)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(4))
 @virtual
 async def test_receivers_and_the_recording_have_each_list_as_it_was_sent(seed):
@@ -62,6 +64,7 @@ async def test_receivers_and_the_recording_have_each_list_as_it_was_sent(seed):
         assert repr(message.payload["entries"]) == sent[message.payload["number"]]
 
 
+@pytest.mark.further
 @virtual
 async def test_a_backlog_needs_no_memory_for_each_message():
     async with Cluster(3, node=textbook.Raft, seed=1) as cluster:

@@ -87,6 +87,7 @@ def history_of(seed: int, server: type[Node]) -> list[Operation]:
     return run(main)
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(3))
 def test_a_register_on_textbook_raft_is_linearizable(seed: int) -> None:

@@ -21,6 +21,8 @@ from tests.exercises.mutation.changes import mutants, replacements
 from tests.notebooks.definitions import cells_of, definitions
 from tests.notebooks.test_notebooks import PASSED, is_a, solution_of
 
+pytestmark = pytest.mark.further
+
 # Each task that asks for code, as (lesson, number of the task). Its mutants that pass, and why they are right.
 SURVIVORS = {
     (3, 0): {},
@@ -241,7 +243,6 @@ def test_an_error_names_the_class_of_the_student(lesson, name):
 
 
 @pytest.mark.slow
-@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "times, is_right",
     [("1, 2", False), ("self.random.uniform(1, 1.1), 2", False), ("low, self.random.uniform(2, 3) * low", True)],

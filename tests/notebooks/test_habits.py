@@ -73,7 +73,6 @@ def invited(cell):
 
 
 @pytest.mark.slow
-@pytest.mark.long
 @pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
 def test_a_lesson_survives_its_reader(path, tmp_path, monkeypatch, request):
     monkeypatch.setenv("IPYTHONDIR", str(tmp_path / "ipython"))

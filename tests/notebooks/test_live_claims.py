@@ -18,13 +18,7 @@ from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures
 
 pytestmark = pytest.mark.slow
 OTHER_PAUSES = [0, *(round(0.13 * number**1.5, 2) for number in range(1, 25))]
-each_pause = pytest.mark.parametrize(
-    "pause",
-    [
-        pytest.param(60, marks=pytest.mark.in_ci),
-        *(pytest.param(pause, marks=pytest.mark.exhaustive) for pause in OTHER_PAUSES),
-    ],
-)
+each_pause = pytest.mark.parametrize("pause", [pytest.param(60, marks=pytest.mark.in_ci), *OTHER_PAUSES])
 TWICE = range(2)
 ONE = Counter.Increment(1)
 
@@ -302,9 +296,7 @@ async def commits_with(cluster, kept):
     return max(counters(cluster)) > before
 
 
-@pytest.mark.parametrize(
-    "stride", [pytest.param(12, marks=pytest.mark.in_ci), pytest.param(1, marks=pytest.mark.exhaustive)]
-)
+@pytest.mark.parametrize("stride", [12, 1])
 @virtual
 async def test_02_the_question_needs_eight_cuts_or_seven_with_an_old_log(stride):
     reader = SlowReader(2)

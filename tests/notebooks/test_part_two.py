@@ -14,6 +14,8 @@ from groupkit.check import Linearizable, linearizable
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 
+pytestmark = pytest.mark.further
+
 lesson = cache(definitions)
 READ, ADD = ("read",), ("add", 1)
 SEEDS = range(20)
@@ -65,7 +67,7 @@ def verdict(is_right):
 # -- lesson 6
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize("name, is_right", [("Once", True), ("Durable", False)])
 def test_a_server_that_keeps_its_answers_counts_each_request_once(name, is_right):
     once = client(["server"], [ADD], last=2, pause=1)
@@ -124,7 +126,7 @@ PAIRS = [
 ]
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize("name, goes_alone, is_right", PAIRS)
 def test_which_pairs_are_safe_in_a_search(name, goes_alone, is_right):
     adds = client("ab", [ADD], last=2, pause=1)
@@ -132,7 +134,7 @@ def test_which_pairs_are_safe_in_a_search(name, goes_alone, is_right):
     assert search(peers, timers=3 if len(goes_alone) == 2 else 2, duplicates=1).verdict == verdict(is_right)
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize("name, goes_alone, is_right", [case for case in PAIRS if "WithoutVersions" not in case])
 def test_which_pairs_are_safe_in_storms(name, goes_alone, is_right):
     """Only the search finds the missing versions: the last two copies before a failover must change places."""
@@ -214,14 +216,14 @@ QUORUMS = {
 }
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize("name, is_right", [("WriteBack", True), ("bare keys", False)])
 def test_two_clients_with_the_same_key_are_kept_apart(name, is_right):
     ann, bob = client("a", [("write", 7)], last=1, pause=1), client("a", [READ], last=1, pause=1)
     assert search(group(QUORUMS[name](), "abc", ann=ann, bob=bob), timers=0).verdict == verdict(is_right)
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize("name, is_right", [("WriteBack", True), ("Quorum", False)])
 def test_no_read_goes_back_in_time(name, is_right):
     class Server(QUORUMS[name]()):
@@ -244,7 +246,7 @@ def writer_and_reader(retries):
     return {"ann": client("abc", writes, retries), "bob": client("abcb", [READ, READ, READ, ("write", 0)], retries)}
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["WriteBack", "bare keys"])
 def test_quorums_read_and_write_in_storms(name):
     """Only the search finds the mistake of ``Quorum``: two reads must fall into one write."""
@@ -252,7 +254,7 @@ def test_quorums_read_and_write_in_storms(name):
     assert survives_storms(peers) == (name == "WriteBack")
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_a_write_that_is_retried_can_take_effect_twice():
     assert not survives_storms(group(lesson(9)["WriteBack"], "abc", **writer_and_reader(retries=True)))
 
@@ -282,7 +284,7 @@ def test_no_quorum_is_large_enough_to_hand_out_tickets(size):
     assert search(dict.fromkeys("abc", node), requests=[("a", ADD), ("b", ADD)]).verdict == "broken"
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize("has_slots", [True, False])
 def test_quorums_count_visitors_with_a_slot_for_each_server(has_slots):
     class Slots(lesson(9)["WriteBack"]):
@@ -319,7 +321,7 @@ def test_quorums_count_visitors_with_a_slot_for_each_server(has_slots):
 # -- lesson 10
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize("timers", [1, 2])
 def test_each_add_gets_its_own_number_only_until_the_second_election(timers):
     class Client(lesson(6)["Client"]):

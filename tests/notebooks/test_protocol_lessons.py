@@ -39,7 +39,7 @@ class Lesson:
         return self.names["Solved"]
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_the_coordinator_is_right_also_after_a_restart():
     lesson = Lesson("16_two_phase_commit")
     for pair in (

@@ -24,6 +24,8 @@ from groupkit.textbook import Raft
 from tests.helpers import INC, led, others, virtual
 from tests.notebooks.student import lesson, says
 
+pytestmark = pytest.mark.further
+
 READ, ADD = ("read",), ("add", 1)
 
 
@@ -271,8 +273,7 @@ async def test_a_saved_role_gives_a_leader_without_heartbeats():
     assert cluster[leader].node.role == "leader" and messages[messages["src"] == leader]["sent"].max() <= restarted
 
 
-@pytest.mark.long
-@pytest.mark.exhaustive
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["committed", "role", "leader", "applied", "votes", "next", "match", "requests"])
 def test_only_the_committed_index_may_be_saved_too(name):
     says(11, "`committed` may be saved. Each other attribute costs a part")

@@ -220,6 +220,7 @@ def from_a_file(cluster, folder):
     return Timeline.load(folder / "run.jsonl")
 
 
+@pytest.mark.further
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("trusted", [None, False])
 @pytest.mark.parametrize("machine", MACHINES)
@@ -387,6 +388,8 @@ class UnequalClosures(Container):
         self.append(lambda: address)
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("machine", [Reversed, Forgets, Unequal, UnequalClosures])
 def test_wrong_machines_fail(machine):
     assert not storm(0, peers=3, machine=machine, commands=lambda random: random.randint(1, 9), shrink=False)
@@ -431,6 +434,7 @@ class Worklist(Node):
             self.pending.pop(0)["done"] = True
 
 
+@pytest.mark.further
 def test_an_object_in_two_durable_attributes_stays_one():
     def none_lost(nodes):
         return all(sum(not job["done"] for job in node.jobs.values()) == len(node.pending) for node in nodes)

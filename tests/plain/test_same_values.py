@@ -55,6 +55,7 @@ class Keeper(Node):
         self.fired.append(value)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("disk", ["sound", "slow", "handler raises"])
 def test_an_acknowledged_change_survives_a_restart(disk):
     async def main():
@@ -98,7 +99,8 @@ def changed(random, log):
         place[key] = {"1": True, "True": 1.0, "0.0": -0.0, "'a'": PeerId("a")}.get(repr(old), copy.deepcopy(old))
 
 
-@pytest.mark.sampled(16)
+@pytest.mark.sampled(4)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(40))
 def test_a_disk_has_each_change_of_a_long_log(seed):
     random, node, disk = Random(seed), types.SimpleNamespace(log=[]), {}
@@ -116,7 +118,8 @@ def test_a_disk_has_each_change_of_a_long_log(seed):
         assert described(disk["log"]) == described(node.log) and described(before) == expected
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(2)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(8))
 def test_a_disk_has_each_change_of_a_long_dict(seed):
     random, node, disk = Random(seed), types.SimpleNamespace(slots=dict.fromkeys(map(str, range(30)), (1, "a"))), {}
@@ -150,6 +153,8 @@ def test_one_change_of_a_long_dict_copies_few_values():
     assert sum(disk["slots"][slot] is not value for slot, value in before.items()) < 50
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(5))
 def test_values_are_the_same_exactly_if_all_their_parts_are(seed):
     random = Random(seed)
@@ -166,6 +171,7 @@ def test_values_are_the_same_exactly_if_all_their_parts_are(seed):
         assert same_value(one, other) is certainly_same(one, other) is (its == others), (one, other)
 
 
+@pytest.mark.further
 def test_a_timer_is_replaced_and_cancelled_only_by_the_same_arguments():
     async def main():
         for seed in range(80):
@@ -181,6 +187,7 @@ def test_a_timer_is_replaced_and_cancelled_only_by_the_same_arguments():
     run(main)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("padding", [0, 40])  # a long list is compared before it is copied
 def test_a_status_differs_exactly_if_a_value_does(padding):
     async def main():

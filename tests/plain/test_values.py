@@ -110,6 +110,7 @@ def test_what_was_never_written_is_refused(data: Any) -> None:
         decode(data)
 
 
+@pytest.mark.further
 def test_text_does_not_depend_on_the_hash_seed() -> None:
     code = "from groupkit.values import stable_repr; print(stable_repr((frozenset('abcdefgh'), {'x': {3, 'y', 2.5}})))"
     texts = {

@@ -118,6 +118,7 @@ FORMS = [
 ]
 
 
+@pytest.mark.further
 def test_the_guess_agrees_with_what_a_check_does_with_a_wrong_node():
     wrong = object.__new__(Account)
     wrong.balance = -1

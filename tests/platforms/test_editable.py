@@ -6,8 +6,12 @@ import subprocess
 import sys
 import zipfile
 
+import pytest
+
 from hatch_build import hash_and_size
 from tests.repository import tree
+
+pytestmark = pytest.mark.further
 
 NEEDED = ["pyproject.toml", "hatch_build.py", "README.md", "LICENSE"]
 PACKAGES = ["groupkit/__init__.py", "widgets/groupkit_widgets/__init__.py"]

@@ -43,6 +43,7 @@ def texts(ax):
     return [text.get_text() for text in ax.artists[0].findobj(Text)]
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", SEEDS)
 def test_each_close_up_has_its_outage_with_the_true_duration(seed):
     timeline, _ = long_run(seed)
@@ -60,6 +61,7 @@ def test_each_close_up_has_its_outage_with_the_true_duration(seed):
         assert any(duration_text(inside["duration"].max()) in text for text in texts(near))
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(4))
 @virtual
@@ -83,7 +85,8 @@ async def test_the_caption_of_a_loss_has_the_time_at_which_the_old_leader_drops_
     assert f"Close-up at {round(dropped, 1):g} s" in texts(figure.axes[1])
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(4))
 def test_violations_and_the_longest_are_preferred_and_all_are_marked(seed):
     luck = random.Random(seed)
@@ -104,6 +107,7 @@ def test_an_outage_that_would_be_too_narrow_on_the_common_scale_or_is_wide_gets_
     assert windows(timeline.plot(start=50)) == windows(timeline.plot(figsize=(8, 2.5))) == []
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(4))
 def test_a_close_up_of_a_flat_line_is_left_out_unless_close_ups_are_asked_for(seed):
@@ -152,6 +156,7 @@ def test_wrong_arguments_are_refused():
     assert timeline.plot(ax=inset, fold=True) is inset
 
 
+@pytest.mark.further
 def test_a_figure_under_bonded_quorum_says_so():
     for quorum in ("bonded", "members"):
         ax = Story("abc", quorum=quorum).everybody(1, "a").at(9.0).timeline.plot()
@@ -192,6 +197,7 @@ async def test_a_primary_leads_also_when_it_is_alone():
     assert bars == [(0, 2, "a leads term 1"), (2, 3, "no leader"), (3, 6, "b leads term 2")]
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("layout", [None, "tight", "constrained"])
 def test_close_ups_leave_room_for_a_twin_and_go_when_the_axes_are_cleared(layout):

@@ -91,6 +91,8 @@ def laid_out(timeline, width, end=None):
     return layout, labels(layout.bars())
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_grey_bands_are_the_rows_of_outages(seed):
     timeline = generated(seed)
@@ -101,6 +103,8 @@ def test_the_grey_bands_are_the_rows_of_outages(seed):
         assert bar.texts()[0] == f"outage {duration_text(row.duration)}{' so far' * row.open}: {row.why}"
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_longest_outage_has_its_duration_at_every_width(seed):
     timeline = generated(seed)
@@ -123,6 +127,7 @@ def test_a_client_has_a_bar_for_its_whole_wait_if_it_is_stuck_while_the_group_wo
             assert any(bar.start == row.start for bar in stuck)
 
 
+@pytest.mark.further
 @virtual
 async def test_one_event_has_one_duration():
     cluster, leader = await led(5)
@@ -152,6 +157,8 @@ async def test_what_has_just_begun_has_no_duration():
     assert not [text for text in texts if "0 ms" in text]
 
 
+@pytest.mark.sampled(5)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(10))
 def test_a_burst_is_one_bar_and_no_fault_is_left_out(seed):
     luck, names = random.Random(seed), "abcdefghijkl"
@@ -194,6 +201,7 @@ def test_peers_share_a_bar_exactly_if_they_share_its_times(seed):
         assert [(bar.start, bar.end, bar.texts()[0]) for bar in bars] == truth
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_bars_do_not_depend_on_when_a_picture_looked(seed, tmp_path):
     timeline, styles = generated(seed), ("outage", "stuck", "down", "fault", "reverted")

@@ -43,6 +43,8 @@ def heights(timeline):
             yield from (round(least_height(timeline, pane, width), 1) for width in (250, 700))
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", HEIGHTS)
 def test_the_least_heights_stay(seed):
     assert list(heights(with_faults(seed))) == HEIGHTS[seed]

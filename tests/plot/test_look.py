@@ -25,6 +25,8 @@ WHOLE, FIRST, SECOND = (0, 282.71), (38.12, 43.12), (244.65, 249.65)
 INDEXES = [(*WHOLE, -24.92, 380.92), (*FIRST, 68.58, 75.42), (*SECOND, 286.58, 293.42)]
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize(
     ("draw", "options", "limits"),
     [
@@ -45,6 +47,7 @@ def test_the_axes_and_the_line_are_those_of_version_0_11(draw, options, limits):
         assert len(line.get_xdata()) == 358 and line.get_xydata().sum(axis=0) == pytest.approx([52841.4256, 63902])
 
 
+@pytest.mark.further
 @virtual
 async def test_faults_whose_labels_took_rows_in_version_0_11_leave_the_same_room_for_a_close_up():
     async with Cluster(3, seed=7) as cluster:
@@ -66,6 +69,8 @@ def colours_at(ax, *points):
     return [to_hex(image[int(y), int(x), :3] / 255) for x, y in ax.transData.transform(points)]
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize(
     ("restyle", "index", "colours"),
     [
@@ -86,6 +91,7 @@ def test_the_line_that_is_drawn_is_the_one_that_users_restyle(restyle, index, co
     assert [to_rgb(one) for one in colours_at(ax, (2.5, index), (6, index))] == [to_rgb(one) for one in colours]
 
 
+@pytest.mark.further
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("draw", [plot.committed, plot.leadership, plot.roles])
 @pytest.mark.parametrize("figsize", [None, (3, 3)])
@@ -103,6 +109,8 @@ def test_the_headline_can_be_left_out_and_no_title_touches_it(draw, figsize):
         assert all(ax.figure.bbox.count_contains(box.corners()) == 4 for box in boxes)
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize(("start", "end", "has_one"), [(8, 12, False), (-4, 0, False), (7, 12, True)])
 def test_a_window_outside_the_run_has_no_headline(start, end, has_one):
     ax = two_terms().plot(start=start, end=end)

@@ -55,6 +55,7 @@ HABITS = {
 }
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", [0, 2, *(pytest.param(n, marks=pytest.mark.slow) for n in (1, *range(3, 20)))])
 def test_bars_and_marks_follow_the_axes(seed):
@@ -97,6 +98,7 @@ def test_secondary_axes_and_sloping_lines_are_true():
     assert ends[:, 1] == pytest.approx(ends[:, 0] / 2, abs=1e-6)
 
 
+@pytest.mark.further
 def test_runs_that_share_their_rows_have_each_bar_in_the_row_of_its_peer():
     _, sides = plt.subplots(2, sharey=True, figsize=(12, 7))
     for ax, seed in zip(sides, (1, 2)):
@@ -116,6 +118,7 @@ def test_the_legend_is_hidden_and_a_users_legend_has_only_their_lines():
     assert [line.get_color() for line in ax.legend(["crash"]).get_lines()] == [ax.lines[-1].get_color()]
 
 
+@pytest.mark.further
 def test_the_legend_of_a_frame_has_only_its_columns():
     timeline, _ = long_run(1)
     frame = timeline.committed()

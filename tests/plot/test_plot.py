@@ -34,6 +34,7 @@ def texts(ax: Axes) -> list[str]:
     return [text.get_text() for text in ax.findobj(Text)]
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("style, peers", [("default", "25"), ("dark_background", "3")])
 @pytest.mark.parametrize("name", OF_A_RUN)
@@ -69,7 +70,8 @@ def test_dollar_signs_are_no_formula(run: Make, name: str) -> None:
     assert drawn and not any(is_math_text(text.get_text()) for text in drawn)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("name", OF_A_RUN)
 def test_axes_in_axes_out(run: Make, name: str) -> None:
     _, axes = plt.subplots(2)
@@ -112,6 +114,8 @@ def test_a_moment_is_a_number(run: Make, name: str) -> None:
     assert plt.get_fignums() == []
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("name", ["committed", "leadership", "roles", "spacetime", "elections"])
 def test_a_plot_around_a_moment_shows_an_election_however_long_the_run_is(name: str) -> None:
     async def main() -> None:
@@ -180,7 +184,8 @@ def test_a_protocol_without_terms_leaders_or_logs_is_drawn_as_messages_only(stor
     assert "vote" in texts(spacetime(timeline, start=0.0, end=3.0))
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("name", ["committed", "leadership", "roles", "logs", "spacetime"])
 def test_a_protocol_without_terms_has_none_in_its_plots(story: Make, name: str) -> None:
     s = story("abc", quorum=None)
@@ -234,12 +239,14 @@ def test_a_line_that_goes_down_is_red_and_labelled(story: Make) -> None:
     assert still.still(s.timeline).count("d, e fall back: 9 → 4</text>") == 1
 
 
+@pytest.mark.further
 def test_a_restart_is_shown_and_is_no_step_down(story: Make) -> None:
     s = story("a").everybody(1, "a").at(1.0).committed(9).at(2.0).state("a", "down", 1)
     written = texts(s.at(4.0).committed(0).state("a", "follower", 1).at(8.0).timeline.plot())
     assert {"a down 2 s", "a behind", "9"} <= set(written) and "→" not in "".join(written)
 
 
+@pytest.mark.further
 def test_who_was_down_who_led_and_what_was_cut_is_written(story: Make) -> None:
     s = story("abc").at(1.0).everybody(1, "b").at(2.0).fault("partition", None, ("a", "b"), ("c",))
     s.at(5.0).fault("heal").fault("kill", "c").state("c", "down", 1)
@@ -248,22 +255,26 @@ def test_who_was_down_who_led_and_what_was_cut_is_written(story: Make) -> None:
     )
 
 
+@pytest.mark.further
 def test_faults_of_one_kind_and_time_share_a_bar(story: Make) -> None:
     s = story("abcd").at(1.0).everybody(1, "b").at(2.0).fault("isolate", "a").fault("isolate", "c").at(8.0)
     assert [text for text in texts(s.timeline.plot()) if "c isolated" in text] == ["a, c isolated since 2 s"]
 
 
+@pytest.mark.further
 def test_who_lags_is_named_at_its_line_also_after_it_was_down(story: Make) -> None:
     s = story("abcde").everybody(1, "a").at(1.0).committed(40).at(2.0).state("d", "down", 1).committed(0, "d")
     s.at(4.0).state("d", "follower", 1, "a").at(4.5).committed(40, "d").at(5.0).committed(80, "abe")
     assert "c, d behind" in texts(s.at(8.0).committed(80).at(10.0).timeline.plot())
 
 
+@pytest.mark.further
 def test_a_peer_that_is_behind_for_a_moment_is_not_named_with_one_that_stays(story: Make) -> None:
     s = story("abc").everybody(1, "a").at(2.0).committed(9, "a").at(2.1).committed(9, "b").at(8.0)
     assert [text for text in texts(s.timeline.plot()) if "behind" in text] == ["c behind"]
 
 
+@pytest.mark.further
 def test_slow_motion_shows_that_the_leader_commits_first(story: Make) -> None:
     timeline = story("abc").everybody(1, "a").at(5.0).committed(1, "a").at(5.01).committed(1).at(10.0).timeline
     assert "b, c behind" in texts(timeline.plot(start=4.98, end=5.03))
@@ -278,6 +289,7 @@ def test_leaders_at_once_are_both_named_and_one_has_no_majority(story: Make) -> 
         assert wanted <= set(texts(draw(s.timeline)))
 
 
+@pytest.mark.further
 def test_a_term_without_a_leader_can_be_read_on_dark(story: Make) -> None:
     s = story("ab").at(0.0).everybody(0).at(5.0).everybody(1, "a").at(10.0)
     with plt.style.context("dark_background"):
@@ -310,6 +322,7 @@ def test_names_are_gathered() -> None:
 # -- the others --------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.further
 def test_leadership_says_how_long_the_group_was_out_of_service(story: Make) -> None:
     s = story("ab").at(2.0).everybody(1, "a").at(8.0)
     s.state("b", "follower", 9).state("a", "follower", 9).state("c", "follower", 9).at(10.0)
@@ -368,6 +381,7 @@ def test_spacetime_shows_a_window_and_says_what_it_left_out(story: Make) -> None
         spacetime(s.timeline, messages=0)
 
 
+@pytest.mark.further
 def test_spacetime_marks_crash_restart_and_lost_messages(run: Make) -> None:
     ax = spacetime(run(LETTERS[:3], 10.0).timeline, start=0.0, end=10.0)
     legend = ax.get_legend()
@@ -410,6 +424,7 @@ def test_a_message_whose_name_begins_with_lost_arrives() -> None:
     assert [text.get_text() for text in play(main, seed=1).get_legend().get_texts()] == ["message"]
 
 
+@pytest.mark.further
 def test_a_window_without_a_won_election_has_the_usual_margin(story: Make) -> None:
     timeline = story().at(1.0).everybody(1, "a").at(9.0).timeline
     both = [plot.leadership(timeline, start=start) for start in (0.0, 2.0)]

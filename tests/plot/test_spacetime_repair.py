@@ -27,6 +27,7 @@ def repair():
     return groupkit.run(main)
 
 
+@pytest.mark.further
 def test_each_refusal_and_each_retry_has_its_indexes(repair):
     timeline, healed = repair
     ax = plot.spacetime(timeline, start=healed, end=healed + 0.12)
@@ -35,6 +36,7 @@ def test_each_refusal_and_each_retry_has_its_indexes(repair):
     assert in_order == ["no match at [5]", "[4–5]", "no match at [3]", "[2–5]"]
 
 
+@pytest.mark.further
 def test_no_two_kinds_of_arrows_look_alike(repair):
     timeline, _ = repair
     legend = plot.spacetime(timeline, start=2.1, end=2.2).get_legend()

@@ -39,6 +39,7 @@ def legend_of(ax):
     return {text.get_text() for text in ax.get_legend().get_texts()}
 
 
+@pytest.mark.further
 @virtual
 async def test_each_role_stands_in_the_line_of_its_peer_and_heartbeats_only_in_the_legend():
     cluster = Cluster(2, node=Pair, latency=0.1)
@@ -51,6 +52,7 @@ async def test_each_role_stands_in_the_line_of_its_peer_and_heartbeats_only_in_t
     assert {"primary", "backup", "alive", "alive, never arrived"} <= legend_of(ax)
 
 
+@pytest.mark.further
 @virtual
 async def test_the_leader_that_causes_a_violation_is_marked_like_the_first():
     class Leaders(Pair):
@@ -71,6 +73,7 @@ async def test_the_leader_that_causes_a_violation_is_marked_like_the_first():
         assert boxes[0].x1 == boxes[1].x1, "both lead at the same time"
 
 
+@pytest.mark.further
 @virtual
 async def test_a_fault_of_a_peer_lies_on_its_line():
     cluster = Cluster(2, node=Pair)

@@ -74,6 +74,8 @@ def test_a_bar_has_what_the_live_node_had_and_equal_states_have_equal_colours(se
         assert one.term != other.term or (one.subject, one.end) != (other.subject, other.start)
 
 
+@pytest.mark.sampled(2)
+@pytest.mark.in_ci
 @pytest.mark.parametrize(
     ("count", "window", "label"),
     [
@@ -98,6 +100,7 @@ def test_the_figure_and_its_alternative_have_the_states():
     assert "up" not in texts and "From 2 s, a has view=1, status=$x^$." in alternative(figure)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("status, drawn", [("提交", "\\u63d0\\u4ea4"), ("ok ✅", "ok \\u2705"), ("Ärger ж", "Ärger ж")])
 def test_a_character_that_the_font_lacks_is_escaped_without_a_warning(status, drawn):
     figure = views(2, 1, status).plot().figure

@@ -164,6 +164,7 @@ def drawings(seed):
     return [Drawing(timeline, *window) for window in (*windows, *((time - 1, time + 1) for time in falls))]
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_leader_is_pale_while_the_running_cluster_gives_it_no_majority(seed):
     timeline, styles = generated(seed)
@@ -293,6 +294,7 @@ CLAIMS = {
 }
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", SEEDS)
 def test_each_label_is_true_where_it_stands(seed):
     facts, checked = Facts(*generated(seed)), Tally()

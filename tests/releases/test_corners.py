@@ -20,6 +20,8 @@ async def value_on(folder, name):
         return (await cluster["a"].group.query(Register.Read())).result
 
 
+@pytest.mark.sampled(6)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("machine", [None, Mine, lambda: Register()])
 @pytest.mark.parametrize("name", ["swap.jsonl.gz", "swap.pickle.gz"])
 @pytest.mark.parametrize(("release", "value"), [("0.4.0", ("ann", "bob")), ("0.5.0", ["ann"])])

@@ -14,6 +14,8 @@ from tests.helpers import virtual
 DATA = Path(__file__).parents[1] / "data"
 
 
+@pytest.mark.sampled(2)
+@pytest.mark.in_ci
 @pytest.mark.parametrize(
     "path", sorted(DATA.glob("corrected-*/*.gz")), ids=lambda path: f"{path.parent.name}-{path.name}"
 )

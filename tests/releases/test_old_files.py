@@ -25,6 +25,7 @@ def test_a_run_of_0_1_0_has_the_frames_it_had(name: str) -> None:
         assert len(getattr(timeline, frame)()) == facts[frame], frame
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", [*FACTS, "version-1"])
 def test_a_run_of_0_1_0_is_drawn_and_saved_again(name: str, tmp_path: Path) -> None:

@@ -56,6 +56,8 @@ def old_methods():
     return classes
 
 
+@pytest.mark.sampled(7)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("method", sorted({*old_methods(), *MET_IN}))
 @virtual
 async def test_a_stored_run_needs_each_old_method(method, monkeypatch):
@@ -65,7 +67,7 @@ async def test_a_stored_run_needs_each_old_method(method, monkeypatch):
         replay(timeline)
 
 
-@pytest.mark.sampled(12)
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("release", "name"),
     [

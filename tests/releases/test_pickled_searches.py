@@ -30,6 +30,8 @@ def test_it_has_the_result_of_a_new_search(name):
     assert all(step in repr(old) for step in old.steps)
 
 
+@pytest.mark.sampled(2)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("load", [stored, stored_again])
 @pytest.mark.parametrize("name", ["gave_up", "textbook"])
 def test_a_search_that_gave_up_goes_on(name, load):

@@ -27,6 +27,7 @@ def test_the_rule_for_reads_shows_in_these_runs():
     assert stored("0.7.0", "run.jsonl").diff(stored("0.8.0", "run.jsonl"))
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("name", ["run.jsonl", "run.pickle"])
 @pytest.mark.parametrize("release", RELEASES)
 @virtual
@@ -36,6 +37,7 @@ async def test_held_reads_replay_as_they_were_and_so_does_the_replay(release, na
     assert replay(again).timeline.digest() == timeline.digest()
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("release", RELEASES)
 @virtual
 async def test_held_reads_fork_as_they_did_also_when_they_are_still_to_come(release, tmp_path):
@@ -46,6 +48,7 @@ async def test_held_reads_fork_as_they_did_also_when_they_are_still_to_come(rele
         assert each.timeline.digest() == ended.digest()
 
 
+@pytest.mark.further
 @virtual
 async def test_a_new_read_in_the_fork_of_an_old_run_waits_for_no_later_write(tmp_path):
     timeline = stored("0.7.0", "run.jsonl")

@@ -53,7 +53,7 @@ RUNS = [
 ]
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("release", "name"), RUNS)
 def test_a_stored_run_has_its_frames_and_is_played_again(release: str, name: str, tmp_path: Path) -> None:
     timeline = opened(release, name)
@@ -111,7 +111,8 @@ def test_stored_values_open(release: str) -> None:
     assert [repr(value) for value in opened(release, "values.pickle.gz")] == facts(release)["values"]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("release", RELEASES)
 def test_a_stored_storm_has_its_cell(release: str) -> None:
     storm, known = opened(release, "storm.pickle.gz"), facts(release)["storm"]

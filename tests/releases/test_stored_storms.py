@@ -10,6 +10,8 @@ import pytest
 from groupkit import storm
 from tests.data.write_storms import FOLDER, STORMS, facts_of, output_of
 
+pytestmark = pytest.mark.further
+
 KNOWN = json.loads((FOLDER / "facts.json").read_text(encoding="utf-8"))
 
 

@@ -11,6 +11,8 @@ from benchmarks import cases, etcd, floor, long_run, measure, pysyncobj_group, s
 from benchmarks.measure import Case, Meter, Result, Series
 from groupkit import Cluster, Rules, run
 
+pytestmark = pytest.mark.further
+
 SMALL = [case for case in cases.every_case() if case.peers <= 7]
 PAIRS = [
     pytest.param(case, name, id=f"{case.name}, {case.peers}: {name}") for case in SMALL for name in case.contenders

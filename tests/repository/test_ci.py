@@ -8,7 +8,7 @@ import pytest
 
 from tests.repository import tree
 
-pytestmark = [pytest.mark.long, pytest.mark.skipif(sys.platform == "win32", reason="the script needs bash")]
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform == "win32", reason="the script needs bash")]
 
 TESTS = """
 import pathlib, pytest

@@ -10,6 +10,8 @@ import groupkit
 import groupkit_widgets
 from tests.repository.cells import check_text, run_cell
 
+pytestmark = pytest.mark.further
+
 # Names without an example of their own, and the name whose example shows how to get or use them.
 SHOWN_AT = {
     "Bond": "Bonds",

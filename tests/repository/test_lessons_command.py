@@ -10,6 +10,8 @@ from groupkit import lesson_files, lessons
 from groupkit.__main__ import main
 from tests.repository import tree
 
+pytestmark = pytest.mark.further
+
 
 def text_of(path) -> str:
     if path.suffix == ".md":

@@ -9,7 +9,7 @@ from jupyter_client.kernelspec import KernelSpecManager
 from tests.repository import tree
 from tests.repository.environments import Environment
 
-pytestmark = pytest.mark.registry
+pytestmark = [pytest.mark.long, pytest.mark.registry]
 
 _, *COLAB = (tree.ROOT / ".ci" / "colab.txt").read_text(encoding="utf-8").splitlines()  # after a comment
 FIRST_CELL = """

@@ -21,6 +21,8 @@ import pytest
 from groupkit import Cluster, Counter, run
 from tests.repository.cells import check_text, run_cell
 
+pytestmark = pytest.mark.further
+
 ROOT = Path(__file__).parents[2]
 PAGES = [
     f"{name}.md"

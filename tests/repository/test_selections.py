@@ -5,115 +5,137 @@ import runpy
 import subprocess
 import sys
 from itertools import product
+from random import Random
 from types import SimpleNamespace
 
 import pytest
 
-from tests import sample
+from tests import tiers
 from tests.repository import tree
+from tests.seeds import seeds
 
 DEV = runpy.run_path(str(tree.ROOT / "dev.py"))
-MARKERS = ("slow", "browser", "long", "registry", "release", "habit", "central", "exhaustive")
+MAIN, CI = DEV["MAIN_TESTS"], DEV["CI_TESTS"]
+MARKERS = ("slow", "browser", "long", "registry", "release", "habit", "central", "in_ci", "further")
 
 
-@pytest.mark.parametrize("options", [["--rest"], ["--sample", "--exhaustive"]])
-def test_the_checks_the_main_tests_and_the_others_run_each_test_once(options):
-    for values in product([False, True], repeat=len(MARKERS)):
-        marks = dict(zip(MARKERS, values))
-        runs = [
-            eval(markers, {}, marks) for markers in ("habit", DEV["MAIN_TESTS"], *map(DEV["SELECTIONS"].get, options))
-        ]
-        assert sum(runs) == 1, marks
+def selects(expression, markers):
+    return eval(expression, {}, {name: name in markers for name in (*MARKERS, "exhaustive")})
 
 
 @pytest.mark.parametrize(
     "arguments, markers",
     [
-        ([], DEV["MAIN_TESTS"]),
+        ([], MAIN),
+        (["--ci"], CI),
         (["-x", "--all"], ""),
         (["./tests/browser"], "not long"),
         (["-k", "menu"], "not long"),
-        (["--measure"], DEV["SELECTIONS"]["--sample"]),
+        (["--quick"], MAIN),
+        (["--sample"], CI),
+        (["--measure"], CI),
+        (["--rest"], ""),
+        (["--exhaustive"], ""),
+        (["--long"], ""),
     ],
 )
 def test_options_and_names_choose_the_tests(monkeypatch, arguments, markers):
     monkeypatch.setitem(DEV["test"].__globals__, "run_python", lambda *words: words[2:])
     words = DEV["test"](arguments)
-    assert words[words.index("-m") + 1] == markers and "--all" not in words
-    assert ("--measure" in words) == ("--measure" in arguments)
+    assert words[words.index("-m") + 1] == markers and not set(words) & set(DEV["SELECTIONS"])
 
 
 class Case:
-    """A collected test, as far as the sample reads it."""
+    """A collected test, as far as tests/tiers.py reads it."""
 
-    def __init__(self, nodeid, markers):
-        self.nodeid, self.markers = nodeid, set(markers)
+    def __init__(self, nodeid, markers, sampled=None):
+        self.nodeid, self.markers, self.sampled = nodeid, set(markers), sampled
 
     def add_marker(self, name):
         self.markers.add(name)
 
+    def iter_markers(self):
+        return [SimpleNamespace(name=name) for name in self.markers]
+
     def get_closest_marker(self, name):
-        return name in self.markers
+        assert name == "sampled"
+        return self.sampled and SimpleNamespace(args=(self.sampled,))
 
 
-def chosen(monkeypatch, tests, seconds, budget):
-    """The names of the tests that CI runs. ``tests`` has the markers of each name."""
-    monkeypatch.setattr(sample, "BUDGET", budget)
-    monkeypatch.setattr(sample, "read_seconds", lambda: seconds)
-    cases = [Case(name, markers.split()) for name, markers in tests.items()]
-    sample.Sample(SimpleNamespace(getoption=lambda name: False)).choose(cases)
-    return " ".join(case.nodeid for case in cases if "exhaustive" not in case.markers)
+def test_the_plugin_and_dev_py_agree_on_the_main_tests():
+    for values in product([False, True], repeat=len(MARKERS)):
+        markers = {name for name, value in zip(MARKERS, values) if value}
+        assert tiers.is_quick(markers) == selects(MAIN, markers - {"further"}), markers
 
 
-@pytest.mark.parametrize("budget, expected", [(0, "a"), (7.9, "a d"), (8, "a c d"), (12.9, "a c d"), (13, "a b c d")])
-def test_the_sample_has_the_quickest_tests_that_fit_beside_those_that_it_must_have(monkeypatch, budget, expected):
-    tests = {"a": "slow in_ci", "b": "browser", "c": "long", "d": "slow"}  # b was never measured, so it counts 5 s
-    assert chosen(monkeypatch, tests, {"a": 6, "c": 1.5, "d": 0.5, "gone": 3}, budget) == expected
+def test_ci_runs_a_case_of_each_function_that_is_not_long_and_none_twice():
+    functions = []
+    for seed in seeds(300):
+        random = Random(seed)
+        shared, sampled = random.sample(MARKERS, random.randrange(3)), random.choice([None, 1, 2])
+        own = [random.sample(MARKERS, random.randrange(2)) for _ in range(random.randint(1, 5))]
+        functions.append([Case(f"test_{seed}[{n}]", [*shared, *more], sampled) for n, more in enumerate(own)])
+    tiers.pytest_collection_modifyitems([case for cases in functions for case in cases])
+
+    for cases in functions:
+        runs = {case: sum(selects(step, case.markers) for step in ("habit", MAIN, CI)) for case in cases}
+        assert max(runs.values()) <= 1
+        assert any(runs.values()) or all("long" in case.markers for case in cases)
+        assert all(runs[case] for case in cases if "in_ci" in case.markers and "long" not in case.markers)
+        assert not any(runs[case] for case in cases if "long" in case.markers and "habit" not in case.markers)
 
 
-def test_what_runs_elsewhere_takes_nothing_of_the_budget(monkeypatch):
-    tests = {"a": "", "b": "slow central", "c": "slow habit", "d": "slow exhaustive", "e": "slow", "f": "long central"}
-    assert chosen(monkeypatch, tests, dict.fromkeys(tests, 1), budget=1) == "a b c e"
+def test_browser_tests_are_last_and_the_run_ends_with_quick_ones():
+    kinds = ["browser", "browser slow", "browser registry", "long", "slow", ""]
+    cases = [Case(kind, kind.split()) for kind in kinds]
+    tiers.pytest_collection_modifyitems(cases)
+    assert [case.nodeid for case in cases] == ["", "long", "slow", "browser slow", "browser registry", "browser"]
 
 
-def test_a_test_with_in_ci_has_all_its_cases_in_the_sample(monkeypatch):
-    tests = {f"{name}[{n}]": markers for name, markers in (("a", "slow in_ci"), ("b", "slow")) for n in range(4)}
-    assert chosen(monkeypatch, tests, {}, budget=100) == "a[0] a[1] a[2] a[3] b[0] b[2]"
+@pytest.mark.parametrize("wanted, expected", [("", range(5, 8)), ("2", range(5, 8)), ("10", range(5, 15))])
+def test_the_environment_gives_more_seeds_and_never_fewer(monkeypatch, wanted, expected):
+    monkeypatch.setenv("GROUPKIT_TEST_SEEDS", wanted)
+    assert seeds(3, first=5) == expected
 
 
-SIX_CASES = """
+FUNCTIONS = """
 import pytest
+four = pytest.mark.parametrize("n", range(4))
+
 @pytest.mark.sampled(2)
-@pytest.mark.parametrize("n", range(6))
-def test_it(n): pass
-"""
-OTHER_TIMES = """
-import pathlib
-from tests import sample
-sample.SECONDS, sample.MOST_UNMEASURED = pathlib.Path(__file__).with_name("seconds.txt"), 0
-pytest_plugins = ["tests.conftest"]
+@four
+def test_a(n): pass
+
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
+@four
+def test_b(n): pass
+
+@pytest.mark.slow
+@four
+def test_c(n): pass
+
+@pytest.mark.long
+@four
+def test_d(n): pass
+
+@pytest.mark.further
+@pytest.mark.sampled(2)
+@four
+def test_e(n): pass
 """
 
 
 @pytest.mark.slow
-def test_the_sample_names_what_it_left_out_and_measuring_takes_it_in_again(tmp_path):
-    (tmp_path / "test_six.py").write_text(SIX_CASES, encoding="utf-8")
-    (tmp_path / "conftest.py").write_text(OTHER_TIMES, encoding="utf-8")
-    (tmp_path / "pytest.ini").write_text("[pytest]\ntestpaths = test_six.py\n", encoding="utf-8")
-    (tmp_path / "seconds.txt").write_text("9999 test_six.py::test_it[4]\n1 gone\n", encoding="utf-8")
-
-    def run(*options):
-        """Returns the cases that have passed, and all output."""
-        command = [sys.executable, "-m", "pytest", "-pxdist.plugin", "-rp", "-mslow and not exhaustive", *options]
-        env = {**os.environ, "PYTHONPATH": str(tree.ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
-        output = subprocess.run(command, cwd=tmp_path, env=env, capture_output=True, text=True, check=True).stdout
-        return "".join(line[-2] for line in output.splitlines() if line.startswith("PASSED")), output
-
-    passed, output = run("--numprocesses=1")  # 0 and 3 are among the main tests; of the others, 1 and 4 are candidates
-    assert passed == "1" and "9999.0 s test_six.py::test_it[4]" in output and "dev.py test --measure" in output
-    assert run("--measure")[0] == "14" and "gone" not in (tmp_path / "seconds.txt").read_text(encoding="utf-8")
-    passed, output = run()
-    assert passed == "14" and "no room" not in output and "dev.py test --measure" not in output
+@pytest.mark.in_ci
+@pytest.mark.parametrize("markers, expected", [(MAIN, "a0 a2 b0"), (CI, "e0 e2 b1 b2 b3 c0")], ids=["main", "ci"])
+def test_pytest_runs_the_cases_of_a_tier(tmp_path, markers, expected):
+    (tmp_path / "test_it.py").write_text(FUNCTIONS, encoding="utf-8")
+    (tmp_path / "pytest.ini").write_text("[pytest]\n", encoding="utf-8")
+    command = [sys.executable, "-m", "pytest", "-p", "tests.conftest", "-rp", "-m", markers]
+    env = {**os.environ, "PYTHONPATH": str(tree.ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    output = subprocess.run(command, cwd=tmp_path, env=env, capture_output=True, text=True, check=True).stdout
+    assert [line[-4] + line[-2] for line in output.splitlines() if line.startswith("PASSED")] == expected.split()
 
 
 @pytest.mark.slow

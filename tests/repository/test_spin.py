@@ -5,7 +5,7 @@ import pytest
 from benchmarks import search
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.skipif(not search.find_spin(), reason="needs the commands spin and gcc")
 def test_spin_finds_the_same_states():
     assert search.run_spin(search.CASES[0])[:2] == search.search(search.CASES[0])[:2] == ("holds", 8_816)

@@ -17,7 +17,7 @@ CHECKERS = {
 }
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize("checker", CHECKERS)
 def test_the_types_of_a_users_script(checker, tmp_path):
     if checker == "pyright":  # ``dev.node`` installs it

@@ -52,6 +52,7 @@ def test_5_3_figure_7_can_arise_and_a_c_and_d_can_win():
     assert table.loc["a", "refusals"] == "c d" and table.loc["top", "down"]
 
 
+@pytest.mark.further
 def test_5_4_2_figure_8():
     answer = FIGURE_8C.overwrite(index=2, term=2)
     assert answer.story == ["term 5: e is elected (votes: b, c, e) and copies its log to a, b, c"]

@@ -12,6 +12,8 @@ from groupkit_widgets import Stepper
 from tests.helpers import virtual
 from tests.page import Page
 
+pytestmark = pytest.mark.further
+
 
 class AnyVote(Raft):
     def grants_vote(self, candidate, term, last_index, last_term):

@@ -12,6 +12,8 @@ from groupkit.situation.situation import _fates
 from tests.helpers import virtual
 from tests.situation import plain_search
 
+pytestmark = pytest.mark.further
+
 NAMES = "abcdef"
 
 
@@ -65,7 +67,7 @@ def test_a_sample_of_fates(peers, count, appends):
         assert fates(logs) == plain_search.fates(logs, appends=appends), logs
 
 
-@pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.parametrize("peers, terms, longest, appends", [(3, 4, 2, 2), (4, 4, 2, 1), (5, 4, 2, 0)])
 def test_the_fates_of_all_small_sets(peers, terms, longest, appends):
     for logs in plain_search.small_sets(peers, terms, longest):

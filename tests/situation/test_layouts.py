@@ -9,6 +9,8 @@ import pytest
 from groupkit import ReadingWarning, Situation
 from groupkit.situation.questions import random_logs
 
+pytestmark = pytest.mark.further
+
 NAMES = [
     None,
     "a b c d e",

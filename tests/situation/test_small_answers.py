@@ -11,6 +11,8 @@ from groupkit import Cluster, Situation, Stepping, replay, textbook
 from groupkit.situation.questions import random_logs
 from tests.helpers import virtual
 
+pytestmark = pytest.mark.further
+
 
 @pytest.mark.parametrize("names", ["abc", "abcd"])
 def test_random_logs_can_arise(names):

@@ -20,6 +20,7 @@ SENTENCE = re.compile(r"(\w) discarded (\d+) entr\w+ of terms? (\d+)(?:–(\d+))
 HARMFUL = re.compile(r"(\w) discarded committed entries of terms? \S+ from index (\d+) on, and ")
 
 
+@pytest.mark.further
 @pytest.mark.parametrize(("kind", "seed"), [("snapshots", 0), ("bonded", 2), ("given", 0)])
 def test_events_and_the_feed_say_what_the_live_logs_have_lost(kind, seed):
     timeline, live = played(kind, seed)

@@ -118,6 +118,7 @@ def periods(ledger, peer):
             yield role, term, ledger[places[0]][0], ledger[min(places[-1] + 1, len(ledger) - 1)][0], max(followers)
 
 
+@pytest.mark.further
 @RUNS
 def test_leaderships_and_their_followers(kind, seed):
     timeline, ledger, _ = played(kind, seed)

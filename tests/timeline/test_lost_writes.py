@@ -50,6 +50,7 @@ def sizes(texts):
     }
 
 
+@pytest.mark.further
 @pytest.mark.parametrize(("cause", "seed", "is_back"), CASES)
 def test_the_frames_and_the_sentence_have_the_writes_that_the_last_leader_lacks(cause, seed, is_back):
     play = played(cause, seed, is_back)
@@ -91,6 +92,7 @@ def test_one_loss_has_one_size_one_arrow_and_at_most_one_mark_of_a_violation(cau
         assert content.commits.group.at(fall.time + 1e-6) <= fall.after + 3 < fall.before + 3
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("cause", ["wiped", pytest.param("bonded", marks=pytest.mark.slow)])
 def test_the_figure_begins_with_the_sentence(cause):
     play = played(cause, 0, False)
@@ -103,7 +105,7 @@ def test_the_figure_begins_with_the_sentence(cause):
     assert sizes(texts) == {sum(play.lost)}
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("cause", "seed", "is_back"), NAMED)
 def test_a_saved_run_and_its_end_have_the_same(cause, seed, is_back, tmp_path):
     whole = played(cause, seed, is_back).timeline
@@ -336,7 +338,7 @@ def calm_run(node, seed):
     return run(main)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("node", [None, Wraps, Forwards])
 def test_a_right_protocol_loses_nothing_and_applied_has_what_became_of_each_write(node, seed):
@@ -391,6 +393,8 @@ def test_a_node_that_compacts_or_rewrites_its_log_loses_nothing(node, commands):
     assert calls.applied.isna().all(), "what is not known is missing"
 
 
+@pytest.mark.sampled(5)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(12))
 def test_writes_are_lost_if_a_wiped_majority_repeats_their_term_with_equal_commands(seed):
     async def main():

@@ -42,6 +42,8 @@ def test_a_storm_is_shown_alike_by_all(quorum: str) -> None:
         assert read_by_a_page(Page(FrameWriter(cluster, says=True, messages=False).full(cluster)), end) == expected
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_a_dashboard_finds_it_while_the_run_goes(quorum: str) -> None:
     async def main() -> None:

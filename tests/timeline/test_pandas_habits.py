@@ -192,6 +192,7 @@ def plain_values(frame):
     return as_lists(frame.astype(object).where(frame.notna(), None).to_numpy())
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("run", ["timeline", "own_timeline"])
 def test_every_frame_comes_back_from_pickle_and_parquet(run, request):

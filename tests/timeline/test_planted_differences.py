@@ -109,6 +109,8 @@ def test_a_planted_change_is_found_at_its_time(protocol, form, tmp_path):
         assert found.ours != found.theirs
 
 
+@pytest.mark.sampled(3)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("keep", [None, 100], ids=["all messages", "dropped messages"])
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 @virtual
@@ -124,6 +126,8 @@ async def test_fork_and_replay_refuse_a_planted_past(protocol, keep):
         assert error.value.difference.time == time
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("where", ["row", "message"])
 @virtual
 async def test_values_that_look_alike_differ_exactly_if_their_digests_do(where):

@@ -120,6 +120,7 @@ def mistakes_in(kind: str, pattern: ast.MatchSequence) -> Iterator[str]:
                 yield f"{verb} has {sorted(argument_counts(verb))} arguments"
 
 
+@pytest.mark.further
 def test_every_pattern_in_the_source_can_match_a_row() -> None:
     mistakes, files = [], set()
     for path in [*(ROOT / "groupkit").rglob("*.py"), *(ROOT / "widgets").rglob("*.py")]:

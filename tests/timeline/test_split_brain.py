@@ -108,6 +108,7 @@ def played(kind, seed):
     return run(main)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize(("kind", "seed"), CASES)
 def test_each_history_has_one_line_with_its_peers_and_its_index(kind, seed):
     split = played(kind, seed)

@@ -115,7 +115,7 @@ async def check_ledger(seed, **settings):
     return cluster
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("pipelining", [False, True])
 @pytest.mark.parametrize("seed", range(40))
 @virtual

@@ -88,6 +88,7 @@ def test_each_argument_is_tried():
 
 @pytest.mark.parametrize("script", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 6))])
 class TestScripts:
+    @pytest.mark.further
     @pytest.mark.parametrize("arguments", ARGUMENTS, ids=" ".join)
     @virtual
     async def test_replay_and_fork_keep_each_argument(self, arguments, script, tmp_path):
@@ -98,6 +99,7 @@ class TestScripts:
         await other.clock.advance(7)
         assert outcome(other) == outcome(replay(cluster.timeline)) == outcome(cluster)
 
+    @pytest.mark.further
     @pytest.mark.parametrize("arguments, change", CHANGES)
     @virtual
     async def test_a_changed_fork_equals_a_fresh_cluster(self, arguments, change, script):

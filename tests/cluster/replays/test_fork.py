@@ -95,6 +95,7 @@ async def test_an_unchanged_fork_is_its_recording(seeds, node):
             same(await finished(fork(recording, at), recording.end), recording)
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @SEEDS
 @pytest.mark.parametrize(
@@ -140,6 +141,7 @@ def repetitions(lines, place, row, faults):
     return [number for number in again if calls[number][0] not in set(alike.time)]
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @SEEDS
 @PROTOCOLS
@@ -159,6 +161,8 @@ async def test_without_a_fault_is_the_script_without_that_line(seeds, node):
         same(await finished(other, recording.end), await played(shorter, seed, node))
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @SEEDS
 @pytest.mark.parametrize(
     "other",

@@ -43,7 +43,8 @@ async def meddled(seed: int, **options: Any) -> Cluster:
     return cluster
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(6))
 def test_it_plays_again_to_any_moment_and_ends_equal(seed: int, tmp_path: Path) -> None:
     @virtual

@@ -194,7 +194,8 @@ async def story(write, fault, peer="b"):
     return timeline
 
 
-@pytest.mark.sampled(13)
+@pytest.mark.sampled(4)
+@pytest.mark.in_ci
 @pytest.mark.parametrize(("fault", "peer"), [("kill", "b"), ("kill", "a"), ("freeze", "a")])
 @pytest.mark.parametrize(
     "write", [blind, awaits, retries, gathers, polls, calls_back, waits_for_leader, *map(looks, LOOKS)]

@@ -9,6 +9,8 @@ from groupkit import Cluster, Counter, fork, replay
 from tests.helpers import INC, led, virtual
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("verb", ["kill", "isolate"])
 @virtual
 async def test_of_the_faults_of_one_moment_exactly_the_given_ones_are_left_out(verb):
@@ -49,6 +51,7 @@ async def verbs_without(timeline, rows):
     return other.timeline.faults()["verb"].tolist()
 
 
+@pytest.mark.further
 @virtual
 async def test_without_all_rows_no_fault_is_left_although_some_were_given_twice():
     twice = [[call, call] for call in CALLS if call[0] not in ("heal", "restart")]

@@ -35,7 +35,7 @@ def conditions(cluster, group):
     }
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(60))
 @virtual
 async def test_a_future_ends_exactly_when_a_poll_finds_its_condition(seed):

@@ -13,6 +13,8 @@ from groupkit.exercises.builtin.raft.small_states import appends, commits, votes
 from groupkit.exercises.small_cases import LAST_SHARED_NUMBER as SHARED
 from groupkit.textbook import Raft
 
+pytestmark = pytest.mark.further
+
 
 def voter(key):
     """A Raft that compares the ends of logs by ``key(term, index)``."""

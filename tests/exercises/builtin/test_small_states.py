@@ -12,6 +12,8 @@ from tests.exercises import mistakes
 from tests.exercises.builtin.test_solutions import AlwaysAborts, only
 from tests.exercises.solutions import acceptor, commit, two_phase_commit, vote
 
+pytestmark = pytest.mark.further
+
 
 @pytest.mark.slow
 def test_a_mistake_that_no_run_shows_keeps_the_last_run_of_its_part():

@@ -13,6 +13,8 @@ from groupkit.textbook import Raft
 from tests.exercises import mistakes
 from tests.exercises.solutions import append, paxos, raft, two_phase_commit
 
+pytestmark = pytest.mark.further
+
 
 def correct() -> list:
     """Each solution in ``solutions/``, with the name of its exercise."""

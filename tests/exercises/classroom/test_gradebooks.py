@@ -20,6 +20,8 @@ def graded(folder, names):
     return [(one, min(one.files)) for one in found(folder, names).submissions]
 
 
+@pytest.mark.sampled(10)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(30))
 def test_with_a_worksheet_everybody_gets_the_points_of_their_own_file(seed, tmp_path):
     random, kind, anonymous = Random(seed), ("alone", "groups", "members")[seed % 3], seed % 2

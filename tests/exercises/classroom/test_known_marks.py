@@ -18,6 +18,8 @@ from tests.exercises.grading.test_files import notebook
 from tests.exercises.grading.test_which_class import LESSONS, PARTS, TASKS, definitions
 from tests.repository import tree
 
+pytestmark = pytest.mark.further
+
 IMPORTS = "import asyncio, groupkit\nfrom groupkit import exercises\nasync def main(): return True"
 HABITS = {  # how a statement is run. helpers.py has it, too
     "run": lambda code: "%run -i helpers.py",

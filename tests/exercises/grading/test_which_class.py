@@ -20,6 +20,8 @@ from tests.exercises.grading.test_files import notebook
 from tests.exercises.solutions import append, commit, disk, paxos, raft, timeout, two_phase_commit, vote
 from tests.repository import tree
 
+pytestmark = pytest.mark.further
+
 LESSONS = sorted([*tree.ROOT.glob("notebooks/*.ipynb"), *Path(__file__).parent.glob("lessons_0_2_1/*.json")])
 PARTS = {
     "vote": vote.StepByStep, "timeout": timeout.TenTimes, "append": append.Slices, "commit": commit.Median,
@@ -169,7 +171,7 @@ def test_where_it_is_unclear_there_are_no_points(cells, words, load):
     assert grade["score"] is None and words in grade["error"]
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_cells_that_never_end_are_left_out(tmp_path):
     path = tmp_path / "mine.ipynb"
     path.write_text(notebook("while True: pass", DISK, "import queue\nqueue.Queue().get()"), encoding="utf-8")

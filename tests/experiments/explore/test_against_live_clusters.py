@@ -13,6 +13,8 @@ from groupkit.experiments.explore import search, walks
 from groupkit.experiments.explore.deadline import TooLate
 from groupkit.experiments.explore.live_run import run_live
 
+pytestmark = pytest.mark.further
+
 
 class Server(Node):
     """Does with a request what its value says."""

@@ -14,6 +14,8 @@ from groupkit.textbook import Raft
 from tests.experiments.explore.raft_mistakes import LastWord
 from tests.helpers import virtual
 
+pytestmark = pytest.mark.further
+
 EDITS = ["append", "commit", "go back", "replace", "new term", "edit", "pop", "discard", "restart"]
 
 

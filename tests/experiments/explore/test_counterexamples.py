@@ -8,6 +8,8 @@ from matplotlib.figure import Figure
 
 from groupkit import ExploreWarning, Node, Stepping, check, explore
 
+pytestmark = pytest.mark.further
+
 LINEARIZABLE = [check.Linearizable(check.RegisterModel(0))]
 
 

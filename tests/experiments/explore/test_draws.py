@@ -7,6 +7,8 @@ from groupkit.check import checker
 from tests.experiments.explore import course
 from tests.experiments.explore.course import agreed
 
+pytestmark = pytest.mark.further
+
 AB = {"a": 1, "b": 1}
 
 

@@ -99,6 +99,8 @@ PROPOSALS = {"a": "x", "b": "y"}
 # -- Users' own protocols
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize(("ordered", "states"), [(True, 2_068), (False, 8_816)])
 def test_paxos_with_two_proposers_holds(ordered, states):
     """Another search, which copies the whole system at each step, counted the same states."""
@@ -168,6 +170,7 @@ def test_links_may_change_the_order():
     assert result.cluster["b"].node.seen == [2, 1]
 
 
+@pytest.mark.further
 def test_a_vote_that_is_not_durable():
     class Forgetful(Raft):
         durable = ("term", "log")
@@ -486,6 +489,7 @@ def test_raft_holds(rules, limits):
     assert result
 
 
+@pytest.mark.further
 def test_raft_without_durable_votes():
     result = explore(
         rules=Rules().without("votes_persisted", "pre_vote", "check_quorum"), timers=2, crashes=1, progress=False
@@ -586,6 +590,8 @@ def walk(model, seed, limits, steps=40):
     return actions, list(space.locals(state).values())
 
 
+@pytest.mark.sampled(3)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(8))
 def test_a_live_raft_cluster_does_the_same(seed):
     rules = Rules() if seed % 2 else Rules().without("pre_vote", "check_quorum")
@@ -619,7 +625,8 @@ class Wild(Raft):
         self.key = key
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(8))
 def test_a_live_cluster_of_nodes_does_the_same(seed):
     model = NodeModel(3, Wild, ())
@@ -631,6 +638,7 @@ def test_a_live_cluster_of_nodes_does_the_same(seed):
         assert set(host.timers.by_key) == set(model.states.values[state[place]].timers)
 
 
+@pytest.mark.further
 @virtual
 async def test_the_cluster_can_be_continued():
     raft = explore(rules=WEAK, timers=2, progress=False)
@@ -697,6 +705,7 @@ def test_nothing_can_happen():
     assert result.why == "nothing can happen: allow timers=1, so that a peer stands for election"
 
 
+@pytest.mark.further
 def test_a_search_that_gave_up_goes_on():
     given = {"invariants": [agreement], "requests": PROPOSALS, "progress": False}
     first = explore(Paxos, **given, most_states=500)

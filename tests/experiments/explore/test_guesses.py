@@ -5,7 +5,7 @@ import pytest
 from groupkit import Node, explore
 from groupkit.experiments.explore.manual.stepping import Stepping
 
-pytestmark = pytest.mark.filterwarnings("ignore::groupkit.ExploreWarning")
+pytestmark = [pytest.mark.further, pytest.mark.filterwarnings("ignore::groupkit.ExploreWarning")]
 
 
 class First(Node):

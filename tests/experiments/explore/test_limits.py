@@ -11,6 +11,8 @@ from groupkit import ExploreWarning, Node, Rules, explore
 from groupkit.textbook import Raft
 from tests.experiments.explore.test_explore import PROPOSALS, Hasty, Paxos, agreement, same_history
 
+pytestmark = pytest.mark.further
+
 WEAK = Rules().without("pre_vote", "check_quorum")
 
 

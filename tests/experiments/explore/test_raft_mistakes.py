@@ -42,6 +42,7 @@ def test_each_schedule_is_planted_or_cannot_be():
     assert sorted([*MISTAKES, *NOT_IN_THE_TEXTBOOK, *OF_MEMBERSHIP, *NOT_FOR_SAFETY]) == sorted(schedules.ALL)
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("rule", MISTAKES)
 def test_an_invariant_finds_the_mistake(rule):

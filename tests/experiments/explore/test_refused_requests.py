@@ -12,6 +12,8 @@ from groupkit.experiments.explore.models.model import Limits
 from groupkit.experiments.explore.models.nodes import NodeModel
 from groupkit.experiments.explore.space import Space, allowed
 
+pytestmark = pytest.mark.further
+
 
 class Server(Node):
     """A request says what each server does with it, at once and at each later timer."""

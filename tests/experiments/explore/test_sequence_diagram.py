@@ -21,6 +21,8 @@ from groupkit.internal.colours import DARK
 from groupkit.pictures.shapes import BOLD, Label, Line
 from groupkit.pictures.svg import text_width
 
+pytestmark = pytest.mark.further
+
 HOSTILE = "$x^$ <b>&amp;</b> \x00\n"
 
 

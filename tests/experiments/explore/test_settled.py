@@ -10,6 +10,8 @@ from groupkit.experiments.explore.liveness import settle
 from tests.experiments.explore import course
 from tests.experiments.explore.course import a_leader, all_arrived, nobody_blocked, nobody_waits
 
+pytestmark = pytest.mark.further
+
 A, AB = {"a": 1}, {"a": 1, "b": 1}
 
 

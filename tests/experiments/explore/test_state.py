@@ -9,6 +9,8 @@ import pytest
 from groupkit import ExploreWarning, Node, explore
 from groupkit.textbook import Raft
 
+pytestmark = pytest.mark.further
+
 
 class Box:
     def __init__(self):

@@ -10,6 +10,8 @@ from tests.experiments.explore import course
 from tests.experiments.explore.test_against_a_plain_search import case, logs
 from tests.experiments.explore.test_settled import Counts, far
 
+pytestmark = pytest.mark.further
+
 TWICE = {"rules": Rules().without("pre_vote", "check_quorum", "one_vote_a_term"), "timers": 2}
 BLOCKS = {"node": course.TwoPhaseAsking, "requests": {"a": 1}, "settled": course.nobody_blocked, "down": 1}
 

@@ -7,6 +7,8 @@ import pytest
 
 from groupkit import Node, Rules, Stepping
 
+pytestmark = pytest.mark.further
+
 SHORT = Rules().without("pre_vote", "check_quorum")
 A_LEADS = ("the election timeout runs out at a", "a -> b", "b -> a")
 SAYS = {

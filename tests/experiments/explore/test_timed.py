@@ -10,6 +10,8 @@ from groupkit import Cluster, Node, explore, textbook
 from groupkit.experiments.explore.manual.stepping import Stepping
 from tests.experiments.explore import course
 
+pytestmark = pytest.mark.further
+
 PEERS, MOODS = "abc", range(3)
 SECONDS = {"beat": 0.1, "timeout": 0.55, "late": 3.33}
 

@@ -12,6 +12,8 @@ from groupkit import Adapter, Cluster, Node, storm, sweep
 from groupkit.experiments.storm import hash_seeds
 from groupkit.experiments.storm.command import main
 
+pytestmark = pytest.mark.further
+
 NOT_CHECKED = "not checked whether the failure depends on the order of a set"
 
 

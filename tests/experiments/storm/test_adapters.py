@@ -12,6 +12,8 @@ from groupkit import Adapter, Node, StormWarning, storm, textbook
 from groupkit.experiments.storm import flood
 from groupkit.invariants import RAFT_SAFETY, committed_entries_equal, one_leader_a_term
 
+pytestmark = pytest.mark.further
+
 QUICK = {"seconds": 1, "faults": ["slow"], "shrink": False}
 Role = enum.Enum("Role", "FOLLOWER LEADER")
 

@@ -24,6 +24,8 @@ from groupkit.experiments.storm.script import (
 from groupkit.sim.links import USUAL
 from tests.repository.cells import run_cell
 
+pytestmark = pytest.mark.further
+
 
 def with_an_app(cluster):
     @cluster.on_each_peer

@@ -17,6 +17,8 @@ from groupkit.experiments.storm.script import node_code
 from tests.experiments.explore import raft_mistakes
 from tests.repository.cells import run_cell
 
+pytestmark = pytest.mark.further
+
 LINEARIZABLE = [check.Linearizable(check.KeyValueModel)]
 
 

@@ -10,6 +10,8 @@ from groupkit import CommandError, InvariantWarning, Node, QueryError, StateMach
 from groupkit.invariants import RAFT_SAFETY
 from tests.nodes.spelled_rafts import ROLES, spelled
 
+pytestmark = pytest.mark.further
+
 quick = partial(storm, seconds=2, shrink=False)
 
 

@@ -7,6 +7,8 @@ import pytest
 from groupkit import Node, storm, textbook
 from groupkit.invariants import stateless
 
+pytestmark = pytest.mark.further
+
 FIRST_LEADERS = {}
 
 

@@ -13,6 +13,8 @@ from groupkit.experiments.storm import shrink
 from groupkit.experiments.storm.report import LAST_EVENTS, changing_rows, last_arrivals, with_variable
 from tests.helpers import virtual
 
+pytestmark = pytest.mark.further
+
 
 class Gossip(Node):
     """Keeps many messages on their way, and fails after three seconds."""

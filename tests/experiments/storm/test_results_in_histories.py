@@ -17,6 +17,8 @@ from groupkit import ConsensusConfig, Node, QueryError, Register, Rules, StateMa
 from groupkit.cluster.client_history import OrderedHistory
 from tests.helpers import led, others, virtual
 
+pytestmark = pytest.mark.further
+
 
 class Lock(StateMachine):
     holder = None

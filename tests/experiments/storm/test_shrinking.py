@@ -15,6 +15,8 @@ from groupkit.experiments.storm.play import play
 from groupkit.experiments.storm.script import UserCodeFailure
 from groupkit.sim.links import USUAL
 
+pytestmark = pytest.mark.further
+
 
 class Collector(Node):
     """Fails after two seconds if ``fails`` says so of the requests that it has received."""

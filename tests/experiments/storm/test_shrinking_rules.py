@@ -19,6 +19,8 @@ from groupkit.experiments.storm.play import play
 from groupkit.experiments.storm.script import UserCodeFailure
 from groupkit.runtime.diagnostics import seed_run
 
+pytestmark = pytest.mark.further
+
 END = 100  # a time after all actions
 
 

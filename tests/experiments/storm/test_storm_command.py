@@ -15,6 +15,8 @@ import pytest
 from groupkit.__main__ import main
 from groupkit.experiments.storm.command import StormTask, _arguments
 
+pytestmark = pytest.mark.further
+
 SOURCE = """
 from groupkit import Node
 

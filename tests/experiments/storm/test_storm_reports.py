@@ -346,6 +346,8 @@ def test_invariants_stay_turned_off_in_another_process():
     assert storm(1, node=textbook.Raft, seconds=5, hash_seed=5).plan.invariants
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("given", [{}, {"invariants": []}])
 def test_the_replay_line_checks_the_same_invariants(given):
     first = storm(1, node=textbook.Raft, seconds=1, **given)

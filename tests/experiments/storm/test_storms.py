@@ -43,6 +43,7 @@ def test_the_peers_of_a_bonded_group_end_equal_after_storms(start: int) -> None:
         assert found, str(found)
 
 
+@pytest.mark.further
 def test_the_same_seed_gives_the_same_storm() -> None:
     one, other = storm(3), storm(3)
     assert one.plan == other.plan
@@ -70,7 +71,8 @@ def test_the_documentation_names_the_first_storm_that_finds_each_bug(rule: str) 
     assert first == first_fall(rule), f"write {first + 1} into benchmarks/README.md"
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(2)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("rule", sorted(schedules.ALL))
 def test_every_planted_bug_is_found(rule: str) -> None:
     seed = first_fall(rule)
@@ -194,6 +196,7 @@ def test_a_cell_shows_a_violation_after_the_faults() -> None:
     assert shown if found.isolated else shown[0]
 
 
+@pytest.mark.further
 def test_a_new_peer_that_is_dead_gets_no_vote() -> None:
     """Otherwise the group needs it, and stops when one more peer fails."""
     rule = "newcomers_catch_up"

@@ -23,6 +23,8 @@ from groupkit.experiments.storm.command import main
 from tests.experiments.storm import jobs
 from tests.repository.cells import run_cell
 
+pytestmark = pytest.mark.further
+
 CASES = {
     "reports": (jobs.reports, {}),
     "lease": (jobs.lease, {}),

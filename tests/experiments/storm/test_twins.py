@@ -21,6 +21,8 @@ from tests.experiments.storm import twin_machines as machines
 from tests.experiments.storm.twin_machines import Present, names
 from tests.front_end import front_end
 
+pytestmark = pytest.mark.further
+
 NO_SNAPSHOTS = 2  # The cluster of this seed takes no snapshots, and its twins start no processes.
 SMALL = {"commands": names, "peers": 1, "faults": [], "seconds": 5}
 

@@ -30,6 +30,8 @@ from groupkit.experiments.storm.unchecked import only_writes
 from groupkit.invariants import RAFT_SAFETY
 from groupkit.nodes.node import Nodes
 
+pytestmark = pytest.mark.further
+
 invariants = [check.Linearizable(check.KeyValueModel)]
 
 

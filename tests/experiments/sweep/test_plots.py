@@ -14,6 +14,8 @@ from groupkit import ConsensusConfig, Rules, SweepWarning, plot, sweep
 from groupkit.plot.setting_labels import LONGEST_LABEL, labels_of
 from tests.experiments.sweep.scenarios import drawn, sometimes
 
+pytestmark = pytest.mark.further
+
 quiet = functools.partial(sweep, progress=False)
 
 

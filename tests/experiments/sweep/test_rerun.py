@@ -9,6 +9,8 @@ import pytest
 from groupkit import Cluster, ConsensusConfig, Network, SweepWarning, rerun, sweep
 from tests.experiments.sweep.scenarios import downtime, drawn
 
+pytestmark = pytest.mark.further
+
 quiet = functools.partial(sweep, progress=False)
 
 

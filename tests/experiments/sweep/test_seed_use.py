@@ -7,6 +7,8 @@ import pytest
 
 from groupkit import Cluster, Counter, SweepWarning, sweep
 
+pytestmark = pytest.mark.further
+
 
 def warnings_of(prepare, seeds=(6, 7, 8), over=({"point": 0}, {"point": 1}), result=lambda seed: 1, **options):
     async def scenario(seed, point):

@@ -269,6 +269,7 @@ def test_no_run_sees_what_another_did_to_its_list_or_its_result():
         pd.testing.assert_frame_equal(quiet(appends, {"begun": [[], [7]]}, 3, threads), here)
 
 
+@pytest.mark.further
 @pytest.mark.skipif(sys.platform == "win32", reason="kills by signal")
 @pytest.mark.parametrize("workers", [0, 1])
 def test_a_signal_is_heard_though_a_loop_runs(workers):

@@ -63,6 +63,8 @@ async def test_given_no_snapshot_every_then_nothing_is_pruned() -> None:
     assert bases(cluster) == [0, 0, 0]
 
 
+@pytest.mark.sampled(4)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("wipe", [False, True])
 def test_given_a_peer_that_needs_pruned_entries_then_it_gets_the_snapshot(
@@ -90,6 +92,8 @@ def test_given_a_peer_that_needs_pruned_entries_then_it_gets_the_snapshot(
     check()
 
 
+@pytest.mark.sampled(2)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_given_snapshots_when_all_are_killed_and_restarted_then_nothing_is_lost(quorum: str, disks: Disks) -> None:
     @virtual

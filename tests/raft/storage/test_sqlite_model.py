@@ -23,6 +23,7 @@ steps: st.SearchStrategy[Steps] = st.lists(
 )
 
 
+@pytest.mark.further
 @settings(max_examples=40)
 @given(steps)
 def test_given_any_writes_then_the_file_holds_what_memory_would(

@@ -219,7 +219,7 @@ def test_the_kernel_survives_a_press_during_gather_before_any_cluster(tmp_path, 
         front.run("assert one_call")
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_under_nest_asyncio_a_press_at_any_place_leaves_the_run_whole(front):
     front.run(f"import sys\nsys.path.append({str(Path(__file__).parents[3])!r})\nfrom tests.interrupts import Finger")
     front.run(

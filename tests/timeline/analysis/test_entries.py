@@ -41,7 +41,7 @@ def discards(timeline):
     return [(time, peer, [(one.at, int(one.term)) for one in entries]) for (time, _, peer, *_), entries in found]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("kind", "seed"), CASES)
 def test_it_equals_the_live_logs(kind, seed):
     timeline, live = played(kind, seed)

@@ -120,6 +120,8 @@ def test_a_loss_after_a_restart_is_found_although_no_log_is_cut(rules, ending):
     assert search.losses
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("command", [1, {"key": [1]}])
 @pytest.mark.parametrize("count", [1, 300])  # The rows of restarts share the entries of a long log.
 @virtual

@@ -28,6 +28,8 @@ async def test_the_row_of_the_fault_says_it(tmp_path: Path) -> None:
         ]
 
 
+@pytest.mark.sampled(4)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("seed", range(12))
 @virtual
 async def test_the_recording_agrees_with_the_running_cluster(seed: int) -> None:

@@ -217,7 +217,7 @@ kernel.dispatch_shell = dispatch
 """
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_the_switch_leaves_the_kernel_alone_and_one_that_confirms_by_itself_does_so_once(tmp_path):
     with front_end(tmp_path, GROUPKIT_ADAPT_KERNEL="0") as front:
         front.run(f"{CONFIRMS_ITSELF}names = set(vars(kernel))\nimport groupkit\nassert names == set(vars(kernel))")

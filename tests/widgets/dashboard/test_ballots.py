@@ -37,6 +37,7 @@ def reported(cluster, time, peers):
     return {peer: [row for row in answer["rows"] if row[2] == peer and row[0] <= time][-1][3] for peer in peers}
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 @pytest.mark.parametrize("seed", [1, 2])
@@ -67,6 +68,7 @@ def test_replays_and_the_past_of_a_live_picture_get_the_same_rows():
     run(main, seed=1)
 
 
+@pytest.mark.further
 def test_what_the_recorder_has_let_go_of_is_not_made_up(monkeypatch):
     monkeypatch.setattr(past, "ROWS_AROUND", 30)
 

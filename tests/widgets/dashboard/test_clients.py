@@ -21,6 +21,7 @@ def signs_now(cluster):
     return [sign.text for sign in signs]
 
 
+@pytest.mark.further
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed, options", [(0, {}), (1, {"rate": 7}), (2, {"node": textbook.Raft})])
 def test_a_sign_has_the_peer_and_the_wait_of_the_open_calls(seed, options):

@@ -57,7 +57,7 @@ async def let_time_pass(luck, cluster, loop):
             asyncio.ensure_future(cluster.clock.sleep(0.004)).add_done_callback(lambda wait: wait.exception())
 
 
-@pytest.mark.sampled(12)
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("seed", range(150))
 def test_the_copied_cell_gives_the_rows_of_random_clicks(seed):
     luck = random.Random(seed)

@@ -51,6 +51,7 @@ def changes_of(timeline):
     }
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed, pace", [(0, 1000.0), (1, math.inf), (2, 1000.0)])
 def test_it_stops_at_every_change_and_nowhere_else(seed, pace):
     async def main():
@@ -67,6 +68,7 @@ def test_it_stops_at_every_change_and_nowhere_else(seed, pace):
     asyncio.run(main())
 
 
+@pytest.mark.further
 @pytest.mark.parametrize(
     "node, words", [(None, "no longer leads term 1: it heard"), (textbook.Raft, "no longer leads")]
 )
@@ -87,6 +89,7 @@ def test_it_stops_once_where_a_leader_steps_down(node, words):
     asyncio.run(main())
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed, node", [(0, None), (1, None), (2, textbook.Raft)])
 def test_with_a_client_it_stops_only_at_own_commits_and_at_the_first_after_an_outage(seed, node):
     async def main():

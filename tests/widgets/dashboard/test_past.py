@@ -37,6 +37,8 @@ def oldest(cluster):
     return FrameWriter(cluster, says=False, messages=False).full(cluster)["oldest"]
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("wanted", [0.0, 9.7, 21.0])
 def test_older_rows_lead_to_how_things_stood_where_the_page_begins(wanted, monkeypatch):
     monkeypatch.setattr(past, "ROWS_A_PIECE", 50)
@@ -73,6 +75,7 @@ def test_a_run_without_its_beginning_is_shown_from_its_first_row():
     run(main, seed=4)
 
 
+@pytest.mark.further
 def test_how_links_were_set_is_known_though_the_rows_that_said_so_are_forgotten(monkeypatch):
     monkeypatch.setattr(updates, "ROWS_AT_START", 1)
 

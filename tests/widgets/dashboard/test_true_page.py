@@ -67,6 +67,8 @@ async def test_the_feed_counts_only_what_was_repeated_directly(seed):
     assert shown == [[time, count] for _, time, count in done]
 
 
+@pytest.mark.sampled(2)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("first, second", ALIKE, ids=range(len(ALIKE)))
 @virtual
 async def test_the_ring_calls_a_value_shared_only_if_it_is(first, second):
@@ -88,6 +90,7 @@ async def test_the_ring_calls_a_value_shared_only_if_it_is(first, second):
     assert [past["shared"][0].startswith("State:") for past in page.pasts] == [True, False]
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(8))
 @virtual

@@ -20,6 +20,7 @@ def commits_in(lines):
     return [(time, until or time, count) for time, summary, count, until in writes if summary.endswith("committed")]
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed, machine", [(0, Counter), (1, KeyValue)])
 def test_counts_and_first_times_of_the_feed_are_those_of_the_run(seed, machine):
@@ -53,6 +54,8 @@ def shown(cluster, time):
     return {name: some[bisect_right(some, time, key=lambda step: step[0]) - 1][1] for name, some in steps.items()}
 
 
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize(
     "seed, machine, quorum", [(0, Counter, "members"), (1, KeyValue, "members"), (2, Counter, "bonded")]
 )

@@ -37,6 +37,8 @@ def titles(view):
     return "\n".join(one.text for one in ElementTree.fromstring(f"<svg>{view['diagram']['svg']}</svg>").iter("title"))
 
 
+@pytest.mark.sampled(4)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("given", BROKEN)
 def test_each_choice_has_a_button_and_each_message_a_row_and_an_arrow(given):
     stepper, random = Stepper(**{"losses": 1, "duplicates": 1, "crashes": 1, **given}), Random(1)
@@ -93,7 +95,8 @@ def test_a_search_that_gave_up_finds_no_dead_end(monkeypatch):
     assert outlook(page_of(stepper)) == ("", None)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
 @pytest.mark.parametrize("given", BROKEN)
 def test_a_look_in_slices_with_clicks_between_finds_what_a_hint_finds(given, monkeypatch):
     monkeypatch.setattr(stepping, "GLANCE", 60)
