@@ -149,7 +149,10 @@ class Layout:
         outages = [bar.without_causes() for chain in bands for bar in chain]
         if len(outages) > MOST_LABELLED_OUTAGES:
             longest = max(outages, key=lambda bar: bar.end - bar.start)
-            outages = [longest._replace(labels=[f"longest {longest.labels[0]}", *longest.labels])]
+            title = f"longest {longest.labels[0]}"
+            if self.content.is_excerpt:
+                title = f"longest outage here, {longest.labels[-1]}"
+            outages = [longest._replace(labels=[title, *longest.labels])]
         for label in place_labels(outages, self.time, self.measure, avoided):
             yield Label(label.text, label.middle, self.outages_y, "ink", "center", TEXT)
 

@@ -237,12 +237,18 @@ def _is_hiccup(wait: Bar, time: Scale) -> bool:
 def _counted_waits(waits: Sequence[Bar], longest: Bar) -> Bar:
     count = f"{len(waits):,} times"
     length = length_text(longest.duration)
+    labels = [f"held up {count}, for up to {length}", f"{count}, up to {length}", count]
+
+    # A live chart leaves out brief waits, so it counts fewer. The shortest wait says what is counted here.
+    least = length_text(min(wait.duration for wait in waits))
+    if least != length and all(wait.has_length for wait in waits):
+        labels.insert(0, f"held up {count}, for {least} to {length}")
     return Bar(
         subject=WAITS,
         start=waits[0].start,
         end=max(wait.end for wait in waits),
         style=WAITS,
-        labels=(f"held up {count}, for up to {length}", f"{count}, up to {length}", count),
+        labels=tuple(labels),
         lasts=any(wait.lasts for wait in waits),
     )
 

@@ -11,7 +11,7 @@ get frames with what is new. A frame is a dict, and not a pandas frame. Times ar
 | ``committed`` | the committed index of the group and of each peer then; one that is down keeps its last one |
 | ``rows`` | ``[time, kind, peer, …]``, see ``row_as_json`` and ``RowWriter`` |
 | ``found`` | who led, who was down, and more: see ``analysis/period_log.py`` and ``content/bars/board.py`` |
-| ``outages`` | the ``bands`` of the chart and the ``sentence`` below it, see ``bands.py`` |
+| ``outages`` | the ``bands`` of the chart and the ``sentence`` below it, see ``outage_data.py`` |
 | ``msgs`` | messages, see ``message_as_json`` |
 | ``late`` | ``[number, when, arrival before, arrival now]``: messages that were delayed on their way |
 | ``fates`` | ``[number, fate, when]``: messages that were not delivered as planned |
@@ -31,6 +31,7 @@ from itertools import chain, pairwise
 from typing import Any
 
 from groupkit.internal import progress
+from groupkit.pictures.page.outage_data import outages_as_json
 from groupkit.plain import Stamp
 from groupkit.sim.places import Latencies
 from groupkit.sim.recorder import Recorder, Row, Sent, delays
@@ -41,7 +42,6 @@ from groupkit.timeline.analysis.entries import Discard
 from groupkit.timeline.analysis.state import INDEX_KINDS, GroupIndex, PeerLog, PeerState, RunState, shown_role
 from groupkit.timeline.analysis.timers import election_time, election_timeouts, newest_timers_from, with_timers
 from groupkit.timeline.content import one_line
-from groupkit.timeline.content.bands import outages_as_json
 from groupkit.timeline.content.bars.run_bars import periods_with_bars
 from groupkit.timeline.content.bars.stored_bars import as_stored, from_stored
 from groupkit.timeline.content.chart import fork_facts

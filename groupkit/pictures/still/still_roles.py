@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import pairwise
 from typing import Final
 
 from groupkit.internal.colours import colour_of_leader
@@ -34,10 +33,16 @@ def row_shapes(
     rows: Sequence[PeerRow], leaders: Iterable[Bar], time: Scale, top: float, bottom: float
 ) -> Iterator[Shape]:
     """Yields the rows from y = ``top`` to ``bottom``. The bars of the ``leaders`` give rivals different colours."""
-    spare_colours = {(bar.leader, bar.term): bar.colour for bar in leaders}
+    bars: dict[tuple[str | None, int | None], list[Bar]] = {}
+    for bar in leaders:
+        bars.setdefault((bar.leader, bar.term), []).append(bar)
 
-    def colour_of(role: Role) -> str:
-        return colour_of_leader(spare_colours.get((role.leader or "", role.term)) or role.term)
+    def colour_of(spell: Spell) -> str:
+        # Without terms a peer may lead several times, each time in another colour.
+        role, middle = spell.role, (spell.start + spell.end) / 2
+        begun = [bar.colour for bar in bars.get((role.leader, role.term), ()) if bar.start <= middle]
+        spare = begun[-1] if begun else None
+        return colour_of_leader(spare or role.term)
 
     for place, row in enumerate(rows):
         y = top + (bottom - top) * (place + 0.5) / len(rows)
@@ -45,11 +50,11 @@ def row_shapes(
 
         for spell in sorted(row.spells, key=lambda spell: spell.start - spell.end):  # Nothing covers the short ones.
             if spell.role.kind in ALWAYS_SEEN or time.apart(spell.start, spell.end) >= THINNEST:
-                yield from _spell_shapes(spell, colour_of(spell.role), time, y)
+                yield from _spell_shapes(spell, colour_of(spell), time, y)
 
-        for before, spell in pairwise(row.spells):
-            if before.role.kind == "candidate" and spell.role.kind in ("leads", "believes"):
-                yield _diamond(time.pixel(spell.start), y, 7, colour_of(spell.role))
+        for spell in row.spells:
+            if spell.cause == "elected":
+                yield _diamond(time.pixel(spell.start), y, 7, colour_of(spell))
                 yield _diamond(time.pixel(spell.start), y, 4.5, "paper")
 
 

@@ -21,6 +21,7 @@ Start with ``state.py``.
 - ``majority.py``: when the group lost and regained its majority.
 - ``outages.py``: the outages of the group and of clients. ``unavailability.py`` and ``silence.py`` find those of the
   group, ``attempts.py`` those of clients, and ``outage_causes.py`` words their causes.
+- ``terms.py``: when each term began, and whether it had a leader.
 - ``causes.py``: the rows that led to a violation.
 - ``incremental.py``: keeps readers up to date with a growing run. ``present.py`` is such a reader, for still pictures.
 - ``past.py``: what the state no longer shows: a violation, an earlier leader, a removed voter.

@@ -16,6 +16,7 @@ LEADER: Final = "leader"  # A peer led. Details: its term.
 NO_LEADER: Final = "nobody"  # No peer led.
 DOWN: Final = "down"  # A peer was down.
 ABSENT: Final = "absent"  # A peer had not joined the group yet, or had left it.
+REMOVED: Final = "removed"  # A former voter was none, so no leader had to keep it up to date.
 FAULTY: Final = "faulty"  # A peer was frozen, or had a faulty disk or clock. Details: a dict of the labels by verb.
 FAILED: Final = "failed"  # A peer stood in an election that had no winner. Details: the term.
 CUT: Final = "cut"  # At least one link was cut.

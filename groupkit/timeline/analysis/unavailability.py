@@ -16,7 +16,8 @@ start of such a period is moved back to where the silence began (``silence.py``)
 
 from __future__ import annotations
 
-from bisect import bisect_right
+import math
+from bisect import bisect_left, bisect_right
 from dataclasses import dataclass
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final
@@ -52,6 +53,8 @@ class UnavailablePeriod:
     cause: Cause = causes.FIRST_ELECTION
     end: float | None = None  # None while it lasts
     last_faults: FaultMark | None = None
+    next_leader: Leader | None = None  # the one whose majority has ended it
+    is_dated_back: bool = False  # at its start, the rows still show a leader with a majority
 
     def until(self, now: float) -> float:
         """Returns its end, or ``now`` while it lasts."""
@@ -154,6 +157,10 @@ class Unavailability:
         begun = bisect_right(self.periods, time, key=attrgetter("start"))
         return self.periods[begun - 1] if begun and time <= self.periods[begun - 1].until(time) else None
 
+    def periods_since(self, start: float) -> list[UnavailablePeriod]:
+        """Returns the periods that had not ended before ``start``. Older ones cost no time."""
+        return self.periods[bisect_left(self.periods, start, key=lambda period: period.until(math.inf)) :]
+
     def _has_majority(self) -> bool:
         """Whether any peer has a majority, and so could be elected."""
         return any(quorum(self.state, name, self._meta, as_leader=False).is_majority for name in self.state.peers)
@@ -174,6 +181,7 @@ class Unavailability:
                 self.periods.pop()
             elif period is not None:
                 period.end, period.last_faults = time, self.faults.mark()
+                period.next_leader = self._leader if serving else None
         elif period is None:
             self._begin(time)
 
@@ -184,7 +192,7 @@ class Unavailability:
         if last is None or time > last.until(time) + SAME or (self._leader and not self.is_outage(last, time)):
             self.periods.append(UnavailablePeriod(time, self._leader, self.faults.mark_at(time)))
         period = self.periods[-1]
-        period.end = period.last_faults = None
+        period.end = period.last_faults = period.next_leader = None
         return period
 
     def _explain(self, period: UnavailablePeriod, time: float) -> None:
@@ -201,6 +209,7 @@ class Unavailability:
         if silent_since is not None:
             self.periods.pop()
             period = self._begin(start)
+            period.is_dated_back = True
             if period.start < start:  # it has merged with the previous period, whose cause stays
                 return
         period.first_faults = self.faults.mark_at(start)

@@ -4,7 +4,8 @@
 
 - ``bars/``: labelled periods, such as a leadership, a fault or an outage.
 - ``chart.py``: collects the bars and lines of a window of time. ``words.py`` is its text alternative.
-- ``bands.py``: outages and waits as a page gets them, and the sentence below its chart.
+- ``band.py``: an outage or a wait as a page gets it. ``band_facts.py`` makes such bands. ``bands.py`` has those of a
+  run, and the sentence below its chart.
 - ``findings/`` finds what went wrong, ``ranking.py`` chooses the worst, and ``headline/`` words that.
 - ``health.py``: the health line. ``settings.py``: the line about the quorum and the rules.
 - ``roles.py``: the role of each peer over time. ``role_rows.py``: which peers share a row.

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 from groupkit.timeline.analysis.branches import Branch
 from groupkit.timeline.analysis.derived_rows import has_diverged
-from groupkit.timeline.analysis.period_log import ABSENT
+from groupkit.timeline.analysis.period_log import ABSENT, REMOVED
 from groupkit.timeline.analysis.period_log import REVERTED as INDEX_FELL
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.present import present_of
@@ -71,7 +71,7 @@ class Fall(NamedTuple):
 
 
 class Absence(NamedTuple):
-    """A period in which a peer cannot be behind: it had not joined the group yet, had left it, or had diverged."""
+    """A period in which a peer cannot be behind: it was not in the group, was a former voter, or had diverged."""
 
     peer: str
     start: float
@@ -104,6 +104,7 @@ class Content(NamedTuple):
     of the run that was forked. ``notes`` are the wordings of a warning about the whole figure, the longest first.
     ``outages`` are the group's, and ``stuck`` the whole waits of clients.
     ``arrows`` maps (start, end) of a bar of ``writes`` to its arrow's time.
+    ``is_excerpt``: it has only a part of the run.
     """
 
     leaders: Sequence[Bar] | None
@@ -117,6 +118,7 @@ class Content(NamedTuple):
     outages: Sequence[Bar] = ()
     stuck: Sequence[Bar] = ()
     arrows: Mapping[tuple[float, float], float] = {}
+    is_excerpt: bool = False
 
     def drawn_writes(self) -> list[Bar]:
         """Returns the bars of the ``writes``, each extended to its arrow."""
@@ -154,7 +156,7 @@ def content_of(run: Recording, start: float, end: float) -> Content:
         name = str(period.peer)
         if period.kind == INDEX_FELL:
             falls.append(Fall(period.start, name, *period.details))
-        elif period.kind == ABSENT and period.end != period.start:
+        elif period.kind in (ABSENT, REMOVED) and period.end != period.start:
             absences.append(Absence(name, period.start, math.inf if period.end is None else period.end))
     now, outages = min(end, run.end), outage_bars(run, start, end)
     all_losses = run_bars_of(run.recorder).reverts.bars
@@ -180,6 +182,7 @@ def content_of(run: Recording, start: float, end: float) -> Content:
         outages,
         wait_bars(run, start, end),
         {(loss.start, loss.newest.time): arrow_time(run, loss) for loss in losses},
+        is_excerpt=start > run.start or end < run.end,
     )
 
 

@@ -50,12 +50,17 @@ class ClientSign(NamedTuple):
     name: str
     waited: float
     fails: bool
+    clients: int = 1
 
     @property
     def text(self) -> str:
         """The sign in words, such as ``client at b: waits 1.2 s``. After a failure it has no time."""
-        status = ": calls fail" if self.fails else f": waits {duration_text(self.waited)}" if self.waited else ""
-        return f"{self.name} at {self.peer}{status}"
+        who = f"{self.name} at {self.peer}"
+        if self.fails:
+            return f"{who}: calls fail"
+        if not self.waited:
+            return who
+        return f"{who}: {'wait' if self.clients > 1 else 'waits'} {duration_text(self.waited)}"
 
 
 class Clients:
@@ -141,7 +146,8 @@ class Clients:
             failures = [
                 began for number in clients if number and (began := self.states[number].fails_since) is not None
             ]
-            signs.append(ClientSign(peer, name, time - min([*clients.values(), *failures]), bool(failures)))
+            waited = time - min([*clients.values(), *failures])
+            signs.append(ClientSign(peer, name, waited, fails=bool(failures), clients=len(clients)))
         return signs
 
 

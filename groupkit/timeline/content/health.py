@@ -20,7 +20,7 @@ from groupkit.timeline.analysis.links import Links, link_names
 from groupkit.timeline.analysis.majority import quorum, serves, voter_sets
 from groupkit.timeline.analysis.past import PAST_KINDS, Past
 from groupkit.timeline.analysis.state import LEADING, RunState, shown_role
-from groupkit.timeline.content.bands import Band
+from groupkit.timeline.content.band import Band
 from groupkit.timeline.content.bars.bar import OUTAGE
 from groupkit.timeline.content.bars.fault_bars import split_text
 from groupkit.timeline.content.names import short_name
@@ -63,6 +63,7 @@ class Health(NamedTuple):
     # The kinds, in their order: "damage" (lost writes, a violation), "fault" or else "fine", and "warning".
     present: str = ""
     phrases: Sequence[tuple[str, str]] = ()
+    leader_name: str = ""  # the word with which ``present`` begins, if that is the name of the only leader
 
     def at_end(self, bands: Iterable[Band]) -> Health:
         """Returns the verdict, adjusted for bands that are still open. No row shows a stuck client or late election."""
@@ -121,6 +122,7 @@ class HealthReader:
         blocked, rest = False, troubles or [self._all_up()]
         warnings: list[str] = []
         believers = self._former_leaders(leaders)
+        leader_name = ""
         head_names_believer = False  # as one about a split brain does, or "a has no majority"
         if rivals := self._rivals(leaders):
             level, head = STOPPED, self._who_leads(rivals)
@@ -128,6 +130,7 @@ class HealthReader:
         elif leaders:
             level = HURT if troubles or len(leaders) > 1 or self._missing_voters(leaders[0]) else WELL
             head, warnings = self._who_leads(leaders), list(self._majority_of(leaders[0]))
+            leader_name = short_name(leaders[0]) if len(leaders) == 1 else ""
         elif self._needs_leader:
             blocked = self._is_blocked()
             level, head = self._without_leader(blocked, believers)
@@ -158,7 +161,9 @@ class HealthReader:
         title = "" if past.title == "leader" else past.title
         isolated = any(fault.verb == "isolate" for fault in self.state.lasting_faults)
         rests, removed = _wordings(rest, foremost), list(past.removed)
-        return Health(level, head, rests, leaders, signs, title, blocked, removed, isolated, present, phrases)
+        return Health(
+            level, head, rests, leaders, signs, title, blocked, removed, isolated, present, phrases, leader_name
+        )
 
     def _damage(self, writes: str) -> list[str]:
         """Returns the phrases about the lost ``writes`` and about the first violation, as far as the run has them."""
@@ -167,6 +172,11 @@ class HealthReader:
             _, property, _ = self._past.violation
             phrases.append(f"{property} was violated")
         return phrases
+
+    @property
+    def removed(self) -> Sequence[str]:
+        """The peers that were voters, and are none now."""
+        return self._past.removed
 
     def leaders(self) -> list[str]:
         """Returns the peers that lead, the one of the highest term first."""

@@ -14,7 +14,7 @@ from itertools import pairwise
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from groupkit.timeline.content.roles import Role, RoleChange
+from groupkit.timeline.content.roles import Cause, Role, RoleChange
 
 MAX_SINGLE_ROWS: Final = 9
 TOLERATED_TIMEOUTS: Final = 2  # For so many election timeouts, the peers of one row may follow different leaders.
@@ -22,11 +22,12 @@ ORDINARY_KINDS: Final = frozenset({"follows", "waits", "candidate"})
 
 
 class Spell(NamedTuple):
-    """A period in which a peer has one role, in virtual seconds."""
+    """A period in which a peer has one role, in virtual seconds. A crash with a restart at once has no length."""
 
     start: float
     end: float
     role: Role
+    cause: Cause = ""  # Why it began. That of the first spell in a picture is left out.
 
 
 class PeerRow(NamedTuple):
@@ -35,9 +36,9 @@ class PeerRow(NamedTuple):
     names: list[str]
     spells: list[Spell]
 
-    def role_at(self, time: float) -> Role:
-        """Returns the role at a time within the picture."""
-        return self.spells[bisect_right(self.spells, time, key=attrgetter("start")) - 1].role
+    def spell_at(self, time: float) -> Spell:
+        """Returns the spell at a time within the picture."""
+        return self.spells[bisect_right(self.spells, time, key=attrgetter("start")) - 1]
 
 
 def rows_of(changes: Mapping[str, Sequence[RoleChange]], start: float, end: float, election: float) -> list[PeerRow]:
@@ -70,12 +71,14 @@ def _place_of(row: PeerRow) -> tuple[float, int, float]:
 
 def _spells(changes: Iterable[RoleChange], start: float, end: float) -> list[Spell]:
     spells = [Spell(start, end, Role("unknown"))]
-    for time, role in changes:
+    for time, role, cause in changes:
         if time <= start:
             spells = [Spell(start, end, role)]
-        elif role != spells[-1].role:
+        elif role != spells[-1].role or cause == "restarted":
             spells[-1] = spells[-1]._replace(end=time)
-            spells.append(Spell(time, end, role))
+            if cause == "restarted":
+                spells.append(Spell(time, time, Role("down")))
+            spells.append(Spell(time, end, role, cause))
     return spells
 
 
@@ -91,7 +94,7 @@ def _story_of(row: PeerRow, election: float) -> list[object]:
     """
     story: list[object] = []
     last_state, last_title = None, ""
-    for start, end, role in row.spells:
+    for start, end, role, _ in row.spells:
         state: list[object] = [role.is_cut_off]
         if role.kind not in ORDINARY_KINDS:
             state += [role.kind, role.leader]
@@ -110,7 +113,7 @@ def _longest_disagreement(one: PeerRow, other: PeerRow) -> float:
     """Returns the longest time in which two peers did not follow the same leader."""
     longest = current = 0.0
     for start, end in pairwise([*_moments_of([one, other]), one.spells[-1].end]):
-        if _followed(one.role_at(start)) == _followed(other.role_at(start)):
+        if _followed(one.spell_at(start).role) == _followed(other.spell_at(start).role):
             current = 0.0
         else:
             current += end - start
@@ -126,8 +129,10 @@ def _shared_row(rows: Sequence[PeerRow], start: float, end: float) -> PeerRow:
     """Returns one row for several peers. At each time it has the role that most of them have."""
     changes = []
     for time in _moments_of(rows):
-        [(role, _)] = Counter(row.role_at(time) for row in rows).most_common(1)
-        changes.append(RoleChange(time, role))
+        spells = [row.spell_at(time) for row in rows]
+        [(role, _)] = Counter(spell.role for spell in spells).most_common(1)
+        causes = (spell.cause for spell in spells if spell.start == time and spell.role == role)
+        changes.append(RoleChange(time, role, next(causes, "")))
     return PeerRow([name for row in rows for name in row.names], _spells(changes, start, end))
 
 

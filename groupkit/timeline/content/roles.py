@@ -3,23 +3,32 @@
 A page has only the newest recorded events, so the kernel finds the roles. It reads each event once. All events of one
 moment count together: a partition, for example, is judged only when all its links are cut.
 
-Each peer has a list of ``RoleChange``, ordered by time, with at most one for each moment. Only the newest one can still
-be replaced, since more can happen while the clock is paused. ``js/run/peer_roles.js`` keeps the same lists in a page.
+Each peer has a list of ``RoleChange``, ordered by time, with at most one for each moment. ``js/run/peer_roles.js``
+keeps the same lists in a page. Two things revise a list:
+
+- The newest change can be replaced, since more can happen while the clock is paused.
+- A leader whose messages do not arrive is detected only when a timer runs out. Its outage is then dated back
+  (``analysis/silence.py``), and from that earlier time on it only "believes" that it leads.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Collection, Mapping, Sequence
 from operator import attrgetter
 from typing import Final, Literal, NamedTuple
 
 from groupkit.sim.recorder import Recorder, Row
+from groupkit.timeline.analysis.elections import WITHOUT_PRE_VOTE
 from groupkit.timeline.analysis.incremental import ReaderCache
 from groupkit.timeline.analysis.majority import voter_sets
+from groupkit.timeline.analysis.outages import outages_since
 from groupkit.timeline.analysis.state import shown_role
+from groupkit.timeline.analysis.timers import election_timeouts
 from groupkit.timeline.content.health import HealthReader, sides_of
+from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import KIND, TIME
+from groupkit.timeline.sentences import reason_code
 
 MAX_ROLE_CHANGES: Final = 1000  # A picture gets at most so many for each peer, unless the user looks further back.
 USUAL_ROLES: Final = frozenset({"leader", "follower", "candidate", "peer"})
@@ -33,10 +42,17 @@ Kind = Literal[
     "up",  # It runs a protocol whose peers name no leader.
     "down",
     "frozen",
-    "absent",  # It has not joined the group yet, or has left it.
+    "absent",  # It has not joined the group yet, or has left it. Or it is down, and was removed from the voters.
     "unknown",  # The picture lacks the changes of this time.
 ]
-RolesJson = dict[str, list[list[object]]]  # For each peer, its changes as ``[time, *role]``.
+Cause = Literal[
+    "elected",  # It has won an election.
+    "stepped_down",  # It was a leader that is cut off, and has given up.
+    "timed_out",  # Its election timer has run out. Without known timers, a peer may stand for any reason.
+    "restarted",  # It has crashed and restarted at this moment, so it was down for no time.
+    "",
+]
+RolesJson = dict[str, list[list[object]]]  # For each peer, its changes as ``[time, *role, cause]``.
 
 
 class Role(NamedTuple):
@@ -54,6 +70,7 @@ class RoleChange(NamedTuple):
 
     time: float
     role: Role
+    cause: Cause = ""
 
 
 class RoleReader:
@@ -66,10 +83,15 @@ class RoleReader:
         self._names_leaders = declared is None or "leader" in declared
         self._changes = {name: [RoleChange(0.0, Role("absent"))] for name in self._state.peers}
         self._open_moment: float | None = None  # The time of the rows that were taken, but not judged yet.
+        self._knows_timers = bool(election_timeouts(recorder.meta))
+        self._crashed_at: dict[str, float] = {}  # The moment of each peer's last crash.
+        self._told_to_stand_at: dict[str, float] = {}  # The same for a transfer or the fault ``timeout_now``.
+        self._outages_read_until = 0.0
+        self.revisions: list[tuple[str, float]] = []  # For each revision of older changes: whose, and since when.
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
-        if row[KIND] not in self._health.kinds:
+        if row[KIND] not in self._health.kinds and row[KIND] != "election":
             return
 
         moment = round(row[TIME], 6)
@@ -77,6 +99,12 @@ class RoleReader:
             self.judge_moment()
         self._health.take(row)
         self._open_moment = moment
+
+        match row:
+            case (_, "state", peer, "down", _, _):
+                self._crashed_at[peer] = moment
+            case (_, "election", peer, _, _, why) if reason_code(why) in WITHOUT_PRE_VOTE:
+                self._told_to_stand_at[peer] = moment
 
     def judge_moment(self) -> None:
         """Notes the roles that the rows of the newest moment have changed."""
@@ -89,13 +117,39 @@ class RoleReader:
             role = self._role_of(name, leaders)
             if name in cut_off:
                 role = role._replace(is_cut_off=True)
-            if role == changes[-1].role:
+
+            # A page may have the change that is replaced, so it needs another even if the role is the old one again.
+            is_replaced = changes[-1].time == self._open_moment
+            if is_replaced:
+                changes.pop()
+            before = changes[-1].role if changes else Role("absent")
+            cause = self._cause_of(name, before, role)
+            if is_replaced or cause or role != before:
+                changes.append(RoleChange(self._open_moment, role, cause))
+        self._open_moment = None
+
+    def date_back(self, run: Recording) -> None:
+        """Corrects the roles of the leaders in the outages that were dated back since the last call."""
+        for outage in outages_since(run, self._outages_read_until):
+            if outage.is_dated_back:
+                for name in self._changes:
+                    self._take_majority_away(name, round(outage.start, 6), round(outage.end, 6))
+        self._outages_read_until = run.end
+
+    def _take_majority_away(self, name: str, start: float, end: float) -> None:
+        changes = self._changes[name]
+        first = max(0, bisect_right(changes, start, key=attrgetter("time")) - 1)
+        for position in reversed(range(first, bisect_left(changes, end, key=attrgetter("time")))):
+            change = changes[position]
+            if change.role.kind != "leads":
                 continue
 
-            if changes[-1].time == self._open_moment:
-                changes.pop()
-            changes.append(RoleChange(self._open_moment, role))
-        self._open_moment = None
+            believes = change.role._replace(kind="believes")
+            if change.time < start:
+                changes.insert(position + 1, RoleChange(start, believes))
+            else:
+                changes[position] = change._replace(role=believes)
+            self.revisions.append((name, change.time))
 
     @property
     def peers(self) -> list[str]:
@@ -114,12 +168,27 @@ class RoleReader:
         """Returns ``changes_of`` for each peer."""
         return {name: self.changes_of(name, start, most) for name in self.peers}
 
+    def _cause_of(self, name: str, before: Role, role: Role) -> Cause:
+        """Returns why a peer goes from one role to another at the open moment."""
+        runs_before_and_after = {before.kind, role.kind}.isdisjoint({"down", "absent"})
+        if runs_before_and_after and self._crashed_at.get(name) == self._open_moment:
+            return "restarted"
+
+        match before.kind, role.kind:
+            case "candidate", "leads" | "believes":
+                return "elected"
+            case "leads" | "believes", "waits" if role.is_cut_off:
+                return "stepped_down"
+            case "follows" | "waits", "candidate" if self._knows_timers:
+                return "" if self._told_to_stand_at.get(name) == self._open_moment else "timed_out"
+        return ""
+
     def _role_of(self, name: str, leaders: Collection[str]) -> Role:
         peer = self._state.peers[name]
         if not peer.role:
             return Role("absent")
         if peer.role == "down":
-            return Role("down")
+            return Role("absent" if name in self._health.removed else "down")
         if "freeze" in peer.faults:
             return Role("frozen")
 
@@ -171,6 +240,7 @@ def roles_of(recorder: Recorder) -> RoleReader:
     """Reads the new rows of a run, and returns the reader that has its roles up to now."""
     reader = _READERS.of(recorder)
     reader.judge_moment()
+    reader.date_back(Recording(recorder))
     return reader
 
 
@@ -178,7 +248,7 @@ def roles_as_json(by_peer: Mapping[str, Sequence[RoleChange]]) -> RolesJson:
     """Returns the changes of some peers as a page takes them."""
     found: RolesJson = {}
     for name, changes in by_peer.items():
-        found[name] = [[time, *role] for time, role in changes]
+        found[name] = [[time, *role, cause] for time, role, cause in changes]
     return found
 
 
@@ -187,14 +257,20 @@ class RoleNews:
 
     def __init__(self) -> None:
         self._sent: dict[str, RoleChange] = {}
+        self._revisions_sent = 0
 
     def take(self, recorder: Recorder) -> RolesJson:
-        """Returns the new changes. They begin with the last one that was sent, which may have been replaced since."""
+        """Returns the new changes. They begin with the last one that was sent, or with an older revised one."""
         reader = roles_of(recorder)
+        since = {name: change.time for name, change in self._sent.items()}
+        for name, time in reader.revisions[self._revisions_sent :]:
+            since[name] = min(time, since.get(name, 0.0))
+        self._revisions_sent = len(reader.revisions)
+
         news = {}
         for name in reader.peers:
             sent = self._sent.get(name)
-            changes = reader.changes_of(name, sent.time if sent else 0.0)
+            changes = reader.changes_of(name, since.get(name, 0.0))
             if changes != [sent]:
                 news[name] = changes
                 self._sent[name] = changes[-1]

@@ -88,7 +88,7 @@ def test_clients_at_one_peer_share_a_sign_and_a_cell_has_one_only_while_it_waits
         await cluster.clock.advance(0.7)
         picture = "".join(ElementTree.fromstring(still.picture(cluster, ("topology",))).itertext())
         for text in (signs_now(cluster), still.text(cluster), picture):
-            assert f"2 clients at {leader}: waits 1.2 s" in text
+            assert f"2 clients at {leader}: wait 1.2 s" in text
 
     run(main, seed=1)
 

@@ -15,7 +15,7 @@ import { isRepairShown, storyOf } from "../run/story.js";
  * @property {Record<string, number>} [open] for each peer at which it waits, since when
  * @property {number} [fails] when the first failed call began, if no later one has succeeded
  */
-/** @typedef {{peer: string, name: string, waited: number, fails: boolean}} Sign */
+/** @typedef {{peer: string, name: string, waited: number, fails: boolean, clients: number}} Sign */
 
 const NOTICED = 0.5; // seconds of wall time: shorter waits would only flicker
 const LEAD = 17; // pixels from a peer to the sign
@@ -47,6 +47,7 @@ export function signsOf(store) {
       name: clients.length > 1 ? `${clients.length} clients` : clients[0].number ? "client" : "call",
       waited: time - Math.min(...clients.map(({ since }) => since)),
       fails: clients.some(({ fails }) => fails),
+      clients: clients.length,
     }));
 }
 
@@ -64,12 +65,13 @@ export class ClientSigns {
   draw(context, ring, theme, room) {
     const { rate, meta } = this.store;
     const story = storyOf(this.store);
-    const verb = story ? "waited" : "waits"; // with a clock that nearly stands, "waits 2 s" reads as a countdown
     const texts = [];
     const wouldHideRepair = !ring.big && isRepairShown(this.store) && Object.keys(story?.words ?? {}).length > 0; // in a crowd, a sign stands among the links
-    for (const { peer, name, waited, fails } of wouldHideRepair ? [] : signsOf(this.store)) {
+    for (const { peer, name, waited, fails, clients } of wouldHideRepair ? [] : signsOf(this.store)) {
       const spot = ring.spots.get(peer);
       if (!spot) continue;
+      const present = clients > 1 ? "wait" : "waits";
+      const verb = story ? "waited" : present; // with a clock that nearly stands, "waits 2 s" reads as a countdown
       const waits = waited > 1e-6 && waited >= NOTICED * rate;
       const isLong = waits && waited > meta.election / 2;
       const status = fails && !isLong ? "calls fail" : waits ? `${fails ? "stuck" : verb} ${durationText(waited)}` : "";

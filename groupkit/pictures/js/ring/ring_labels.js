@@ -9,7 +9,7 @@
 // "primary", or ""), `signs` (name -> what is wrong, such as "cut off") and `removed` (the former voters).
 // From the store (store.js): `clock()` is the time that is shown, and `rate` its speed in virtual seconds per wall
 // second. `meta.election` is the shortest election timeout. `history.group` lists [time, committed index].
-// `history.absences` are the periods before a peer joins and after it leaves.
+// `history.timesOutside` are the periods before a peer joins and after it leaves.
 
 import { TAU, clamp, hasValue, label, plural, shorten } from "../base/drawing.js";
 import { firstDifference, haveDiverged, recentIndex } from "../run/log_facts.js";
@@ -120,7 +120,7 @@ export const usualOf = (values) =>
 function absentPeers(store) {
   const time = store.clock();
   return new Set(
-    store.history.absences
+    store.history.timesOutside
       .filter((/** @type {any} */ { start, end }) => start <= time && time < end)
       .map((/** @type {any} */ { peer }) => peer),
   );

@@ -64,14 +64,19 @@ export class History {
 
   // Those of the chart. Only some looks are shown without a length.
   get bars() {
-    const bars = this.listOf("bar", ({ peer }, look, term, labels, members, colour, leader, isPartlyHealed, sides) =>
-      ({ subject: peer, look, term, labels, members, colour, leader, isPartlyHealed, sides }));
+    const bars = this.listOf("bar", ({ peer }, look, term, labels, members, colour, leader, isPartlyHealed, sides, valueLabel, nameLabel) =>
+      ({ subject: peer, look, term, labels, members, colour, leader, isPartlyHealed, sides, valueLabel, nameLabel }));
     return bars.filter(({ start, end, look }) => start < end || STYLES_WITHOUT_LENGTH.includes(look));
   }
 
   // A peer has not joined the group yet, or has left it.
-  get absences() {
+  get timesOutside() {
     return this.listOf("absent").filter(({ start, end }) => start < end);
+  }
+
+  // A peer cannot be behind: it is outside the group, or was removed from the voters.
+  get absences() {
+    return [...this.timesOutside, ...this.listOf("removed")];
   }
 
   get downtimes() {

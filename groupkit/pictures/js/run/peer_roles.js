@@ -7,14 +7,21 @@ import { MAX_ROLE_CHANGES, MAX_SINGLE_ROWS, TOLERATED_TIMEOUTS } from "../base/c
 import { firstAfter } from "../base/drawing.js";
 
 /** @typedef {{kind: string, leader: string | null, term: number | null, title: string, isCutOff: boolean}} Role */
-/** @typedef {[time: number, kind: string, leader: string | null, term: number | null, title: string, isCutOff: boolean]} Change */
-/** @typedef {{start: number, end: number, role: Role}} Spell */
+/** @typedef {[time: number, kind: string, leader: string | null, term: number | null, title: string, isCutOff: boolean, cause: string]} Change */
+/**
+ * `cause` says why it began: "elected", "stepped_down", "timed_out", "restarted" or "". The first spell of a row has none.
+ * Before one that is "restarted" there is a spell "down" without a length.
+ * @typedef {{start: number, end: number, role: Role, cause: string}} Spell
+ */
 /** @typedef {{names: string[], spells: Spell[]}} PeerRow */
 
 export const ORDINARY_KINDS = new Set(["follows", "waits", "candidate"]);
+export const NO_MAJORITY = "no majority"; // The shortest words for a peer that only believes it leads.
 
 /** @type {Role} The role before the oldest change that the page has. */
 const UNKNOWN = { kind: "unknown", leader: null, term: null, title: "", isCutOff: false };
+/** @type {Role} */
+const DOWN = { ...UNKNOWN, kind: "down" };
 
 /** @type {(change: Change) => Role} */
 const roleOf = ([, kind, leader, term, title, isCutOff]) => ({ kind, leader, term, title, isCutOff });
@@ -63,8 +70,11 @@ export class PeerRoles {
   spells(name, low, high) {
     const changes = this.changes.get(name) ?? [];
     const next = firstAfter(changes, low);
-    const spells = [{ start: low, end: high, role: next ? roleOf(changes[next - 1]) : UNKNOWN }];
-    for (const change of changes.slice(next, firstAfter(changes, high))) changeRole(spells, change[0], roleOf(change));
+    const spells = [{ start: low, end: high, role: next ? roleOf(changes[next - 1]) : UNKNOWN, cause: "" }];
+    for (const change of changes.slice(next, firstAfter(changes, high))) {
+      const [time, , , , , , cause] = change;
+      changeRole(spells, time, roleOf(change), cause);
+    }
     return spells;
   }
 
@@ -93,18 +103,19 @@ export class PeerRoles {
 
 /**
  * Gives the last spell another role from `time` on.
- * @type {(spells: Spell[], time: number, role: Role) => void}
+ * @type {(spells: Spell[], time: number, role: Role, cause: string) => void}
  */
-function changeRole(spells, time, role) {
+function changeRole(spells, time, role, cause) {
   const last = spells[spells.length - 1];
-  if (isSameRole(last.role, role)) return;
-  spells.push({ start: time, end: last.end, role });
+  if (cause === "restarted") spells.push({ start: time, end: time, role: DOWN, cause: "" });
+  else if (isSameRole(last.role, role)) return;
+
+  spells.push({ start: time, end: last.end, role, cause });
   last.end = time;
 }
 
-/** @type {(row: PeerRow, time: number) => Role} */
-const roleIn = ({ spells }, time) =>
-  spells[firstAfter(spells, time, (/** @type {Spell} */ spell) => spell.start) - 1].role;
+/** @type {(row: PeerRow, time: number) => Spell} */
+const spellAt = ({ spells }, time) => spells[firstAfter(spells, time, (/** @type {Spell} */ spell) => spell.start) - 1];
 
 /**
  * Peers that were cut off together are neighbours. Among them, the bars of the leaders form a staircase.
@@ -159,7 +170,7 @@ function longestDisagreement(one, other) {
   const moments = [...momentsOf([one, other]), one.spells[one.spells.length - 1].end];
   let [longest, current] = [0, 0];
   for (const [place, start] of moments.slice(0, -1).entries()) {
-    if (followed(roleIn(one, start)) === followed(roleIn(other, start))) current = 0;
+    if (followed(spellAt(one, start).role) === followed(spellAt(other, start).role)) current = 0;
     else current += moments[place + 1] - start;
     longest = Math.max(longest, current);
   }
@@ -173,9 +184,15 @@ function longestDisagreement(one, other) {
 function sharedRow(rows) {
   const [start, ...later] = momentsOf(rows);
   const { end } = rows[0].spells[rows[0].spells.length - 1];
-  const roleAt = (/** @type {number} */ time) => mostCommon(rows.map((row) => roleIn(row, time)));
-  const spells = [{ start, end, role: roleAt(start) }];
-  for (const time of later) changeRole(spells, time, roleAt(time));
+  const roleAt = (/** @type {number} */ time) => mostCommon(rows.map((row) => spellAt(row, time).role));
+  const spells = [{ start, end, role: roleAt(start), cause: "" }];
+  for (const time of later) {
+    const role = roleAt(time);
+    const begun = rows
+      .map((row) => spellAt(row, time))
+      .find((spell) => spell.start === time && isSameRole(spell.role, role));
+    changeRole(spells, time, role, begun?.cause ?? "");
+  }
   return { names: rows.flatMap(({ names }) => names), spells };
 }
 
@@ -215,7 +232,7 @@ function activityTexts({ kind, leader, term, title }) {
       return [
         term ? `still believes it leads term ${term}` : "still believes it leads",
         "believes it leads",
-        "no majority",
+        NO_MAJORITY,
       ];
     case "follows":
       return title ? [`${title}, follows ${leader}`, title] : [`follows ${leader}`];

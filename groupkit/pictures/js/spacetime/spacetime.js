@@ -163,7 +163,7 @@ export class SpaceTimePanel extends CanvasPanel {
       context.setLineDash([]);
       for (const { start, end } of downtimes) {
         if (start >= axis.start) drawCross(context, axis.x(start), y, 5, theme.faint);
-        const hasLeft = store.history.absences.some((absence) => absence.peer === name && absence.start === end);
+        const hasLeft = store.history.timesOutside.some((absence) => absence.peer === name && absence.start === end);
         if (!hasLeft && end >= axis.start && end <= axis.now) drawCircle(context, axis.x(end), y, 4, theme.paper, theme.ink, 1.5);
       }
     }

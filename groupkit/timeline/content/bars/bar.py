@@ -86,6 +86,7 @@ class Bar(NamedTuple):
     listed: Sequence[Bar] = ()  # If it stands for several faults: one of them for each name that its first label lists.
     name_label: str | None = None  # The label that is nothing but the name of the leader.
     sides: Sequence[Sequence[str]] = ()  # The peers on each side of a split.
+    value_label: str = ""  # Of a setting or a split: the label for a lane that is named after the kind of fault.
 
     @property
     def duration(self) -> float:

@@ -60,4 +60,4 @@ def _as_period(kind: str, bar: Bar) -> Period:
     end = None if bar.lasts else bar.end
     # ``js/run/past.js`` reads the details in this order.
     details = bar.style, bar.term, bar.labels, bar.members, bar.colour, bar.leader, bar.is_partly_healed, bar.sides
-    return Period(kind, bar.subject, bar.start, end, details)
+    return Period(kind, bar.subject, bar.start, end, (*details, bar.value_label, bar.name_label))

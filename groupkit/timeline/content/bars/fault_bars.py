@@ -77,6 +77,7 @@ class FaultBars:
         self._lasting: dict[tuple[Trouble, float], _Shared] = {}  # by trouble and start
         self._ended: dict[tuple[Trouble, float], _Shared] = {}  # the same, of the bars that ended at ``_time``
         self._time = start
+        self._removed: Sequence[str] = ()  # as of the last ``change``
 
     def change(self, state: RunState, removed: Sequence[str], time: float, by_fault: bool) -> None:
         """Ends and begins bars, so that the lasting ones match ``state``, the state after a row.
@@ -84,6 +85,7 @@ class FaultBars:
         ``removed`` are former voters, whose faults get no bar. ``by_fault`` is true if the row is a fault, a repair or
         a change of the voters. Other rows can only change who is down.
         """
+        self._removed = removed
         if time > self._time:
             self._time, self._ended = time, {}
         if by_fault:
@@ -125,17 +127,21 @@ class FaultBars:
 
     def _show(self, shared: _Shared, trouble: Trouble, start: float, end: float | None, peers: int) -> None:
         members = sorted(member.name for member in shared.members)
-        setting = None
+        setting, value_label = None, ""
         if trouble.subject in LINK_SETTINGS:
             setting = _setting(trouble, shared.members, peers)
             labels = _setting_labels(trouble.subject, setting, members)
+            value_label = setting.value_label
             if setting.is_everywhere:
                 members = [WHOLE_NETWORK]
         elif trouble.subject == SPLIT:
             labels = _split_labels(trouble)
+            value_label = trouble.value or trouble.text
         else:
             place = next((name for name, own in self._places.items() if set(own) == set(members)), "")
             labels = _labels(trouble, members, place)
+            if end is not None and set(members).issubset(self._removed):
+                labels = _until_removal(labels)
 
         # If the recording lacks the beginning of the run, a fault of its first moment may be older. Its duration is
         # unknown then. Its bar begins just before the picture, which draws such a bar with a pointed end.
@@ -157,6 +163,7 @@ class FaultBars:
             is_partly_healed=trouble.is_partly_healed,
             setting=setting,
             sides=trouble.sides,
+            value_label=value_label,
         )
         shared.number = self._board.put(shared.number, bar)
 
@@ -257,7 +264,6 @@ def _setting(trouble: Trouble, links: set[Member], peers: int) -> Setting:
 
 
 # Labels. The first of a bar is such as "a, b down 200 s", and the last is its subject.
-# The last but one of a setting or a split has only its value, which ``js/chart/chart_lanes.js`` writes in a named lane.
 
 
 def _setting_labels(subject: str, setting: Setting, links: Sequence[str]) -> list[str]:
@@ -300,6 +306,11 @@ def _labels(trouble: Trouble, members: Sequence[str], place: str) -> list[str]:
     duration = FOR_DURATION if has_details else DURATION
     timed = [f"{phrase} {duration}" for phrase in phrases]
     return [*timed, *phrases, subject]
+
+
+def _until_removal(labels: Sequence[str]) -> list[str]:
+    """Returns the labels of a fault whose peers are no voters any more. A bare duration would read as a repair."""
+    return [f"{label}, then removed" if DURATION in label else label for label in labels]
 
 
 def _names(members: Sequence[str], *, are_links: bool) -> list[str]:

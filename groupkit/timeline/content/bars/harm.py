@@ -2,8 +2,7 @@
 
 - An outage of the group has a bar, unless it is a harmless transfer. No other bar has its duration.
 - A client is marked if it is stuck or its calls fail while the group works. Its bar has its whole *wait*, also the part
-  in an outage. After an outage a client needs a moment to find the new leader, so a wait with a rest of less than an
-  election timeout gets no bar. Nor does a call that is as slow as the links explain.
+  in an outage. ``graded_waits`` decides that for all pictures. They then leave out only what is too small to be seen.
 """
 
 from __future__ import annotations
@@ -11,10 +10,10 @@ from __future__ import annotations
 import math
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
-from itertools import pairwise
-from typing import Final
+from itertools import chain, pairwise
+from typing import Final, Literal, NamedTuple
 
-from groupkit.timeline.analysis.outages import Outage, client_outages_since, outages_of
+from groupkit.timeline.analysis.outages import Outage, client_outages_since, outages_of, outages_since
 from groupkit.timeline.analysis.timers import election_time, election_timeouts
 from groupkit.timeline.content.bars.bar import DURATION, OUTAGE, POINTED_END_MARGIN, STUCK, Bar, StartAndEnd
 from groupkit.timeline.content.bars.run_bars import run_bars_of
@@ -24,7 +23,22 @@ from groupkit.timeline.recording import Recording
 STILL_STUCK: Final = 0.25  # election timeouts after an outage, from which a wait that goes on is marked
 GUESSED: Final = 0.5  # and one that is over, after a fault of a user's protocol: its timeout is only a high guess
 NOTABLE_STAY: Final = 0.1  # of a wait
+BRIEF: Final = 0.5  # election timeouts
 TRIFLE: Final = 0.02  # of the time in a picture: waits that are shorter in all are not worth a lane
+
+Grade = Literal[
+    "marked",  # All pictures show it.
+    "brief",  # Only the figure shows it. In a live picture it would make the health line flicker.
+    "lingering",  # It ends soon after an outage, while the client looks for the new leader. Only a close look shows it.
+    "hidden",  # It lies within one outage, or is a call that is as slow as the links explain.
+]
+
+
+class GradedWait(NamedTuple):
+    """An outage of a client, and how pictures show it. Its ``parts`` are times in which the group worked."""
+
+    wait: Outage
+    grade: Grade
 
 
 def client_word(outage: Outage) -> str:
@@ -68,73 +82,84 @@ def outage_bars(run: Recording, start: float, end: float) -> list[Bar]:
 def wait_bars(run: Recording, start: float, end: float) -> list[Bar]:
     """Returns a bar for each of the ``waits`` that reaches into this time. A lone hiccup gets none."""
     found = [wait for wait in waits(run, client_outages_since(run, start)) if start <= wait.end and wait.start <= end]
-    trifle = min(election_time(run.meta) / 2, TRIFLE * (min(end, run.end) - start))
+    trifle = min(BRIEF * election_time(run.meta), TRIFLE * (min(end, run.end) - start))
     if sum(math.inf if wait.open else wait.end - wait.start for wait in found) < trifle:
         return []
     return [_bar(STUCK, wait) for wait in found]
 
 
 def waits(run: Recording, outages: Sequence[Outage]) -> list[Outage]:
-    """Returns those of these outages of clients that pictures mark, each with its whole length."""
-    outages = [outage for outage in outages if not outage.is_usual]
-    return [outage._replace(parts=parts) for outage, parts in _with_parts(run, outages, is_marked=True) if parts]
+    """Returns those of these outages of clients that the figure marks, each with its whole length."""
+    return [wait for wait, grade in graded_waits(run, outages) if grade in ("marked", "brief")]
 
 
-def lingering_waits(run: Recording, outages: Sequence[Outage]) -> list[Outage]:
-    """Returns those of these outages of clients that get no bar, since they end soon after an outage of the group.
+def graded_waits(run: Recording, outages: Sequence[Outage]) -> list[GradedWait]:
+    """Returns each of these outages of clients, which are in order, with its grade."""
+    timeout = election_time(run.meta)
+    is_guessed = not election_timeouts(run.meta)
+    return [_graded(wait, timeout, is_guessed) for wait in _with_parts(run, outages)]
 
-    The ``parts`` of each are the times in which the group worked again.
-    """
-    outages = [outage for outage in outages if not outage.is_usual]
-    unmarked = [outage for outage, parts in _with_parts(run, outages, is_marked=True) if not parts]
-    if not unmarked:
-        return []
 
-    unserved = _unserved(run, since=unmarked[0].start)
-    ends = [end for _, end in unserved]
-    lingering = []
-    for outage in unmarked:
-        parts = list(_outside(outage, unserved, bisect_left(ends, outage.start)))
-        if parts:
-            lingering.append(outage._replace(parts=parts))
-    return lingering
+def _graded(wait: Outage, timeout: float, is_timeout_guessed: bool) -> GradedWait:
+    if wait.is_usual or not wait.parts:
+        return GradedWait(wait, "hidden")
+
+    notable = []
+    for start, end in wait.parts:
+        share = 1.0
+        if wait.open and end == wait.end:
+            share = STILL_STUCK
+        elif wait.faults and is_timeout_guessed:
+            share = GUESSED
+        if _is_notable(wait, (start, end), share * timeout):
+            notable.append((start, end))
+
+    # Several outages in quick succession can hold a client up for much longer than any of them lasts.
+    duration = wait.end - wait.start
+    if not notable and duration >= _longest_outage_in(wait) + timeout:
+        notable = list(wait.parts)
+
+    if not notable:
+        return GradedWait(wait, "lingering")
+    return GradedWait(wait._replace(parts=notable), "brief" if duration < BRIEF * timeout else "marked")
+
+
+def _is_notable(wait: Outage, part: StartAndEnd, least: float) -> bool:
+    """Whether a part of a wait is more than the client's search for the new leader after an outage."""
+    start, end = part
+    return part == (wait.start, wait.end) or end - start >= least
+
+
+def _longest_outage_in(wait: Outage) -> float:
+    """Returns the seconds of the longest gap between the ``parts`` of a wait."""
+    edges = [wait.start, *chain.from_iterable(wait.parts), wait.end]
+    return max(end - start for start, end in zip(edges[::2], edges[1::2]))
 
 
 def stuck_bars(run: Recording, start: float, end: float) -> list[Bar]:
-    """Returns a bar for each part of a client's outage in which the group works. Close-ups are chosen by them."""
+    """Returns a bar for each long part of a client's outage in which the group works. Close-ups are chosen by them."""
+    timeout = election_time(run.meta)
     bars = []
-    for outage, parts in _with_parts(run, outages_of(run, clients=True)):
-        for first, last in parts:
-            if first <= end and last >= start:
+    for outage in _with_parts(run, outages_of(run, clients=True)):
+        for first, last in outage.parts:
+            if first <= end and last >= start and _is_notable(outage, (first, last), timeout):
                 part = outage._replace(start=first, end=last, open=outage.open and last == outage.end)
                 bars.append(_bar(STUCK, part))
     return bars
 
 
-def _with_parts(
-    run: Recording, outages: Sequence[Outage], is_marked: bool = False
-) -> Iterator[tuple[Outage, list[StartAndEnd]]]:
-    """Yields each of these outages of clients, which are in order, with its parts in which the group works.
-
-    ``is_marked``: they are for bars, for which shorter parts count than for close-ups.
-    """
+def _with_parts(run: Recording, outages: Sequence[Outage]) -> Iterator[Outage]:
+    """Yields each of these outages of clients, which are in order, with all its ``parts`` in which the group works."""
     if not outages:
         return
     unserved = _unserved(run, since=outages[0].start)
-    ends, shortest = [end for _, end in unserved], election_time(run.meta)
+    ends = [end for _, end in unserved]
     for outage in outages:
         # Calls without a ``client`` come from the user's own code, which may never call again. If none of them waits,
         # their outage ends at the last failure (``idle_since``). Otherwise it could stay open for the rest of the run.
         if outage.idle_since is not None and not outage.client:
             outage = outage._replace(end=outage.idle_since, open=False)
-        parts = []
-        for start, end in _outside(outage, unserved, bisect_left(ends, outage.start)):
-            is_whole = (start, end) == (outage.start, outage.end)
-            share = GUESSED if is_marked and outage.faults and not election_timeouts(run.meta) else 1.0
-            share = STILL_STUCK if is_marked and outage.open and end == outage.end else share
-            if is_whole or end - start >= share * shortest:  # a short rest is the client's search for the new leader
-                parts.append((start, end))
-        yield outage, parts
+        yield outage._replace(parts=list(_outside(outage, unserved, bisect_left(ends, outage.start))))
 
 
 def _unserved(run: Recording, since: float) -> list[StartAndEnd]:
@@ -144,14 +169,6 @@ def _unserved(run: Recording, since: float) -> list[StartAndEnd]:
     if "leader" in attributes_of(run.recorder) and first_served != run.start:
         unserved.insert(0, (run.start, run.end if first_served is None else first_served))
     return unserved
-
-
-def outages_since(run: Recording, start: float) -> list[Outage]:
-    """Returns the outages of the group that had not ended before ``start``. Older ones cost little time."""
-    most = 16
-    while len(outages := outages_of(run, most)) == most and outages[0].start > start:
-        most *= 4
-    return [outage for outage in outages if outage.end >= start]
 
 
 def _outside(outage: Outage, others: Sequence[StartAndEnd], first: int) -> Iterator[StartAndEnd]:

@@ -143,8 +143,9 @@ def with_outages(leaders: Sequence[Bar], outages: Sequence[Bar]) -> list[Bar]:
     for bar in leaders:
         outage = _outage_at_end(bar, outages)
         if bar.style == LEADS and outage is not None:
-            bars.append(bar._replace(end=outage.start, lasts=False))
-            bars.append(_without_majority(bar)._replace(start=outage.start))
+            if bar.start < outage.start:
+                bars.append(bar._replace(end=outage.start, lasts=False))
+            bars.append(_without_majority(bar)._replace(start=max(bar.start, outage.start)))
             split_off[bar.subject, bar.end] = len(bars) - 1
         elif bar.style == MINORITY and (bar.subject, bar.start) in split_off:
             # It continues a bar that was split off, so the two become one.
@@ -156,8 +157,8 @@ def with_outages(leaders: Sequence[Bar], outages: Sequence[Bar]) -> list[Bar]:
 
 
 def _outage_at_end(bar: Bar, outages: Sequence[Bar]) -> Bar | None:
-    """Returns the outage that begins during a bar and does not end before it, if there is one."""
+    """Returns the outage that begins before the end of a bar and does not end before that, if there is one."""
     index = bisect_left(outages, bar.end, key=attrgetter("end"))
-    if index < len(outages) and bar.start <= outages[index].start < bar.end:
+    if index < len(outages) and outages[index].start < bar.end and bar.start < outages[index].end:
         return outages[index]
     return None

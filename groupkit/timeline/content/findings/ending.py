@@ -7,10 +7,10 @@ from typing import NamedTuple
 
 from groupkit.timeline.analysis import period_log
 from groupkit.timeline.analysis.derived_rows import has_diverged
+from groupkit.timeline.analysis.outages import outages_since
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.content.bars.bar import DOWN, FAULT, LEADS, MINORITY, Bar
-from groupkit.timeline.content.bars.harm import outages_since
 from groupkit.timeline.content.bars.run_bars import bars_between
 from groupkit.timeline.content.findings.window import Window
 from groupkit.timeline.protocols import attributes_of

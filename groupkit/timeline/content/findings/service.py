@@ -12,10 +12,17 @@ from collections.abc import Sequence
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from groupkit.timeline.analysis.outages import Outage, Totals, Trigger, attempts_of, needs_leader, totals_of
+from groupkit.timeline.analysis.outages import (
+    Outage,
+    Totals,
+    Trigger,
+    attempts_of,
+    needs_leader,
+    outages_since,
+    totals_of,
+)
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.bars.bar import Bar
-from groupkit.timeline.content.bars.harm import outages_since
 from groupkit.timeline.content.bars.run_bars import run_bars_of
 from groupkit.timeline.content.findings.slowdowns import commits_between
 from groupkit.timeline.content.findings.tally import Tally, Waits
@@ -24,6 +31,7 @@ from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 
 CLEARLY_LONGER_TIMEOUTS: Final = 0.5  # A wait is named beside an outage if it is longer by so many election timeouts.
+USUAL_CALL_FACTOR: Final = 2  # Up to so many times the median call is usual: a write at a follower needs more messages.
 
 
 class Missing(Enum):
@@ -126,7 +134,7 @@ class Calm(NamedTuple):
     commits: int
     faults: Sequence[Bar]  # A few of each kind.
     calls_failed: bool  # After the first fault.
-    longest_call: float  # In seconds, after the first fault. 0 if no call has waited.
+    longest_call: float  # In seconds, after the first fault. 0 if no call took longer than before it.
     includes_first_election: bool  # Some of these calls had to wait for the first leader.
     cost: float = 0.0
 
@@ -205,6 +213,10 @@ def calm(window: Window, tally: Tally) -> Calm:
     longest_call = tally.longest_call
     if tally.faults and window.reaches_end:
         longest_call = max(longest_call, attempts_of(run).longest_pending(run.end))
+    if longest_call and first_served is not None:
+        usual_call = attempts_of(run).median_call(max(window.start, first_served), first_fault)
+        if longest_call <= USUAL_CALL_FACTOR * usual_call:
+            longest_call = 0.0
 
     includes_first_election = False
     if longest_call and first_served is not None and first_fault < first_served <= window.end:
@@ -294,7 +306,9 @@ def _held_up_beyond(window: Window, outage: Outage, waits: Waits) -> HeldUp | No
     """Returns the clients whose waits the length of this outage would hide: one goes on, or is clearly longer."""
     wait = waits.lasting or waits.longest
     margin = CLEARLY_LONGER_TIMEOUTS * election_time(window.run.meta)
-    if wait and (wait.open or duration_of(wait) > duration_of(outage) + margin):
+    # The wait will be read as the longest of all, so it must also outlast those that are not marked.
+    least = max(duration_of(outage) + margin, waits.longest_lingering)
+    if wait and (wait.open or duration_of(wait) > least):
         return _held_up(window, wait, waits)
     return None
 

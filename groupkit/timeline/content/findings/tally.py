@@ -27,10 +27,16 @@ from groupkit.sim.recorder import Recorder
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.derived_rows import losses_of
 from groupkit.timeline.analysis.faults import Fault
-from groupkit.timeline.analysis.outages import Outage, attempts_of, client_outages_since, fault_history_of
+from groupkit.timeline.analysis.outages import (
+    Outage,
+    attempts_of,
+    client_outages_since,
+    fault_history_of,
+    outages_since,
+)
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.bars.bar import DOWN, FAULT, LEADS, Bar
-from groupkit.timeline.content.bars.harm import lingering_waits, outages_since, waits
+from groupkit.timeline.content.bars.harm import GradedWait, graded_waits
 from groupkit.timeline.content.bars.run_bars import bars_between
 from groupkit.timeline.content.findings.rivals import Rivalry, rivalries
 from groupkit.timeline.content.findings.slowdowns import Slowdown, slowdown_during
@@ -53,6 +59,7 @@ class Waits(NamedTuple):
     are_several: bool = False
     of_each_client: Sequence[Outage] = ()  # The longest of its waits that are over, and the one that is not.
     cost: float = 0.0  # Of all waits.
+    longest_lingering: float = 0.0  # In seconds, of the waits that are none of these, since an outage explains them.
 
 
 class Tally(NamedTuple):
@@ -118,8 +125,9 @@ class _Step:
 
         # These also have what goes on after ``until``, since a part of its cost belongs to this step.
         self._outages = outages_since(self._run, since)
-        self._waits = _waits_between(self._run, since, window.inner_end)
-        self._lingering_waits = lingering_waits(self._run, client_outages_since(self._run, since))
+        graded = graded_waits(self._run, client_outages_since(self._run, since))
+        self._waits = _marked_until(self._run, graded, window.inner_end)
+        self._lingering_waits = [wait for wait, grade in graded if grade == "lingering"]
         self._faults = _faults_between(self._run, since, window.inner_end)
 
     def tally(self) -> Tally:
@@ -158,6 +166,7 @@ class _Step:
         lasting = [wait for wait in candidates if wait.open and duration_of(wait) >= timeout]
         costly = [wait for wait in self._waits if wait.has_failed or duration_of(wait) >= timeout]
         distinct = {(wait.client, wait.start) for wait in candidates}
+        lingering = [wait for wait in self._lingering_waits if wait.end < self._end and wait.reason != "start"]
         return Waits(
             longest=longest,
             faults=faults,
@@ -165,6 +174,7 @@ class _Step:
             are_several=before.are_several or len(distinct) > 1,
             of_each_client=_longest_of_each_client([*before.of_each_client, *candidates]),
             cost=before.cost + _cost_of_waits(self._run, costly, self._since, self._end),
+            longest_lingering=max([before.longest_lingering, *map(duration_of, lingering)]),
         )
 
     def _worst_slowdown(self, faults: Sequence[Bar]) -> Slowdown | None:
@@ -226,8 +236,8 @@ class _Step:
         return [fault for fault in begun if fault.end > start or fault.start == start]
 
 
-def _waits_between(run: Recording, start: float, end: float) -> list[Outage]:
-    marked = waits(run, client_outages_since(run, start))
+def _marked_until(run: Recording, graded: Sequence[GradedWait], end: float) -> list[Outage]:
+    marked = [wait for wait, grade in graded if grade in ("marked", "brief")]
     return [wait for wait in marked if wait.start <= end and not _is_search_for_leader(run, wait)]
 
 

@@ -1,0 +1,94 @@
+"""The key ``outages`` of a frame: what a chart shows of a run's harm. Later events can revise all of it."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from itertools import pairwise
+from typing import Any, Final
+
+from groupkit.timeline.analysis.branches import Branch
+from groupkit.timeline.analysis.derived_rows import has_diverged, losses_of
+from groupkit.timeline.analysis.present import present_of
+from groupkit.timeline.content.band import Band
+from groupkit.timeline.content.bands import newest_bands, sentence_of
+from groupkit.timeline.content.bars.bar import Bar
+from groupkit.timeline.content.bars.reverts import lost_labels
+from groupkit.timeline.content.bars.run_bars import run_bars_of
+from groupkit.timeline.content.bars.titles import title_bars
+from groupkit.timeline.content.chart import falls_of
+from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.recording import Recording
+
+MAX_BRANCH_STEPS: Final = 500  # Of a line with more steps, a page gets samples.
+
+
+def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
+    """Returns these keys. With ``most``, the lists have only so many of the newest of each kind.
+
+    - ``bands``: the outages and the marked waits, by their start. See ``Band``.
+    - ``lingering``: ``[start, end, band]`` of each time in which a client still waited after an outage, but too briefly
+      to be marked. The band is its whole wait.
+    - ``headline``, and the ``sentence`` below the chart as ``[lead, band]`` for each of its lines.
+    - ``titled``: the bars of ``title_bars``, as ``[subject, start, end, style, term, labels, colour, leader]``.
+    - ``falls``: the arrows of lost writes, as ``[time, index before, index after, labels]``.
+    - ``branches``: the other histories.
+    """
+    newest = slice(-most if most else 0, None)
+    found = newest_bands(run, most)
+    bands = found.in_chart()
+    falls = falls_of(run, run_bars_of(run.recorder).reverts.bars[newest])
+    may_branch = losses_of(run.recorder) or has_diverged(run.recorder)
+    branches = present_of(run.recorder).branches.between(run.start, run.end) if may_branch else []
+    return {
+        "bands": [band.json for band in bands],
+        "lingering": _lingering_as_json(found.lingering),
+        "headline": headline_of(run, is_live=True).as_json(),
+        "sentence": [[lead, band and band.json] for lead, band in sentence_of(run, bands)],
+        "titled": [_title_as_json(bar) for bar in title_bars(run, math.inf)],
+        "falls": [[round(fall.time, 6), fall.before, fall.after, lost_labels(fall.lost)] for fall in falls],
+        "branches": [_branch_as_json(branch) for branch in branches[newest]],
+    }
+
+
+def _rounded(time: float) -> float | None:
+    return None if math.isinf(time) else round(time, 6)
+
+
+def _lingering_as_json(waits: Sequence[Band]) -> list[list[Any]]:
+    return [[round(start, 6), round(end, 6), wait.json] for wait in waits for start, end in wait.parts]
+
+
+def _title_as_json(bar: Bar) -> list[Any]:
+    return [
+        bar.subject,
+        round(bar.start, 6),
+        _rounded(bar.end),
+        bar.style,
+        bar.term,
+        bar.labels,
+        bar.colour,
+        bar.leader,
+    ]
+
+
+def _branch_as_json(branch: Branch) -> dict[str, Any]:
+    """Returns a ``Branch`` as ``js/chart/chart_layout.js`` has it."""
+    peers = sorted(branch.peers.items())
+    return {
+        "shared": branch.shared,
+        "line": _samples(*branch.line),
+        "end": _rounded(branch.end),
+        "peers": [[name, _rounded(until), _rounded(branch.joined[name])] for name, until in peers],
+        "moved": branch.moved and [_rounded(time) for time in branch.moved],
+        "instead": branch.instead and _samples(*branch.instead),
+    }
+
+
+def _samples(times: Sequence[float], indexes: Sequence[int]) -> list[list[float | None]]:
+    kept = sorted({*range(0, len(times), math.ceil(len(times) / MAX_BRANCH_STEPS)), len(times) - 1})
+    line = [[_rounded(times[0]), indexes[0]]]
+    for before, step in pairwise(kept):  # A sample also has the time since which the line rises to it.
+        since = [_rounded(times[before + 1])] if step > before + 1 else []
+        line.append([_rounded(times[step]), indexes[step], *since])
+    return line

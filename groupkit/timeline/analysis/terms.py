@@ -1,0 +1,50 @@
+"""When each term began, and whether it had a leader. ``outages.py`` asks which terms an outage has used up."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from groupkit.sim.world import SAME
+from groupkit.timeline.analysis.state import shown_role
+
+if TYPE_CHECKING:
+    from groupkit.sim.recorder import Row
+
+
+class Terms:
+    """A reader for the rows of the kind "state". A term begins when the first peer has it."""
+
+    def __init__(self) -> None:
+        self._began_at: dict[int, float] = {}
+        self._won_at: dict[int, float] = {}
+
+    def take(self, row: Row) -> None:
+        """Applies the next row of the kind "state"."""
+        time, _, peer, role, term, leader = row
+        if not term:
+            return
+
+        self._began_at.setdefault(term, time)
+        if shown_role(peer, role, leader) == "leader":
+            self._won_at.setdefault(term, time)
+
+    def was_won_at(self, term: int, time: float) -> bool:
+        """Whether a term got its first leader at this time."""
+        return term in self._won_at and abs(self._won_at[term] - time) <= SAME
+
+    def without_winner(self, before: int, since: float) -> tuple[int, int] | None:
+        """Returns the first and the last of the terms just below ``before`` that had no leader, or None.
+
+        Only terms that began at ``since`` or later count: a peer that is cut off counts up while a leader works.
+        """
+        first = before
+        while self._was_wasted(first - 1, since):
+            first -= 1
+        if first == before:
+            return None
+        return first, before - 1
+
+    def _was_wasted(self, term: int, since: float) -> bool:
+        if term not in self._began_at or term in self._won_at:
+            return False
+        return self._began_at[term] >= since - SAME
