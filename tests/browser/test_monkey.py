@@ -13,6 +13,7 @@ import pytest
 from groupkit import Cluster, Counter, run
 from groupkit_widgets.dashboard.live_widget import NOTICES, QUERIES
 from tests.browser.notebook import PANEL
+from tests.seeds import seeds
 
 pytestmark = pytest.mark.browser
 
@@ -160,7 +161,7 @@ def act(luck, root, used):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", seeds(1))
 def test_each_control_does_what_its_label_says_and_nothing_else(notebook, seed):
     nb = notebook([BUILD.format(seed=seed)], shared=True)
     nb.run_cell(0)

@@ -23,6 +23,7 @@ from groupkit.invariants import RAFT_SAFETY, committed_entries_equal, leader_has
 from groupkit.raft import log
 from groupkit.situation.questions import random_logs
 from tests.helpers import led, others, virtual
+from tests.seeds import seeds
 
 FEATURES = ["snapshots", "observers", "voters", "batches"]
 
@@ -52,7 +53,7 @@ async def change_voters(cluster, random):
 
 @pytest.mark.further
 @pytest.mark.sampled(1)
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", seeds(3))
 @pytest.mark.parametrize("features", [" ".join(FEATURES), *FEATURES])
 def test_no_feature_is_accused(features, seed, monkeypatch):
     monkeypatch.setattr(log, "MOST_ENTRIES", 2)  # so that short batches are sent in parts

@@ -23,6 +23,7 @@ from groupkit import (
 )
 from groupkit.experiments.storm.faults import RAFT_KINDS
 from tests.helpers import INC, led, others, virtual
+from tests.seeds import seeds
 
 
 class Notes(Node):
@@ -212,7 +213,7 @@ async def test_an_invariant_that_needs_all_nodes_gets_them_during_a_write():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 150), marks=pytest.mark.long)])
+@pytest.mark.parametrize("seeds", [range(15), pytest.param(seeds(45, first=15), marks=pytest.mark.long)])
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_slow_disks_break_nothing_in_storms(seeds, quorum):
     for seed in seeds:

@@ -10,7 +10,6 @@ function in ``CHECKS``. New frames of ``Timeline`` are found by themselves.
 """
 
 import math
-import os
 import random
 import warnings
 from collections.abc import Callable
@@ -40,8 +39,8 @@ from groupkit import (
 from groupkit.runtime.event_loop.sync_waits import fallback_loop
 from groupkit.sim import world
 from tests import interrupts
+from tests.seeds import seeds
 
-SEEDS = int(os.environ.get("GROUPKIT_TEST_SEEDS", 24))
 FRAMES = [
     name for name, f in vars(Timeline).items() if getattr(f, "__annotations__", {}).get("return") == "pd.DataFrame"
 ]
@@ -321,7 +320,7 @@ CHECKS = [
 
 
 @pytest.mark.sampled(3)
-@pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.parametrize("seed", seeds(24))
 def test_features_work_together(seed, tmp_path, monkeypatch):
     monkeypatch.setattr(world, "TRIM_EVERY", 50)
     fallback_loop()  # asyncio complains of a loop whose constructor was interrupted, so make it before

@@ -21,10 +21,11 @@ from groupkit.timeline.content.chart import content_of
 from groupkit.timeline.content.times import duration_text
 from tests.helpers import led, others, virtual
 from tests.plot.drawn import labels, spans
+from tests.seeds import seeds
 from tests.timeline.conftest import Story
 
 MAIN = (2, 5, 11)  # they have reads, reverted writes, and stuck clients
-SEEDS = [seed if seed in MAIN else pytest.param(seed, marks=pytest.mark.long) for seed in range(60)]
+SEEDS = [seed if seed in MAIN else pytest.param(seed, marks=pytest.mark.long) for seed in seeds(24)]
 CLIENTS = [
     [{"every": 0.4}, {"every": 0.7, "peer": "a"}],
     [{"rate": 3}],

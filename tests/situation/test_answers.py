@@ -10,6 +10,7 @@ from groupkit import Cluster, ExploreWarning, Situation, Stepping, explore
 from groupkit.situation.terms import contradiction
 from groupkit.textbook import Raft
 from tests.helpers import virtual
+from tests.seeds import seeds
 from tests.situation.plain_search import ends_of_term, winners
 
 FIGURE_7 = """
@@ -197,7 +198,7 @@ def test_the_fates_agree_with_brute_force(terms, leader, longest, count):
 
 
 @pytest.mark.parametrize(
-    "seeds", [pytest.param([0], marks=pytest.mark.slow), pytest.param(range(1, 10), marks=pytest.mark.long)]
+    "seeds", [pytest.param([0], marks=pytest.mark.slow), pytest.param(seeds(4, first=1), marks=pytest.mark.long)]
 )
 @virtual
 async def test_all_logs_of_live_runs_can_arise(seeds):

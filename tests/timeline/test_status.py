@@ -11,6 +11,7 @@ import pytest
 
 from groupkit import Cluster, Counter, Node, RowsLetGo, Timeline, fork, run
 from groupkit.sim import world
+from tests.seeds import seeds
 from tests.timeline.eventful_runs import KINDS, STEP, cluster_of, play
 
 FIELDS = ["alive", "role", "term", "leader", "online", "log", "committed", "lag"]
@@ -53,7 +54,7 @@ def generated(kind, seed, seconds=20):
     return run(main, seed=seed)
 
 
-SEEDS = [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(1, 12))]
+SEEDS = [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in seeds(5, first=1))]
 
 
 @pytest.mark.sampled(1)

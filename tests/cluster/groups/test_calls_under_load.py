@@ -2,7 +2,6 @@
 
 import asyncio
 import inspect
-import os
 from contextlib import suppress
 from random import Random
 
@@ -10,8 +9,7 @@ import pytest
 
 from groupkit import Cluster, ConsensusConfig, Counter, Group, GroupkitError
 from tests.helpers import INC, others, virtual
-
-SEEDS = int(os.environ.get("GROUPKIT_TEST_SEEDS", 1))
+from tests.seeds import seeds
 
 
 def unawaited_writes(cluster, peer, pause):
@@ -65,7 +63,7 @@ def test_each_awaitable_call_is_tried():
     assert {name for name in awaitable if not name.startswith("_")} == set(CALLS)
 
 
-@pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("at_leader", [False, True], ids=["follower", "leader"])
 @pytest.mark.parametrize("load", LOADS)
 @virtual
@@ -86,7 +84,7 @@ async def test_each_call_ends_within_a_few_round_trips(load, at_leader, seed):
     await cluster.close()
 
 
-@pytest.mark.parametrize("seed", range(3 * SEEDS))
+@pytest.mark.parametrize("seed", seeds(3))
 @virtual
 async def test_a_strong_read_sees_the_writes_before_it_while_later_ones_go_on(seed):
     random = Random(seed)

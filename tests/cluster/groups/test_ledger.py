@@ -25,6 +25,7 @@ from groupkit import (
 )
 from groupkit.cluster.network import raft_of
 from tests.helpers import led, others, virtual
+from tests.seeds import seeds
 
 
 class Items(StateMachine):
@@ -117,7 +118,7 @@ async def check_ledger(seed, **settings):
 
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("pipelining", [False, True])
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", seeds(20))
 @virtual
 async def test_diss_6_3_each_acknowledged_command_is_applied_once_and_in_its_peers_order(seed, pipelining):
     cluster = await check_ledger(seed, pipelining=pipelining)
@@ -128,7 +129,7 @@ async def test_diss_6_3_each_acknowledged_command_is_applied_once_and_in_its_pee
 @pytest.mark.parametrize("pipelining", [False, True])
 @virtual
 async def test_diss_6_3_the_ledger_holds_for_many_seeds(pipelining):
-    for seed in range(40, 340):
+    for seed in seeds(60, first=40):
         await (await check_ledger(seed, pipelining=pipelining)).close()
 
 

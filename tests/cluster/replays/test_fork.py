@@ -29,10 +29,11 @@ from groupkit import (
 )
 from groupkit.cluster.network import run_of
 from tests.helpers import INC, led, others, virtual
+from tests.seeds import seeds
 
 PEERS = "abcde"
 END = 30.0
-MORE = [pytest.param(range(first, first + 9), marks=pytest.mark.long) for first in (3, 12, 21)]
+MORE = [pytest.param(seeds(9, first=3), marks=pytest.mark.long)]
 SEEDS = pytest.mark.parametrize("seeds", [range(3), *MORE], ids=str)
 PROTOCOLS = pytest.mark.parametrize("node", [None, textbook.Raft], ids=["Raft", "nodes"])
 

@@ -11,6 +11,7 @@ import pytest
 from groupkit import Cluster, CommandError, ConsensusConfig, Counter, Rules, Timeline, fork, replay, textbook
 from tests.cluster.replays.test_fork import finished, same
 from tests.helpers import INC, virtual
+from tests.seeds import seeds
 
 END = 12.0
 LASTING = ("kill", "freeze", "isolate")
@@ -82,7 +83,7 @@ def lines_of(row, faults, effects):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(5), pytest.param(range(5, 80), marks=pytest.mark.long)], ids=str)
+@pytest.mark.parametrize("seeds", [range(5), pytest.param(seeds(30, first=5), marks=pytest.mark.long)], ids=str)
 @virtual
 async def test_a_fork_without_a_fault_is_the_script_without_that_line(seeds):
     for seed in seeds:

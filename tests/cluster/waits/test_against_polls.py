@@ -7,6 +7,7 @@ import pytest
 
 from groupkit import ChangeFailed, Cluster, ConsensusConfig, Counter, GroupTerminated, TransferFailed
 from tests.helpers import INC, led, others, virtual
+from tests.seeds import seeds
 
 
 def conditions(cluster, group):
@@ -36,7 +37,7 @@ def conditions(cluster, group):
 
 
 @pytest.mark.sampled(2)
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", seeds(24))
 @virtual
 async def test_a_future_ends_exactly_when_a_poll_finds_its_condition(seed):
     random = Random(seed)

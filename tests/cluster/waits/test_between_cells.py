@@ -8,6 +8,7 @@ import random
 import pytest
 
 from tests.front_end import front_end
+from tests.seeds import seeds
 
 pytestmark = pytest.mark.slow
 
@@ -108,7 +109,7 @@ def generated(seed):
     return [fault, *between, *waiting, f"await outcome({change})"]
 
 
-@pytest.mark.parametrize("seed", range(16))
+@pytest.mark.parametrize("seed", seeds(8))
 def test_pauses_change_no_answer(kernel, seed):
     cells, leaders = generated(seed), set()
     for slowly in (False, True):

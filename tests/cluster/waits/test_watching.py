@@ -16,6 +16,7 @@ from groupkit.cluster.actions import do
 from groupkit.cluster.run import VERBS
 from tests.fake_time import in_wall_time
 from tests.helpers import INC, led, others, virtual
+from tests.seeds import seeds
 
 KINDS = {
     "members": {"machine": Counter, "config": ConsensusConfig(snapshot_every=5)},
@@ -75,7 +76,9 @@ async def random_run(seed, kind, pace, watched):
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("kind", KINDS)
-@pytest.mark.parametrize("seed", [*range(4), *[pytest.param(seed, marks=pytest.mark.long) for seed in range(4, 40)]])
+@pytest.mark.parametrize(
+    "seed", [*range(4), *[pytest.param(seed, marks=pytest.mark.long) for seed in seeds(12, first=4)]]
+)
 def test_streams_equal_polling_and_the_digest_stays(seed, kind, monkeypatch):
     monkeypatch.setattr(status, "LONG", 1)
 

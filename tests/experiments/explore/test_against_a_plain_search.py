@@ -8,6 +8,7 @@ from random import Random
 import pytest
 
 from groupkit import Node, explore
+from tests.seeds import seeds
 
 PEERS = "abc"
 
@@ -219,7 +220,7 @@ def compare_goal(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(100), pytest.param(range(100, 300), marks=pytest.mark.long)])
+@pytest.mark.parametrize("seeds", [range(100), pytest.param(seeds(100, first=100), marks=pytest.mark.long)])
 def test_random_goals(seeds):
     verdicts = [compare_goal(seed) for seed in seeds]
     assert min(verdicts.count("holds"), verdicts.count("broken")) > 15

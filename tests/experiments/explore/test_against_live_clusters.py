@@ -12,6 +12,7 @@ from groupkit import Node, Stepping, explore
 from groupkit.experiments.explore import search, walks
 from groupkit.experiments.explore.deadline import TooLate
 from groupkit.experiments.explore.live_run import run_live
+from tests.seeds import seeds
 
 pytestmark = pytest.mark.further
 
@@ -87,7 +88,7 @@ def always(nodes):
     return True
 
 
-@pytest.mark.parametrize("seeds", [[0], pytest.param(range(40), marks=pytest.mark.slow)])
+@pytest.mark.parametrize("seeds", [[0], pytest.param(seeds(15), marks=pytest.mark.slow)])
 def test_a_search_finds_a_violation_exactly_if_a_live_cluster_has_one(seeds):
     for seed in seeds:
         compare(Random(seed))

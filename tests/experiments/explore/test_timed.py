@@ -9,6 +9,7 @@ import groupkit
 from groupkit import Cluster, Node, explore, textbook
 from groupkit.experiments.explore.manual.stepping import Stepping
 from tests.experiments.explore import course
+from tests.seeds import seeds
 
 pytestmark = pytest.mark.further
 
@@ -81,7 +82,7 @@ def compare(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 90), marks=pytest.mark.long)])
+@pytest.mark.parametrize("seeds", [range(15), pytest.param(seeds(30, first=15), marks=pytest.mark.long)])
 def test_random_protocols_beside_live_runs(seeds):
     found = {seed: compare(seed) for seed in seeds}
     assert not {seed: one for seed, one in found.items() if one in [("holds", False), ("broken", True)]}

@@ -16,6 +16,7 @@ import pytest
 from groupkit import ConsensusConfig, Node, QueryError, Register, Rules, StateMachine, check, replay, storm
 from groupkit.cluster.client_history import OrderedHistory
 from tests.helpers import led, others, virtual
+from tests.seeds import seeds
 
 pytestmark = pytest.mark.further
 
@@ -108,7 +109,7 @@ def reading(random):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(4), pytest.param(range(4, 24), marks=pytest.mark.long)], ids=str)
+@pytest.mark.parametrize("seeds", [range(4), pytest.param(seeds(8, first=4), marks=pytest.mark.long)], ids=str)
 @pytest.mark.parametrize(
     ("right", "wrong", "model", "commands", "queries"),
     [

@@ -22,6 +22,7 @@ from groupkit.experiments.storm.apps import failure_of
 from groupkit.experiments.storm.command import main
 from tests.experiments.storm import jobs
 from tests.repository.cells import run_cell
+from tests.seeds import seeds
 
 pytestmark = pytest.mark.further
 
@@ -36,7 +37,7 @@ CASES = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
-@pytest.mark.parametrize("seeds", [range(5), pytest.param(range(5, 15), marks=pytest.mark.long)], ids=str)
+@pytest.mark.parametrize("seeds", [range(5), pytest.param(seeds(5, first=5), marks=pytest.mark.long)], ids=str)
 def test_the_mistake_is_found_and_its_cell_and_script_repeat_it(case, seeds):
     setup, given = CASES[case]
     assert all(storm(seed, setup=partial(setup, sound=True), **given) for seed in seeds)

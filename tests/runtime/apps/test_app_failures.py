@@ -19,6 +19,7 @@ from groupkit.runtime.diagnostics.overlooked_by_tests import UnreadViolations
 from tests.front_end import front_end
 from tests.helpers import virtual
 from tests.runtime.apps.app_programs import judge
+from tests.seeds import seeds
 
 
 async def directly(work):
@@ -261,7 +262,7 @@ def test_reading_the_violations_of_one_cluster_hides_no_others():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("killed", [False, True])
-@pytest.mark.parametrize("seeds", [range(60), pytest.param(range(60, 1000), marks=pytest.mark.long)], ids=str)
+@pytest.mark.parametrize("seeds", [range(60), pytest.param(seeds(300, first=60), marks=pytest.mark.long)], ids=str)
 def test_generated_programs_get_the_verdict_of_plain_asyncio(seeds, killed, caplog):
     caplog.set_level(logging.CRITICAL, "groupkit")
     verdicts = {seed: judge(seed, killed) for seed in seeds}

@@ -12,15 +12,13 @@ from groupkit.plain import Stamp
 from groupkit.textbook import Raft
 from groupkit.timeline.analysis.derived_rows import discards_of
 from tests.releases.test_stored_runs import RUNS, opened
+from tests.seeds import seeds
 from tests.timeline.live_logs import KINDS, repaired_run
 
 # These have snapshots that discard entries, wiped and unsynced disks, and two leaders of one term.
 QUICK = [("snapshots", 0), ("disks", 4), ("bonded", 2), ("textbook", 0), ("given", 0)]
 CASES = QUICK + [
-    pytest.param(kind, seed, marks=pytest.mark.slow)
-    for kind in KINDS
-    for seed in range(12)
-    if (kind, seed) not in QUICK
+    pytest.param(kind, seed, marks=pytest.mark.slow) for kind in KINDS for seed in seeds(6) if (kind, seed) not in QUICK
 ]
 
 

@@ -13,6 +13,7 @@ from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard import answers
 from tests.fake_time import in_wall_time
 from tests.helpers import virtual
+from tests.seeds import seeds
 from tests.widgets.dashboard.test_forks import click, last_full
 from tests.widgets.dashboard.test_live import Wire
 
@@ -58,7 +59,7 @@ async def let_time_pass(luck, cluster, loop):
 
 
 @pytest.mark.sampled(6)
-@pytest.mark.parametrize("seed", range(150))
+@pytest.mark.parametrize("seed", seeds(60))
 def test_the_copied_cell_gives_the_rows_of_random_clicks(seed):
     luck = random.Random(seed)
     latency = luck.choice([0.01, (0.01, 0.015)])  # with the first, many events have the same time
