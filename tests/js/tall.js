@@ -5,22 +5,36 @@ import { roleTexts } from "../../groupkit/pictures/js/run/peer_roles.js";
 import { commitChart } from "../../groupkit/pictures/js/tall/commit_chart.js";
 import { leadershipChart } from "../../groupkit/pictures/js/tall/leadership_chart.js";
 import { nothingSeen } from "../../groupkit/pictures/js/tall/tall_chart.js";
-import { commitSummary, leadershipSummary } from "../../groupkit/pictures/js/tall/tall_summary.js";
+import { commitSummary, leadershipSummary, timelineSummary } from "../../groupkit/pictures/js/tall/tall_summary.js";
+import { timelineChart } from "../../groupkit/pictures/js/tall/timeline_chart.js";
 
 export const measure = (text, size) => 0.6 * size * text.length;
 
-export const tallOf = (store, [low, high, width, overviewFrom = null, isZoomed = false]) => {
+// `named` has the names of the row at the height of each label.
+const factsOf = (chart) => {
+  const { height, top, bottom, axis } = chart;
+  const shapes = chart.shapes();
+  return { shapes, height, top, bottom, axis, named: shapes.map(({ y }) => chart.rowAt(y)?.names ?? null) };
+};
+
+// With `options`, {show, height, shownTime}, the result also has the chart of TimelinePlot as `combined`.
+// As in a panel, that chart gets what the one before it has seen.
+export const tallOf = (store, [low, high, width, overviewFrom = null, isZoomed = false, options = null]) => {
   const bands = store.history.bands.map((band) => bandUntil(band, store.time));
   const { election } = store.meta;
   const content = contentOf(store, store.time);
   const setting = { content, bands, low, high, election, width, measure, overviewFrom, isZoomed, seen: nothingSeen() };
   const rows = store.history.roles.rows(low, high, election);
   for (const spell of rows.flatMap(({ spells }) => spells)) spell.texts = roleTexts(spell.role);
-  const peers = { rows, knowsTimers: Boolean(store.meta.timeouts) };
+  const chartOfTimeline = overviewFrom === low ? timelineSummary : timelineChart;
+  const seen = store.seenByChart ?? nothingSeen();
+  const combined = options && chartOfTimeline({ ...setting, seen }, { rows, shownTime: Infinity, ...options });
+  store.seenByChart = combined?.seen;
   return {
     rows,
+    combined: combined && factsOf(combined),
     commit_plot: commitChart(setting, Infinity).shapes(),
-    leadership: leadershipChart(setting, peers).shapes(),
+    leadership: leadershipChart(setting, { rows }).shapes(),
     summaries: overviewFrom === low ? [commitSummary(setting).shapes(), leadershipSummary(setting).shapes()] : [],
   };
 };

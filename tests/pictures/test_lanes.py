@@ -106,17 +106,18 @@ def test_the_length_of_an_outage_without_its_beginning_is_a_lower_bound():
         assert [piece["texts"] for piece in lanes_of(chart_of(part))["Outage"]] == [[text]]
 
 
-def test_near_waits_are_counted_and_have_the_length_of_the_longest():
+def test_near_waits_are_counted_and_have_the_range_of_their_lengths():
     frame = whole_run(Story("abc").everybody(1, "a").at(100).timeline)
     wait = {"look": "stuck", "open": False, "noun": "client", "word": "stuck", "labels": ["client stuck"]}
     frame["outages"]["bands"] = [{**wait, "start": start, "end": end} for start, end in ((10, 12), (14, 19), (60, 63))]
     pieces = lanes_of(Page({**frame, "chart": [0, 100, 400, 180]}))["Client stuck"]
     assert [(one["start"], one["end"], one["texts"][0]) for one in pieces] == [
-        (10, 19, "2 waits, up to 5.0 s"),
+        (10, 19, "2 waits, 2.0 s to 5.0 s"),
         (60, 63, "3.0 s"),
     ]
 
 
+@pytest.mark.further
 def test_a_second_peer_that_believes_it_leads_has_a_lane_and_a_warning():
     async def main():
         async with Cluster(5, machine=Counter, rules=Rules().without("check_quorum")) as cluster:
@@ -133,6 +134,7 @@ def test_a_second_peer_that_believes_it_leads_has_a_lane_and_a_warning():
     assert page.health["phrases"] == [[f"{old} is cut off", "fault"], [f"{old} still believes it leads", "warning"]]
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("every", [(0.25, 0.5), (0.5, 0.25)])
 @pytest.mark.parametrize("seed", [17, pytest.param(18, marks=pytest.mark.slow)])
 def test_of_two_histories_the_one_that_survives_is_solid(every, seed):
@@ -159,6 +161,7 @@ def test_of_two_histories_the_one_that_survives_is_solid(every, seed):
     assert page.health["phrases"] == [[f"{len(lost)} writes lost", "damage"]] and " leads " in page.health["present"]
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("wipe", [False, True])
 def test_the_line_of_a_restarted_peer_falls_only_if_it_has_lost_its_data(wipe):
     async def main():
@@ -177,6 +180,7 @@ def test_the_line_of_a_restarted_peer_falls_only_if_it_has_lost_its_data(wipe):
     assert any(line != sorted(line, reverse=True) for line in heights) == wipe
 
 
+@pytest.mark.further
 def test_only_a_close_up_has_the_peers_that_are_behind():
     async def main():
         async with Cluster(5, machine=Counter, seed=7) as cluster:

@@ -165,6 +165,7 @@ def test_peers_with_the_same_story_share_a_row():
     run(main, seed=1)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("width", [400, 800])
 def test_a_lag_has_its_name_and_its_size_until_it_ends(width):
     async def main():
@@ -223,6 +224,7 @@ def test_a_level_curve_after_an_outage_has_its_reason(seed):
     run(main)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", range(3))
 def test_a_wait_names_the_peers_that_the_client_has_called(seed):
     async def main():
@@ -248,6 +250,7 @@ def test_a_wait_names_the_peers_that_the_client_has_called(seed):
     run(main)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("overview", [None, 0])
 def test_both_plots_show_a_discarded_entry_in_a_close_up(overview):
     async def main():
@@ -269,6 +272,7 @@ def test_both_plots_show_a_discarded_entry_in_a_close_up(overview):
     run(main, seed=1)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", range(4))
 def test_each_fault_has_its_name_and_keeps_its_lane_while_the_chart_moves(seed):
     draw = random.Random(seed)
@@ -296,6 +300,7 @@ def test_each_fault_has_its_name_and_keeps_its_lane_while_the_chart_moves(seed):
     run(main, seed=seed)
 
 
+@pytest.mark.further
 def test_too_many_faults_for_their_names_get_a_lane_for_each_kind():
     async def main():
         async with Cluster(15, machine=Counter) as cluster:
@@ -310,6 +315,7 @@ def test_too_many_faults_for_their_names_get_a_lane_for_each_kind():
     run(main, seed=1)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", range(3))
 def test_the_title_of_a_window_counts_its_outages(seed):
     async def main():
@@ -327,6 +333,7 @@ def test_the_title_of_a_window_counts_its_outages(seed):
     run(main, seed=seed)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 12))])
 def test_the_summary_of_a_crowded_run_agrees_with_the_frames(seed):
     async def main():
@@ -373,6 +380,7 @@ def test_the_summary_counts_the_time_of_overlapping_faults_once():
     run(main, seed=1)
 
 
+@pytest.mark.further
 def test_a_large_group_shows_who_follows_the_leader_of_the_smaller_side():
     async def main():
         async with Cluster(12, quorum="bonded") as cluster:
@@ -386,6 +394,7 @@ def test_a_large_group_shows_who_follows_the_leader_of_the_smaller_side():
     run(main, seed=3)
 
 
+@pytest.mark.further
 def test_the_summary_marks_lost_writes():
     async def main():
         async with Cluster(5, machine=Counter, quorum="bonded") as cluster:
@@ -406,6 +415,7 @@ def test_the_summary_marks_lost_writes():
     run(main, seed=3)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", range(4))
 def test_the_winner_times_out_and_the_others_wait(seed):
     async def main():
@@ -457,6 +467,7 @@ def test_an_outage_names_the_term_without_a_winner(is_split):
     run(main)
 
 
+@pytest.mark.further
 def test_in_a_split_brain_the_curve_has_the_colour_of_the_leader_that_commits():
     async def main():
         async with Cluster(5, machine=Counter, quorum="bonded") as cluster:
@@ -531,6 +542,7 @@ def test_each_chart_that_leaves_out_the_start_says_so():
     run(main, seed=1)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", range(4))
 def test_the_headline_names_the_culprits_of_two_outages_in_their_order(seed):
     async def main():
@@ -554,6 +566,7 @@ def test_the_headline_names_the_culprits_of_two_outages_in_their_order(seed):
     run(main, seed=seed)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", range(3))
 def test_a_client_on_the_smaller_side_of_a_split_is_explained(seed):
     async def main():

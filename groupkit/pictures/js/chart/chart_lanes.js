@@ -67,18 +67,19 @@ export function leaderLane(bars, row) {
   const isOriginal = bars[0].look === "original";
   const name = isOriginal ? "Original" : bars[0].look === "minority" ? OLD_LEADER : row ? "Also leads" : "Leader";
   const pieces = bars.map((bar) => {
-    const [peer, colour] = [bar.leader, isOriginal ? "quiet" : colourOfTerm(bar.colour ?? bar.term)];
-    const isPale = bar.look === "minority";
-    const texts = isPale
-      ? [`${peer}: no majority`]
-      : bar.term
-        ? [`${peer} · term ${bar.term}`]
-        : bar.labels.slice(0, 1);
+    const colour = isOriginal ? "quiet" : colourOfTerm(bar.colour ?? bar.term);
     /** @type {Tone} */
-    const tone = [colour, isPale ? 0.1 : 0.15, isPale ? "quiet" : colour];
-    return { start: bar.start, end: bar.end, tone, texts: [...texts, peer], bars: [] };
+    const tone = bar.look === "minority" ? [colour, 0.1, "quiet"] : [colour, 0.15, colour];
+    const names = new Set([bar.leader, bar.nameLabel || bar.leader]);
+    return { start: bar.start, end: bar.end, tone, texts: [leaderText(bar), ...names], bars: [] };
   });
   return { name, pieces };
+}
+
+/** @param {Bar} bar */
+function leaderText({ look, leader, term, labels: [fullest] }) {
+  if (look === "minority") return `${leader}: no majority`;
+  return term ? `${leader} · term ${term}` : fullest;
 }
 
 /**
@@ -115,7 +116,7 @@ function pieceOfBand(band, tone) {
 }
 
 /**
- * Waits that are close together are one piece, with their count and the longest of them.
+ * Waits that are close together are one piece, with their count and their lengths.
  * @type {(waits: Band[], time: Scale) => Piece[]}
  */
 function waitPieces(waits, time) {
@@ -133,11 +134,14 @@ function waitPieces(waits, time) {
     const [start, end] = [chain[0].start, Math.max(...chain.map((wait) => wait.end))];
     if (time.apart(lengthOf(longest), end - start) < 1) return piece; // the others lie within it
     const count = `${chain.length} waits`;
+    // The shortest tells the reader from which length on a wait is counted.
+    const [least, most] = [durationText(Math.min(...chain.map(lengthOf))), piece.texts[0]];
+    const range = least === most ? `${most} each` : `${least} to ${most}`;
     return {
       ...piece,
       start,
       end,
-      texts: [`${count}, up to ${piece.texts[0]}`, count],
+      texts: [`${count}, ${range}`, `${count}, up to ${most}`, count],
       lasts: chain.some(({ open }) => open),
     };
   });
@@ -214,7 +218,7 @@ function faultTexts(bars, isNamed) {
   const listed = (/** @type {(string | undefined)[]} */ texts) => [...new Set(texts)].join("; ");
   const count = bars.length > 1 ? [`${bars.length} ${look === "mark" ? "events" : "faults"}`] : [];
   if (bars.length > MOST_LISTED) return count;
-  if (isNamed && subject in BY_VALUE) return [listed(bars.map(({ labels }) => labels.at(-2))), ...count];
+  if (isNamed && subject in BY_VALUE) return [listed(bars.map(({ valueLabel }) => valueLabel)), ...count];
   if (isNamed && subject in BY_MEMBERS && !bars.some((bar) => bar.isPartlyHealed)) {
     const members = [...new Set(bars.flatMap((bar) => bar.members))].sort();
     const counted = members.length > 1 ? [`${members.length} ${subject === "cut" ? "links" : "peers"}`] : [];

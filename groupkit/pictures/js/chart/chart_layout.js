@@ -19,8 +19,49 @@ import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../
  * spread evenly: a level line would say that nothing was committed.
  * @typedef {[time: number, index: number, since?: number][]} Steps
  */
-/** @typedef {{subject: string, start: number, end: number, look: string, term: number | null, labels: string[], members: string[], colour?: number | null, lasts?: boolean, leader: string, isPartlyHealed?: boolean, sides?: string[][]}} Bar `colour`: the term whose colour a rival takes */
-/** @typedef {{start: number, end: number, open: boolean, look: string, why: string, labels: string[], note: string, reason: string, peers?: string[], next_peer?: string, noun?: string, word?: string, is_on_smaller_side?: boolean, began_earlier: boolean}} Band */
+/**
+ * See groupkit/timeline/content/bars/bar.py.
+ * @typedef {object} Bar
+ * @property {string} subject
+ * @property {number} start
+ * @property {number} end
+ * @property {string} look
+ * @property {number | null} term
+ * @property {string[]} labels
+ * @property {string[]} members
+ * @property {string} leader
+ * @property {number | null} [colour] the term whose colour a rival takes
+ * @property {boolean} [lasts]
+ * @property {boolean} [isPartlyHealed]
+ * @property {string[][]} [sides] of a split
+ * @property {string} [valueLabel] of a setting or a split: only its value
+ * @property {string | null} [nameLabel] only the name of the leader, shortened
+ */
+/**
+ * See groupkit/timeline/content/band.py, which explains each field.
+ * @typedef {object} Band
+ * @property {number} start
+ * @property {number} end
+ * @property {boolean} open
+ * @property {string} look
+ * @property {string} why
+ * @property {string[]} labels
+ * @property {string} note
+ * @property {string} reason
+ * @property {boolean} began_earlier
+ * @property {"elected" | "regained" | ""} [ending] An outage has this and the next three fields.
+ * @property {string} [next_leader]
+ * @property {[first: number, last: number] | null} [terms_without_winner]
+ * @property {OpenPeriod | null} [stall]
+ * @property {string} [noun] A wait has this and the rest.
+ * @property {string} [word]
+ * @property {OpenPeriod | null} [standstill]
+ * @property {string[]} [peers]
+ * @property {boolean} [is_on_smaller_side]
+ * @property {string} [next_peer]
+ * @property {boolean} [finds_leader]
+ */
+/** @typedef {[start: number, end: number | null]} OpenPeriod its end is null while it lasts */
 /** @typedef {{group: Steps, peers: Map<string, Steps>, absences: {peer: string, start: number, end: number}[], original: Steps | null, falls: Fall[], branches: Branch[], lingering: [start: number, end: number, wait: Band][]}} Commits */
 /**
  * Another history than the group's: see groupkit/timeline/analysis/branches.py. A time is null while it has not come.

@@ -13,12 +13,12 @@ import { SIZE, Scale, area, arrowDown, colourOfTerm, dot, label, line, range } f
 /** @import {Place} from "./label_room.js" */
 /** @import {Point, Shape, Strip} from "../base/shapes.js" */
 /** @typedef {{branch: Branch | null, first: number, indexes: number[]}} History its index in each column from `first` on. The group's has no branch */
-/** @typedef {{names: string[], first: number, indexes: number[]}} Lag the index of peers that are behind, in each column from `first` on */
+/** @typedef {{names: string[], first: number, indexes: number[], steps: Steps}} Lag the index of peers that are behind, in each column from `first` on, and the steps of the first of them */
 /** @typedef {[start: number, end: number, text: string]} Rate a period that the headline compares with another */
 /**
  * @typedef {object} PlotStyle in pixels
  * @property {number} lineWidth
- * @property {number} leastStep lower steps become a slope
+ * @property {number} leastStep lower steps become a slope, unless they are wide
  * @property {number} above the room above the highest index
  * @property {number} below and below the lowest
  */
@@ -26,6 +26,7 @@ import { SIZE, Scale, area, arrowDown, colourOfTerm, dot, label, line, range } f
 // Pixels
 /** @type {PlotStyle} */
 const COMPACT = { lineWidth: 2, leastStep: 4, above: 5, below: 1 };
+const WIDEST_SLOPED = 9; // wider steps can be counted, however low they are
 const OFF = 9; // from a line to the middle of its label
 const LEAST_BRANCH = 8; // a shorter history is not drawn
 const [LAG_LENGTH, LAG_DEPTH] = [6, 4]; // a smaller lag would hide behind the line of the group
@@ -63,6 +64,7 @@ export class Plot {
 
     const [low, high] = this.indexRange();
     this.index = new Scale(low, high, strip.bottom - style.below, strip.top + style.above);
+    this.hasSteps = this.index.apart(0, 1) >= style.leastStep || usualStepWidth(this.own) > WIDEST_SLOPED;
     this.shownOthers = this.others.filter((other) => rises(other) || (view.detailed && other.indexes[0] >= low));
   }
 
@@ -149,14 +151,14 @@ export class Plot {
 
   /**
    * The corners of a line. Steps that are too small to be counted become a slope. A standstill stays level.
+   * All lines of a plot have steps, or none has: a mixture would look like a change of the rate.
    * @type {(indexes: number[], first?: number) => Point[]}
    */
   path(indexes, first = 0) {
     const points = indexes.map((value, column) => this.point(first + column, value));
     const step = 1 / this.index.unit;
     const usualWait = points.length / new Set(indexes).size; // pixels from one step to the next
-    if (step < this.style.leastStep)
-      return simplified(points, Math.max(1.5, 1.3 * step), clamp(1.5 * usualWait, 4, 14));
+    if (!this.hasSteps) return simplified(points, Math.max(1.5, 1.3 * step), clamp(1.5 * usualWait, 4, 14));
     return points.flatMap(([x, y], column) =>
       [points[Math.max(0, column - 1)][1], y].map(
         (height) => /** @type {Point} */ ([Math.round(x), Math.round(height)]),
@@ -432,7 +434,7 @@ export class Plot {
         )
           continue;
         const key = `${Math.round(first / LAG_LENGTH)} ${Math.round(end / LAG_LENGTH)} ${indexes[end - 1]}`;
-        if (!lags.has(key)) lags.set(key, { names: [], first, indexes: indexes.slice(first, end) });
+        if (!lags.has(key)) lags.set(key, { names: [], first, indexes: indexes.slice(first, end), steps: reached });
         lags.get(key)?.names.push(name);
       }
     }
@@ -459,6 +461,21 @@ function originalIndexes({ original }, times) {
   if (!original) return [];
   const [end] = original[original.length - 1];
   return times.filter((time) => time <= end).map((time) => indexAt(original, time));
+}
+
+/**
+ * The columns from one change of the index to the next. It is the mean of the middle half, so that standstills and bursts
+ * do not count. The median would jump between two whole numbers while the chart moves.
+ * @param {number[]} indexes
+ */
+function usualStepWidth(indexes) {
+  const changes = range(1, indexes.length).filter((column) => indexes[column] !== indexes[column - 1]);
+  const widths = changes.slice(1).map((column, place) => column - changes[place]);
+  if (!widths.length) return Infinity;
+
+  const quarter = Math.floor(widths.length / 4);
+  const middle = widths.sort((one, other) => one - other).slice(quarter, widths.length - quarter);
+  return middle.reduce((sum, width) => sum + width) / middle.length;
 }
 
 /** @type {(steps: Steps) => Steps} only the steps that reach a new height */

@@ -119,12 +119,12 @@ function withOutages(leaders, outages) {
   /** @type {Map<string, number>} */
   const pale = new Map();
   for (const bar of leaders) {
-    const [outage, place] = [outages.find(({ end }) => end >= bar.end), pale.get(`${bar.subject} ${bar.start}`)];
-    if (bar.look === "leads" && outage && bar.start <= outage.start && outage.start < bar.end) {
-      bars.push(
-        { ...bar, end: outage.start },
-        { ...bar, start: outage.start, look: "minority", labels: [`${bar.labels[0]} without a majority`] },
-      );
+    const outage = bar.look === "leads" && outages.find(({ start, end }) => start < bar.end && bar.end <= end);
+    const place = pale.get(`${bar.subject} ${bar.start}`);
+    if (outage) {
+      const start = Math.max(bar.start, outage.start);
+      if (bar.start < start) bars.push({ ...bar, end: start });
+      bars.push({ ...bar, start, look: "minority", labels: [`${bar.labels[0]} without a majority`] });
       pale.set(`${bar.subject} ${bar.end}`, bars.length - 1);
     } else if (bar.look === "minority" && place !== undefined) bars[place] = { ...bar, start: bars[place].start };
     else bars.push(bar);

@@ -1,6 +1,6 @@
 // The overview above a window of a crowded run: the whole run in small, with a frame around that window. Lengths are pixels.
 //
-// From the top: a title, the body, the outages, the axis, and the title of the window.
+// From the top: a title, the body, the outages, the axis, and a funnel to the chart, with the title of the window.
 
 import { brokenSafety, leadersIn, longestOf, plainCurve } from "./crowded_runs.js";
 import { clamp, formatTime } from "../base/drawing.js";
@@ -25,35 +25,25 @@ import {
   vertical,
 } from "../base/shapes.js";
 
-/** @import {Band, Commits} from "../chart/chart_layout.js" */
-/** @import {LeaderRow} from "./crowded_runs.js" */
+/** @import {Band} from "../chart/chart_layout.js" */
 /** @import {Period, Point, Shape} from "../base/shapes.js" */
 /** @import {Setting, TallView} from "./tall_view.js" */
 /** @typedef {{time: Scale, height: number, shapes: Shape[]}} Overview */
 /** @typedef {{subject: string, height: number, shapes: Shape[]}} Body */
+/** @typedef {(view: TallView, time: Scale) => Body} BodyOf */
 
 const TICK_GAP = 18;
-const [TITLE, ROW, CURVE, AXIS, WINDOW_TITLE] = [30, 15, 60, 20, 28];
+const [TITLE, ROW, CURVE, AXIS] = [30, 15, 60, 20];
+const [FUNNEL, TITLED_FUNNEL] = [10, 28];
 
-/** @type {(view: TallView, setting: Setting) => Overview | null} Its body is the committed index. */
-export function commitOverview(view, setting) {
+/** @type {BodyOf} none, for the lowest overview */
+export const outagesOnly = () => ({ subject: "Outages", height: 0, shapes: [] });
+
+/** @type {BodyOf} the committed index */
+export function smallCurve(view, time) {
   const { commits } = view.content;
-  return overviewOf(view, setting, (time) => (commits ? curveBody(commits, time) : outagesOnly()));
-}
+  if (!commits) return outagesOnly(view, time);
 
-/** @type {(view: TallView, setting: Setting) => Overview | null} Its body has a thin row for each peer that has led. */
-export function leaderOverview(view, setting) {
-  return overviewOf(view, setting, (time) => leadersBody(view, leadersIn(view.content, time), time));
-}
-
-/** @type {(view: TallView, setting: Setting) => Overview | null} It has no body, and so is the lowest. */
-export const outageOverview = (view, setting) => overviewOf(view, setting, outagesOnly);
-
-/** @returns {Body} */
-const outagesOnly = () => ({ subject: "Outages", height: 0, shapes: [] });
-
-/** @type {(commits: Commits, time: Scale) => Body} */
-function curveBody(commits, time) {
   const { indexes, index, points, outline } = plainCurve(commits, time, { top: TITLE + 2, bottom: TITLE + CURVE - 3 });
   const extremes = [...new Set([Math.min(...indexes), Math.max(...indexes)])];
   const labels = extremes.map((value) =>
@@ -66,8 +56,9 @@ function curveBody(commits, time) {
   };
 }
 
-/** @type {(view: TallView, rows: LeaderRow[], time: Scale) => Body} */
-function leadersBody(view, rows, time) {
+/** @type {BodyOf} a thin row for each peer that has led */
+export function smallRows(view, time) {
+  const rows = leadersIn(view.content, time);
   const shapes = rows.flatMap(({ names, bars }, place) => {
     const y = TITLE + ROW * (place + 0.5);
     return [
@@ -79,22 +70,25 @@ function leadersBody(view, rows, time) {
   return { subject: "Leaders", height: ROW * rows.length, shapes };
 }
 
-/** @type {(view: TallView, setting: Setting, bodyOn: (time: Scale) => Body) => Overview | null} */
-function overviewOf(view, { overviewFrom, bands }, bodyOn) {
+/**
+ * The overview, or null if the setting asks for none. `namesWindow` is false where a heading does that.
+ * @type {(view: TallView, setting: Setting, bodyOf: BodyOf, options?: {namesWindow: boolean}) => Overview | null}
+ */
+export function overviewOf(view, { overviewFrom, bands }, bodyOf, { namesWindow } = { namesWindow: true }) {
   if (overviewFrom === null) return null;
   const time = new Scale(overviewFrom, view.content.now, view.time.first, view.time.last);
   const outages = bands.filter(({ look, end }) => look === "outage" && end >= overviewFrom);
 
-  const body = bodyOn(time);
+  const body = bodyOf(view, time);
   const axis = TITLE + body.height + ROW + 4;
-  const height = axis + AXIS + WINDOW_TITLE;
+  const height = axis + AXIS + (namesWindow ? TITLED_FUNNEL : FUNNEL);
   const outagesY = axis - ROW / 2 - 1;
 
   const period = time.low > 0 ? `since ${timeText(Math.round(time.low))} (the start is left out)` : "in the whole run";
   const shapes = [
     boldLabel(`${body.subject} ${period}`, 0, TITLE - 15, "ink", "left"),
     ...windowFrame(time, view.time, axis, height),
-    ...windowTitle(view, time, height - 13),
+    ...(namesWindow ? windowTitle(view, time, height - 13) : []),
     label("Outages", time.first - 10, outagesY, "quiet", "right"),
     ...outages.map((outage) => thinBar(time, outage, outagesY, outage.open ? "red" : "band")),
     ...brokenSafety(view.content, time).map((moment) => vertical(time.pixel(moment), TITLE, axis, "red", 1.5)),

@@ -1,12 +1,13 @@
 // The chart of the widget CommitPlot: the curve, above the lanes of leaders, faults and clients. See tall_chart.js.
 
-import { commitOverview } from "./chart_overview.js";
+import { overviewOf, smallCurve } from "./chart_overview.js";
+import { clientLanes } from "./client_lanes.js";
 import { curveShapes, curveSign, lagSign } from "./curve.js";
 import { indexTitle } from "./index_axis.js";
-import { findStandstills, standstillSign, waitsOnCurve } from "./standstills.js";
+import { gapsBetweenLeaders, leaderLanes } from "./leader_lanes.js";
+import { visibleStandstills, standstillSign, waitsOnCurve } from "./standstills.js";
 import { ROOMY, TallChart, arrangeLanes, frameShapes, keyBelow, laneStrip, stack } from "./tall_chart.js";
 import { lanesOfEvents, lanesOfFaults } from "./tall_faults.js";
-import { clientLanes, gapsBetweenLeaders, leaderLanes } from "./tall_lanes.js";
 import { outageSign } from "./tall_outages.js";
 import { TallView } from "./tall_view.js";
 
@@ -21,9 +22,9 @@ export function commitChart(setting, shownTime) {
   const view = new TallView(setting);
   const { commits } = view.content;
   const waits = waitsOnCurve(view);
-  const standstills = findStandstills(view, waits);
+  const standstills = visibleStandstills(view, waits);
 
-  const overview = commitOverview(view, setting);
+  const overview = overviewOf(view, setting, smallCurve);
   const { shown, known } = arrangeLanes(view, lanesBelowCurve(view, waits), setting.seen);
   const places = stack(overview?.height ?? 0, commits ? CURVE : ROOMY.lane, shown);
 

@@ -58,19 +58,17 @@ function missingCurve({ time }, { top, bottom }) {
 
 /**
  * The total stands at the end of the curve. Without a margin, or for a rewound time, it stands in the free corner.
- * If the window ends before now, it says of which time it is.
+ * Unless it is of now, it says of which time it is.
  * @type {(view: TallView, plot: Plot, shownTime: number) => Shape[]}
  */
 function totalShapes({ time, measure, isWide, content, end }, plot, shownTime) {
   const isRewound = time.low <= shownTime && shownTime < end;
   const moment = isRewound ? shownTime : end;
-  const [count, atEnd, all] = ownIndexes(plot.commits, [moment, end, content.now]);
-  const by = `by ${formatTime(end)}`;
-  if (isWide && count === atEnd)
-    return totalInMargin(time, count, plot.index.clipped(count), count === all ? ["committed"] : ["committed", by]);
+  const [count, atEnd] = ownIndexes(plot.commits, [moment, end]);
+  const when = moment < content.now ? [`by ${formatTime(moment)}`] : [];
+  if (isWide && count === atEnd) return totalInMargin(time, count, plot.index.clipped(count), ["committed", ...when]);
 
-  let text = `${indexText(count)} committed ${count === all ? "in all" : by}`;
-  if (isRewound && count !== all) text = `${indexText(count)} of ${indexText(all)} committed`;
+  const text = `${indexText(count)} committed ${when.at(0) ?? "in all"}`;
   const total = totalInCorner(time, text, plot.strip.top);
   plot.labels.reserve({ left: total.x, right: total.x + measure(text, SIZE) * BOLD, y: total.y });
   return [total];

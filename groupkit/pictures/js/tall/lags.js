@@ -43,31 +43,36 @@ export function findLags(plot, election) {
 
 /** @type {(plot: Plot, lag: Lag) => SizedLag} */
 function sized(plot, lag) {
-  const { own, times, commits } = plot;
-  const { names, first, indexes } = lag;
+  const { own, times } = plot;
+  const { names, first, indexes, steps } = lag;
   const end = first + indexes.length;
   const lasts = end === own.length;
   const lastIndex = indexes[indexes.length - 1];
   const size = lasts ? own[end - 1] - lastIndex : widestGap(plot, lag);
 
-  const reached = lasts ? lastIndex : indexAt(commits.peers.get(names[0]) ?? [], times[end]);
+  const reached = lasts ? lastIndex : indexAt(steps, times[end]);
   const catchesUp = reached > lastIndex && reached >= own[end];
   return { names: names.toSorted(), sizes: [size], size, first, end, indexes, lasts, catchesUp };
 }
 
 /** @type {(plot: Plot, lag: Lag) => number} in entries */
-function widestGap({ own, times, commits }, { names, first, indexes }) {
-  const gaps = indexes.map((index, column) => own[first + column] - index);
+function widestGap({ own, times, commits }, { first, indexes, steps }) {
+  const atColumns = indexes.map((index, column) => own[first + column] - index);
 
   // The gap is widest just before the peer's index rises, between two columns. Without that exact moment, the size
-  // would change with the scale.
-  const steps = commits.peers.get(names[0]) ?? [];
-  const widest = gaps.lastIndexOf(Math.max(...gaps));
-  const [column, index] = [first + widest, indexes[widest]];
-  const between = steps.slice(firstAfter(steps, times[column]), firstAfter(steps, times[column + 1]));
-  const rise = between.find(([, later]) => later > index);
-  if (rise) gaps.push(ownIndexes(commits, [rise[0]])[0] - index);
-  return Math.max(...gaps);
+  // would change with the scale. If the next step is a sample, the rise begins at the sample before it.
+  const [start, end] = [times[first], times[first + indexes.length]];
+  const beforeRises = range(Math.max(1, firstAfter(steps, start)), Math.min(steps.length, firstAfter(steps, end) + 1))
+    .map((place) => ({ moment: steps[place][2] ?? steps[place][0], index: steps[place - 1][1] }))
+    .filter(({ moment }) => start <= moment && moment <= end);
+  const group = ownIndexes(
+    commits,
+    beforeRises.map(({ moment }) => moment),
+  );
+  return beforeRises.reduce(
+    (widest, { index }, place) => Math.max(widest, group[place] - index),
+    Math.max(...atColumns),
+  );
 }
 
 /**

@@ -1,21 +1,22 @@
 // The chart of the widget Leadership: a row for each peer, above the lanes of what the rows do not show. See tall_chart.js.
 
-import { leaderOverview } from "./chart_overview.js";
+import { overviewOf, smallRows } from "./chart_overview.js";
+import { clientLanes } from "./client_lanes.js";
+import { originalLanes } from "./leader_lanes.js";
 import { layOutRows, rowShapes } from "./peer_rows.js";
 import { TallChart, arrangeLanes, frameShapes, keyBelow, stack } from "./tall_chart.js";
-import { lanesOfEvents, lanesOfOtherFaults } from "./tall_faults.js";
-import { clientLanes, lossLanes, originalLanes } from "./tall_lanes.js";
+import { lanesOfEvents, lanesOfOtherFaults, lossLanes } from "./tall_faults.js";
 import { TallView } from "./tall_view.js";
 
 /** @import {Lane} from "../chart/chart_lanes.js" */
-/** @import {Peers} from "./row_spells.js" */
+/** @import {PeerRow} from "../run/peer_roles.js" */
 /** @import {Setting} from "./tall_view.js" */
 
-/** @type {(setting: Setting, peers: Peers) => TallChart} */
-export function leadershipChart(setting, peers) {
-  const view = new TallView(setting);
-  const rows = layOutRows(view, peers);
-  const overview = leaderOverview(view, setting);
+/** @type {(setting: Setting, peers: {rows: PeerRow[], knowsTimers?: boolean}) => TallChart} */
+export function leadershipChart(setting, { rows: peerRows }) {
+  const view = new TallView(setting, peerRows);
+  const rows = layOutRows(view, peerRows);
+  const overview = overviewOf(view, setting, smallRows);
   const { shown, known } = arrangeLanes(view, lanesBelowRows(view), setting.seen);
   const places = stack(overview?.height ?? 0, rows.usualHeight, shown);
 

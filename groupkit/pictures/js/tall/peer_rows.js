@@ -10,8 +10,8 @@ import { ALWAYS_SEEN, spellsToDraw, untilNow, victoriesIn } from "./row_spells.j
 import { BOLD, SIZE, boldLabel, colourOfTerm, label, plainPatch } from "../base/shapes.js";
 
 /** @import {Sign} from "./chart_key.js" */
-/** @import {PeerRow, Role, Spell} from "../run/peer_roles.js" */
-/** @import {Peers, WordedSpell} from "./row_spells.js" */
+/** @import {PeerRow, Spell} from "../run/peer_roles.js" */
+/** @import {WordedSpell} from "./row_spells.js" */
 /** @import {Shape, Strip} from "../base/shapes.js" */
 /** @import {TallView} from "./tall_view.js" */
 /** @typedef {Spell & {left: number, right: number, lines: string[]}} RoleBar `lines`: the words that fit on it */
@@ -30,15 +30,13 @@ const ALL_ROWS = 320; // Rows get thinner when together they would be higher tha
 const DIAMOND = 14; // The words of a leader leave room for it.
 const LEAST_LINE = 8; // On each side of the words of a peer that waits.
 
-/** @type {(view: TallView, peers: Peers) => Rows} */
-export function layOutRows(view, peers) {
-  const rows = untilNow(view, peers.rows);
+/** @type {(view: TallView, peerRows: PeerRow[]) => Rows} */
+export function layOutRows(view, peerRows) {
+  const rows = untilNow(view, peerRows);
   const usual = clamp(Math.floor(ALL_ROWS / rows.length), LEAST_ROW, FULL_ROW);
   const mostLines = usual >= TWO_LINES ? 2 : 1;
   const least = usual >= TWO_LINES ? TWO_LINES : LEAST_ROW;
-  const bars = spellsToDraw(view, { ...peers, rows }).map((spells) =>
-    spells.map((spell) => layOutBar(view, spell, mostLines)),
-  );
+  const bars = spellsToDraw(view, rows).map((spells) => spells.map((spell) => layOutBar(view, spell, mostLines)));
   const signs = rowSigns(view, rows, bars.flat());
   return { rows, bars, signs, leastHeight: least * rows.length, usualHeight: usual * rows.length };
 }
@@ -53,8 +51,8 @@ export function rowShapes(view, strip, { rows, bars }) {
     const y = Math.round(strip.top + height * (place + 0.5));
     shapes.push(...nameShapes(view, rows, row, { y, height }));
     for (const bar of bars[place]) shapes.push(...spellShapes(view, bar, y, half));
-    for (const { start, role } of victoriesIn(row))
-      shapes.push(...diamond(view.time.pixel(start), y, Math.min(7, 0.7 * half), colourOf(view, role)));
+    for (const spell of victoriesIn(row))
+      shapes.push(...diamond(view.time.pixel(spell.start), y, Math.min(7, 0.7 * half), colourOf(view, spell)));
   }
   if (view.isWide) shapes.push(...sideBrackets(view, strip, rows));
   return shapes;
@@ -67,13 +65,14 @@ function halfOfBar(rowHeight) {
 }
 
 /** @type {(view: TallView, spell: WordedSpell, mostLines: number) => RoleBar} */
-function layOutBar(view, { start, end, role, texts }, mostLines) {
+function layOutBar(view, spell, mostLines) {
+  const { start, end, role, texts } = spell;
   const [left, right] = view.ends(start, end).map(Math.round);
   const padding = isOnlyALine(role) ? 2 * LEAST_LINE : 6;
   const room = role.kind === "leads" ? (right - left - DIAMOND) / BOLD : right - left - padding;
   /** @type {(lines: string[]) => boolean} */
   const fits = (lines) => lines.length <= mostLines && widthOf(view, lines) <= room;
-  return { start, end, role, left, right, lines: texts.map((text) => text.split("\n")).find(fits) ?? [] };
+  return { ...spell, left, right, lines: texts.map((text) => text.split("\n")).find(fits) ?? [] };
 }
 
 /** @param {string[]} lines */
@@ -82,16 +81,22 @@ const sizeFor = (lines) => (lines.length > 1 ? SIZE - 1 : SIZE);
 /** @type {(view: TallView, lines: string[], size?: number) => number} */
 const widthOf = ({ measure }, lines, size = sizeFor(lines)) => Math.max(...lines.map((text) => measure(text, size)));
 
-/** @type {(view: TallView, role: Role) => string} Rival leaders of one term differ in colour. */
-function colourOf({ content }, { leader, term }) {
-  const bar = content.leaders?.findLast((one) => one.leader === leader && one.term === term);
+/**
+ * The colour of the leader of a spell, as in the lane of the leaders and on the curve. Rival leaders of one term differ in
+ * colour, and so do the leaderships of one peer in a protocol without terms.
+ * @type {(view: TallView, spell: Spell) => string}
+ */
+function colourOf({ content }, { start, end, role: { leader, term } }) {
+  const bars = (content.leaders ?? []).filter((one) => one.leader === leader && one.term === term);
+  const bar = bars.findLast((one) => one.start <= (start + end) / 2) ?? bars.at(0);
   return colourOfTerm(bar?.colour ?? term);
 }
 
 /** @type {(view: TallView, bar: RoleBar, y: number, half: number) => Iterable<Shape>} */
-function* spellShapes(view, { role, left, right, lines }, y, half) {
+function* spellShapes(view, bar, y, half) {
+  const { role, left, right, lines } = bar;
   if (isOnlyALine(role) && right - left < LEAST_OUTLINED) return; // It would look like dirt.
-  const colour = colourOf(view, role);
+  const colour = colourOf(view, bar);
   const middle = (left + right) / 2;
 
   const gap = right - left > LEAST_OUTLINED && !isOnlyALine(role) ? 1 : 0;
@@ -118,7 +123,7 @@ function rowSigns(view, rows, bars) {
   /** @type {(among: Spell[], kind: string, text: string) => Sign} */
   const signOf = (among, kind, text) => {
     const spell = among.findLast(({ role }) => role.kind === kind);
-    const colour = spell ? colourOf(view, spell.role) : plainColour;
+    const colour = spell ? colourOf(view, spell) : plainColour;
     return { text, isUsed: Boolean(spell), draw: (box) => barShapes({ kind }, colour, box) };
   };
   return [

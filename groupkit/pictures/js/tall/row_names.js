@@ -1,26 +1,22 @@
 // The names of the rows of the peers, and the brackets that count the peers of shared rows. Lengths are pixels.
 
-import { BOLD, SIZE, boldLabel, fitting, label, line } from "../base/shapes.js";
+import { SIZE, boldLabel, fitting, label, line } from "../base/shapes.js";
 
-/** @import {View} from "../chart/chart_view.js" */
 /** @import {PeerRow} from "../run/peer_roles.js" */
 /** @import {Shape, Strip} from "../base/shapes.js" */
+/** @import {TallView} from "./tall_view.js" */
 
-/** @type {(view: View, names: string[]) => string} what a row of these peers is called, in the room left of the chart */
-export function rowName({ time, measure }, names) {
-  const room = (time.first - 12) / BOLD;
-  const firstThatFits = (/** @type {string[]} */ texts) =>
-    fitting(texts, room, measure, SIZE + 1) || texts[texts.length - 1];
-  if (names.length > 1) return firstThatFits([names.join(", "), `${names.length} peers`]);
-
-  const [name] = names; // Names that begin alike often differ at the end.
-  return firstThatFits([name, ...[4, 3, 2].map((kept) => `${name.slice(0, kept)}…${name.slice(-kept)}`)]);
+/** @type {(view: TallView, names: string[]) => string} what a row of these peers is called, in the room left of the chart */
+export function rowName(view, names) {
+  if (names.length === 1) return view.shortNames.get(names[0]) ?? names[0];
+  const list = names.join(", ");
+  return view.fitsRowName(list) ? list : `${names.length} peers`;
 }
 
 /**
  * The name of a row whose middle is at `y`. If it only counts its peers, a second line names them, as far as there is room.
  * The tooltip has all.
- * @type {(view: View, rows: PeerRow[], row: PeerRow, place: {y: number, height: number}) => Shape[]}
+ * @type {(view: TallView, rows: PeerRow[], row: PeerRow, place: {y: number, height: number}) => Shape[]}
  */
 export function nameShapes(view, rows, row, { y, height }) {
   const { names } = row;
@@ -37,7 +33,7 @@ export function nameShapes(view, rows, row, { y, height }) {
 
 /**
  * If rows are shared, those of the peers that were cut off come first. Brackets in the margin count the peers of both parts.
- * @type {(view: View, strip: Strip, rows: PeerRow[]) => Shape[]}
+ * @type {(view: TallView, strip: Strip, rows: PeerRow[]) => Shape[]}
  */
 export function sideBrackets({ time }, { top, bottom }, rows) {
   const boundary = rows.findIndex(({ spells }) => !spells.some(({ role }) => role.isCutOff));

@@ -8,7 +8,6 @@ import { lengthOf } from "../base/shapes.js";
 /** @import {PeerRow, Role, Spell} from "../run/peer_roles.js" */
 /** @import {Scale} from "../base/shapes.js" */
 /** @import {TallView} from "./tall_view.js" */
-/** @typedef {{rows: PeerRow[], knowsTimers: boolean}} Peers Those of a user's protocol may stand for election without a timeout. */
 /** @typedef {Spell & {texts: string[]}} WordedSpell `texts`: the fullest first. One may have two lines */
 
 const THINNEST = 2; // A shorter break does not part a bar.
@@ -25,15 +24,15 @@ export function untilNow({ end }, rows) {
   });
 }
 
-/** @type {(view: TallView, peers: Peers) => WordedSpell[][]} for each row, the shortest last so that nothing covers them */
-export function spellsToDraw({ time, isZoomed }, { rows, knowsTimers }) {
+/** @type {(view: TallView, rows: PeerRow[]) => WordedSpell[][]} for each row, the shortest last so that nothing covers them */
+export function spellsToDraw({ time, isZoomed }, rows) {
   // A large group is busy enough without the lost elections of the peers that are cut off.
   const isLarge = rows.some(({ names }) => names.length > 1);
   const hasSplitBrain = rows.some(({ spells }) => spells.some(({ role }) => role.isCutOff && role.kind === "leads"));
   const joinedBelow = isLarge && !hasSplitBrain && !isZoomed ? Infinity : LEAST_WORDED;
 
   return rows.map((row) => {
-    const timeouts = knowsTimers ? visibleTimeouts(time, row) : [];
+    const timeouts = visibleTimeouts(time, row);
     const spells = visibleSpells(time, row, joinedBelow).sort((one, other) => lengthOf(other) - lengthOf(one));
     return spells.map((spell) => ({ ...spell, texts: spellTexts(spell, row, timeouts) }));
   });
@@ -67,26 +66,12 @@ function visibleSpells(time, { spells }, joinedBelow) {
  * The spells that begin with a won election. The election itself takes milliseconds, so it gets a sign in place of a bar.
  * @param {PeerRow} row
  */
-export function victoriesIn({ spells }) {
-  return spells.filter(
-    ({ role }, place) => ["leads", "believes"].includes(role.kind) && spells[place - 1]?.role.kind === "candidate",
-  );
-}
+export const victoriesIn = ({ spells }) => spells.filter(({ cause }) => cause === "elected");
 
-/**
- * The spells that begin when a leader that is cut off gives up.
- * @param {PeerRow} row
- */
-function stepsDownIn({ spells }) {
-  return spells.filter(
-    ({ role }, place) => role.kind === "waits" && role.isCutOff && spells[place - 1]?.role.kind === "believes",
-  );
-}
-
-/** @type {(time: Scale, row: PeerRow) => number[]} the moments at which a candidacy begins that can be seen, as a bar or as a victory */
+/** @type {(time: Scale, row: PeerRow) => number[]} the moments of the timeouts whose candidacy can be seen, as a bar or as a victory */
 function visibleTimeouts(time, row) {
   const wins = victoriesIn(row).map(({ start }) => start);
-  const candidacies = row.spells.filter(({ role }) => role.kind === "candidate");
+  const candidacies = row.spells.filter(({ cause }) => cause === "timed_out");
   const visible = candidacies.filter(
     ({ start, end }) => time.apart(start, end) >= LEAST_OUTLINED || wins.includes(end),
   );
@@ -97,30 +82,32 @@ function visibleTimeouts(time, row) {
  * The words of the role, and some more for wide and for narrow bars.
  * @type {(spell: Spell, row: PeerRow, timeouts: number[]) => string[]}
  */
-function spellTexts({ start, end, role }, row, timeouts) {
+function spellTexts({ start, end, role, cause }, row, timeouts) {
   if (role === CUT_OFF) return ["cut off from the majority", "cut off"];
-  if (stepsDownIn(row).some((spell) => spell.start === start))
-    return ["cut off, has stepped down", "stepped down", "stepped\ndown", "cut off"];
+  if (cause === "stepped_down") return ["cut off, has stepped down", "stepped down", "stepped\ndown", "cut off"];
 
   const texts = roleTexts(role);
   const isLast = row.spells[row.spells.length - 1].start === start;
   switch (role.kind) {
     case "leads":
-      return role.term && !role.title ? texts.toSpliced(-1, 0, `leads\nterm ${role.term}`) : texts;
+      return role.term && !role.title ? withText(texts, `leads\nterm ${role.term}`) : texts;
     case "believes":
-      return [
-        `${texts[0]}, but has no majority`,
-        ...texts.toSpliced(texts.indexOf("no majority"), 0, "believes\nit leads"),
-      ];
+      return [`${texts[0]}, but has no majority`, ...withText(texts, "believes\nit leads")];
     case "candidate":
       if (role.isCutOff) return [texts[0], "cut off,\ntoo few votes", "too few\nvotes"];
       return isLast ? ["asks for votes, has too few", ...texts] : texts;
     case "follows":
-      return role.isCutOff || role.title ? texts : [...texts, `follows\n${role.leader}`];
+      return role.isCutOff || role.title ? texts : [...texts, `follows\n${role.leader}`, "follows"];
     case "waits":
       if (role.isCutOff || role.leader === null) return texts;
       return timeouts.includes(end) ? [`${texts[0]}, and times out`, "times out", "times\nout"] : [...texts, "waits"];
     default:
       return texts;
   }
+}
+
+/** @type {(texts: string[], added: string) => string[]} It comes before the first text that is shorter, and so says less. */
+function withText(texts, added) {
+  const place = texts.findIndex((text) => text.length < added.length);
+  return texts.toSpliced(place < 0 ? texts.length : place, 0, added);
 }

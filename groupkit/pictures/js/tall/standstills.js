@@ -1,9 +1,8 @@
 // The standstills of the curve: it is level under a working leader, since the client that would write is stuck.
-// One has a hatching below it, and its reason above. Lengths are pixels.
+// The kernel finds them (band_facts.py). One that is wide enough has a hatching below it, and its reason above. Lengths are pixels.
 
 import { ownIndexes } from "../chart/chart_plot.js";
 import { SIZE, area, range, rectangle } from "../base/shapes.js";
-import { stuckClause } from "./tall_lanes.js";
 
 /** @import {Sign} from "./chart_key.js" */
 /** @import {Band} from "../chart/chart_layout.js" */
@@ -23,41 +22,24 @@ const LIFTS = [11, 17, 23]; // From a standstill to its words. They must be clea
  * @type {(view: TallView) => Band[]}
  */
 export function waitsOnCurve(view) {
-  const waits = [...view.waits];
-  for (const [start, end, wait] of view.content.commits?.lingering ?? []) {
-    const isCovered = waits.some((other) => other.start < end && start < other.end);
-    if (!isCovered && view.time.apart(start, end) >= LEAST_LINGERING) waits.push(wait);
-  }
-  return view.visible(waits);
+  const wide = (view.content.commits?.lingering ?? []).filter(
+    ([start, end]) => view.time.apart(start, end) >= LEAST_LINGERING,
+  );
+  const byStart = new Map(wide.map(([, , wait]) => [wait.start, wait])); // A wait is listed once for each of its parts.
+  return [...view.waits, ...view.visible([...byStart.values()])];
 }
 
-/** @type {(view: TallView, waits: Band[]) => Standstill[]} */
-export function findStandstills(view, waits) {
-  const { commits } = view.content;
-  if (!commits || view.isInFuture) return [];
-  const times = view.columns();
-  const own = ownIndexes(commits, times);
-  const isOutage = (/** @type {number} */ time) => view.outages.some(({ start, end }) => start <= time && time < end);
-
+/** @type {(view: TallView, waits: Band[]) => Standstill[]} their parts in the window */
+export function visibleStandstills(view, waits) {
+  const { time, content } = view;
   return waits.flatMap((wait) => {
-    const isInWait = (/** @type {number} */ time) => wait.start <= time && time < wait.end && !isOutage(time);
-    const columns = range(0, times.length).filter((column) => isInWait(times[column]));
-    const index = own[columns[columns.length >> 1]];
-    const level = longestRun(columns.filter((column) => own[column] === index)); // A wait may begin just before an outage.
-    if (level.length < Math.max(LEAST_STANDSTILL, 0.4 * columns.length)) return [];
-    return [{ wait, start: times[level[0]], end: times[level[level.length - 1]], index }];
+    if (!wait.standstill || !content.commits) return [];
+    const [since, until] = wait.standstill;
+    const [start, end] = [Math.max(since, time.low), Math.min(until ?? Infinity, view.end)];
+    if (time.apart(start, end) < LEAST_STANDSTILL) return [];
+    const [index] = ownIndexes(content.commits, [(start + end) / 2]);
+    return [{ wait, start, end, index }];
   });
-}
-
-/** @type {(numbers: number[]) => number[]} the longest part of ascending whole numbers that has no gap */
-function longestRun(numbers) {
-  /** @type {number[][]} */
-  const runs = [];
-  for (const [place, number] of numbers.entries()) {
-    if (number !== numbers[place - 1] + 1) runs.push([]);
-    runs[runs.length - 1].push(number);
-  }
-  return runs.reduce((longest, run) => (run.length > longest.length ? run : longest), []);
 }
 
 /**
@@ -83,7 +65,7 @@ export function standstillLabel(view, plot, { wait, start, end, index }) {
 
 /** @type {(view: TallView, wait: Band) => string[][]} the lines of each wording, the fullest first */
 function standstillTexts({ content: { leaders } }, wait) {
-  const clause = stuckClause(wait);
+  const clause = wait.word === "failing" ? "calls still fail" : `the ${wait.noun} is stuck`;
   const sentence = leaders ? `the leader is ready, but ${clause}` : clause;
   const words = wait.word === "failing" ? ["calls", "fail"] : [`${wait.noun}`, `${wait.word}`];
   const short = words.join(" ");

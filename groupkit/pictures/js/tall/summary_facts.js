@@ -1,7 +1,5 @@
 // The figures and sentences in the summary of a crowded run. tall_summary.js draws them.
 
-import { SAME_TIME } from "./outage_texts.js";
-
 /** @import {Lane, Piece} from "../chart/chart_lanes.js" */
 /** @import {Band} from "../chart/chart_layout.js" */
 /** @import {Period, Scale} from "../base/shapes.js" */
@@ -50,12 +48,4 @@ export function lanesByCause({ outages }) {
     pieces: outages.filter(({ reason }) => (CAUSES[reason] ?? OTHER_CAUSE) === name).map(pieceOf),
   }));
   return lanes.filter(({ pieces }) => pieces.length);
-}
-
-/** @type {(view: TallView, outage: Band) => boolean} whether it has ended without an election */
-export function keepsLeader(view, { start, end }) {
-  const leaderships = view.visible(view.content.leaders ?? []).filter(({ look }) => look === "leads");
-  const before = leaderships.findLast((bar) => bar.start < start);
-  const after = leaderships.find((bar) => bar.end > end + SAME_TIME);
-  return before !== undefined && before.leader === after?.leader && before.term === after.term;
 }

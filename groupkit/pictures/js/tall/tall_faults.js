@@ -1,4 +1,4 @@
-// The lanes of faults and events in the widgets CommitPlot and Leadership. Lengths are pixels.
+// The lanes of faults and events in the live plots. Lengths are pixels.
 //
 // Each fault is one bar with its name, on it or after it. It takes the first lane in which both have room. The faults
 // before the chart take part in that, so a bar keeps its lane while the chart moves. If there are too many for this,
@@ -53,6 +53,14 @@ export function lanesOfOtherFaults(view) {
 
 /** @type {(marks: Bar[], view: View) => Lane[]} the lane of discards, joins, violations and the like, if there are any */
 export const lanesOfEvents = (marks, view) => faultLanes(view.visible(marks), view.time, Infinity);
+
+/** @type {(view: View) => Lane[]} the lane of lost writes, for a chart without the curve that would show them */
+export function lossLanes({ losses }) {
+  /** @type {Tone} */
+  const tone = ["red", 1, "paper", "red"];
+  const pieces = losses.map(([time, , , texts]) => ({ start: time, end: time, tone, texts, bars: [] }));
+  return pieces.length ? [{ name: "Lost writes", pieces }] : [];
+}
 
 /** @type {(faults: Bar[], view: View, name: string) => Lane[] | null} null if they need too many lanes */
 function namedBars(faults, view, name) {

@@ -2,7 +2,7 @@
 // Lengths are pixels.
 
 import { clamp } from "../base/drawing.js";
-import { lengthText, outageTexts, stallAfter, stallText } from "./outage_texts.js";
+import { isWhole, lengthText, outageTexts, stallText, visibleStall } from "./outage_texts.js";
 import { BOLD, SIZE, boldLabel, label, lengthOf, line, pill } from "../base/shapes.js";
 
 /** @import {Sign} from "./chart_key.js" */
@@ -48,7 +48,7 @@ export function outageLabels(view, top, standstills) {
   /** @type {OutageLabel[]} */
   const chosen = [];
   for (const outage of byImportance) {
-    const choices = labelsOf(view, outage, stallAfter(view, outage, standstills));
+    const choices = labelsOf(view, outage, visibleStall(view, outage, standstills));
     const choice = choices.find(({ span }) => chosen.every((other) => areApart(other.span, span)));
     if (choice) chosen.push(choice);
   }
@@ -57,7 +57,7 @@ export function outageLabels(view, top, standstills) {
 
 /**
  * The labels that an outage could have, the fullest first. Only a bare length may stand above another outage.
- * @type {(view: TallView, outage: Band, stall: Band | undefined) => OutageLabel[]}
+ * @type {(view: TallView, outage: Band, stall: (Period & {open: boolean}) | undefined) => OutageLabel[]}
  */
 function labelsOf(view, outage, stall) {
   const others = view.outages.filter((other) => other !== outage).map(({ start, end }) => view.ends(start, end));
@@ -66,7 +66,7 @@ function labelsOf(view, outage, stall) {
 
   const ofStall = stall ? [{ ...labelAbove(view, stall, stallText(outage, stall)), bracket: stall }] : [];
   const ofOutage = outageTexts(view, outage).map((lines) => labelAbove(view, outage, lines));
-  const bare = outage.start < view.time.low ? [] : [labelAbove(view, outage, [lengthText(outage)])];
+  const bare = isWhole(view, outage) ? [labelAbove(view, outage, [lengthText(outage)])] : [];
   return [
     ...ofStall.filter((one) => hasRoom(one, view.width)),
     ...ofOutage.filter((one) => hasRoom(one, view.width / 2)),

@@ -10,7 +10,7 @@ import { indexTitle, shortIndexTitle } from "./index_axis.js";
 import { lengthText } from "./outage_texts.js";
 import { BOLD, SIZE, boldLabel, fitting, label, pill, vertical } from "../base/shapes.js";
 import { LEADER_SIGN, inMargin, plainBar, rule, summaryCurve, summaryRows } from "./summary_bodies.js";
-import { keepsLeader, lanesByCause, summarySentences } from "./summary_facts.js";
+import { lanesByCause, summarySentences } from "./summary_facts.js";
 import { ROOMY, TIGHT, TallChart, keyBelow, laneName, stack } from "./tall_chart.js";
 import { labelAbove, labelShapes } from "./tall_outages.js";
 import { TallView } from "./tall_view.js";
@@ -152,7 +152,7 @@ function* lanesTitle(view, y) {
   const title = `${ended.length > 1 ? `${ended.length} outages` : "Outages"}, by the fault that began them`;
   yield boldLabel(title, time.first, y, "ink", "left");
 
-  const kept = ended.filter((outage) => keepsLeader(view, outage)).length;
+  const kept = ended.filter(({ ending }) => ending === "regained").length;
   const room = time.last - time.first - BOLD * measure(title, SIZE) - NOTE_GAP;
   const note = fitting([`In ${kept} of them, the same leader got its majority back`], room, measure);
   if (kept && note) yield label(note, time.last, y, "soft", "right");

@@ -3,9 +3,11 @@
 import { OLD_LEADER } from "../chart/chart_lanes.js";
 import { GUTTER, MARGIN } from "../chart/chart_layout.js";
 import { View } from "../chart/chart_view.js";
-import { Scale } from "../base/shapes.js";
+import { BOLD, SIZE, Scale } from "../base/shapes.js";
+import { shortNames } from "./short_names.js";
 
 /** @import {Band, Content} from "../chart/chart_layout.js" */
+/** @import {PeerRow} from "../run/peer_roles.js" */
 /** @import {Measure} from "../base/shapes.js" */
 /** @import {Seen} from "./tall_chart.js" */
 /**
@@ -25,10 +27,15 @@ import { Scale } from "../base/shapes.js";
 
 const WIDE = 560; // From this width on, there is a margin for the total.
 const WIDE_MARGIN = 74;
+const ROW_NAME = GUTTER - 12;
 
 export class TallView extends View {
-  /** @param {Setting} setting */
-  constructor({ content, bands, low, high, election, width, measure, overviewFrom, isZoomed, isPaused, seen }) {
+  /**
+   * @param {Setting} setting
+   * @param {PeerRow[]} rows if the chart has them
+   */
+  constructor(setting, rows = []) {
+    const { content, bands, low, high, election, width, measure, overviewFrom, isZoomed, isPaused, seen } = setting;
     const isWide = width >= WIDE;
     const right = width - (isWide ? WIDE_MARGIN : MARGIN);
     const time = new Scale(low, high, GUTTER, Math.max(GUTTER + 40, right)); // A time has the same x in all tall charts.
@@ -45,5 +52,18 @@ export class TallView extends View {
     this.isCrowded = this.hasOverview && !isZoomed; // Then the chart leaves out details.
     this.marks = content.marks.filter(({ subject }) => subject !== "discard" || !this.isCrowded);
     this.waits = this.bands.filter(({ look }) => look === "stuck");
+
+    const leaders = (content.leaders ?? []).map(({ leader }) => leader);
+    const everyone = new Set([
+      ...(content.commits?.peers.keys() ?? []),
+      ...rows.flatMap(({ names }) => names),
+      ...leaders,
+    ]);
+    this.shortNames = shortNames([...everyone], (text) => this.fitsRowName(text));
+  }
+
+  /** @param {string} text */
+  fitsRowName(text) {
+    return this.measure(text, SIZE + 1) * BOLD <= ROW_NAME;
   }
 }

@@ -4,31 +4,32 @@
 // It has a given height. The lanes and the key take what they need, and the body takes the rest. If that is too little for
 // the words of the rows, or for a curve, the chart grows.
 
-import { commitOverview, leaderOverview, outageOverview } from "./chart_overview.js";
+import { outagesOnly, overviewOf, smallCurve, smallRows } from "./chart_overview.js";
+import { clientLanes } from "./client_lanes.js";
 import { lanesBelowCurve } from "./commit_chart.js";
 import { curveShapes, curveSign } from "./curve.js";
 import { clamp } from "../base/drawing.js";
 import { indexTitle, shortIndexTitle } from "./index_axis.js";
+import { gapsBetweenLeaders, originalLanes } from "./leader_lanes.js";
 import { lanesBelowRows } from "./leadership_chart.js";
 import { layOutRows, rowShapes } from "./peer_rows.js";
-import { findStandstills, standstillSign, waitsOnCurve } from "./standstills.js";
+import { visibleStandstills, standstillSign, waitsOnCurve } from "./standstills.js";
 import { TIGHT, TallChart, arrangeLanes, frameShapes, keyBelow, laneStrip, stack } from "./tall_chart.js";
 import { lanesOfEvents, lanesOfOtherFaults } from "./tall_faults.js";
-import { clientLanes, gapsBetweenLeaders, originalLanes } from "./tall_lanes.js";
 import { outageSign } from "./tall_outages.js";
 import { TallView } from "./tall_view.js";
 
 /** @import {Sign} from "./chart_key.js" */
 /** @import {Lane} from "../chart/chart_lanes.js" */
 /** @import {Places} from "../chart/chart_layout.js" */
-/** @import {Overview} from "./chart_overview.js" */
-/** @import {Peers} from "./row_spells.js" */
+/** @import {BodyOf} from "./chart_overview.js" */
+/** @import {PeerRow} from "../run/peer_roles.js" */
 /** @import {Shape} from "../base/shapes.js" */
 /** @import {Standstill} from "./standstills.js" */
 /** @import {RowStrip} from "./tall_chart.js" */
 /** @import {Setting} from "./tall_view.js" */
 /** @typedef {"both" | "leadership" | "commits"} Show */
-/** @typedef {Peers & {show: Show, height: number, shownTime: number}} Options The total is that of `shownTime`. */
+/** @typedef {{rows: PeerRow[], show: Show, height: number, shownTime: number}} Options The total is that of `shownTime`. */
 /**
  * What stands between the labels of the outages and the lanes, and what the rest of the chart needs to know of it.
  * @typedef {object} Body
@@ -36,7 +37,7 @@ import { TallView } from "./tall_view.js";
  * @property {Lane[]} lanes for what it does not show itself
  * @property {Sign[]} signs
  * @property {Standstill[]} standstills
- * @property {Overview | null} overview
+ * @property {BodyOf} inSmall for the overview of a crowded run
  * @property {(places: Places) => {tints?: Shape[], shapes: Shape[], rowStrip?: RowStrip}} draw
  */
 
@@ -46,9 +47,9 @@ const ROWS_SHARE = 0.35; // Of the whole height. A share of the body would move 
 
 /** @type {(setting: Setting, options: Options) => TallChart} */
 export function timelineChart(setting, options) {
-  const view = new TallView(setting);
-  const body = bodyOf(view, setting, options);
-  const { overview, standstills } = body;
+  const view = new TallView(setting, options.rows);
+  const body = bodyOf(view, options);
+  const overview = overviewOf(view, setting, body.inSmall, { namesWindow: false });
   const { shown, known } = arrangeLanes(view, body.lanes, setting.seen);
   const signs = [...body.signs, outageSign(view, "outage")];
   const seen = { ...setting.seen, lanes: known };
@@ -59,23 +60,22 @@ export function timelineChart(setting, options) {
 
   const key = keyBelow(view, places, signs, seen);
   const { tints = [], shapes: ofBody, rowStrip } = body.draw(places);
-  const shapes = [...tints, ...frameShapes(view, places, overview, standstills), ...ofBody, ...key.shapes];
+  const shapes = [...tints, ...frameShapes(view, places, overview, body.standstills), ...ofBody, ...key.shapes];
   return new TallChart({ view, places, shapes, height: key.bottom, seen: key.seen, overview, rowStrip });
 }
 
-/** @type {(view: TallView, setting: Setting, options: Options) => Body} */
-function bodyOf(view, setting, options) {
-  if (options.show === "commits") return curveAlone(view, setting, options);
-  if (options.show === "leadership" || !view.content.commits) return rowsAlone(view, setting, options);
-  return rowsAboveCurve(view, setting, options);
+/** @type {(view: TallView, options: Options) => Body} */
+function bodyOf(view, options) {
+  if (options.show === "commits") return curveAlone(view, options);
+  if (options.show === "leadership" || !view.content.commits) return rowsAlone(view, options);
+  return rowsAboveCurve(view, options);
 }
 
 /** @type {typeof bodyOf} */
-function rowsAboveCurve(view, setting, options) {
-  const rows = layOutRows(view, options);
+function rowsAboveCurve(view, options) {
+  const rows = layOutRows(view, options.rows);
   const waits = waitsOnCurve(view);
-  const standstills = findStandstills(view, waits);
-  const overview = outageOverview(view, setting);
+  const standstills = visibleStandstills(view, waits);
   const marks = view.marks.filter(({ look }) => look !== "violation"); // A violation stands on the curve.
 
   /** @param {Places} places */
@@ -101,20 +101,20 @@ function rowsAboveCurve(view, setting, options) {
     ],
     signs: [...rows.signs, curveSign(view, "committed"), standstillSign(standstills)],
     standstills,
-    overview,
+    inSmall: outagesOnly,
     draw,
   };
 }
 
 /** @type {typeof bodyOf} */
-function rowsAlone(view, setting, options) {
-  const rows = layOutRows(view, options);
+function rowsAlone(view, options) {
+  const rows = layOutRows(view, options.rows);
   return {
     leastHeight: rows.leastHeight,
     lanes: lanesBelowRows(view),
     signs: rows.signs,
     standstills: [],
-    overview: leaderOverview(view, setting),
+    inSmall: smallRows,
     draw: ({ top, bottom }) => ({
       shapes: rowShapes(view, { top, bottom }, rows),
       rowStrip: { top, bottom, rows: rows.rows },
@@ -123,9 +123,9 @@ function rowsAlone(view, setting, options) {
 }
 
 /** @type {typeof bodyOf} */
-function curveAlone(view, setting, { shownTime }) {
+function curveAlone(view, { shownTime }) {
   const waits = waitsOnCurve(view);
-  const standstills = findStandstills(view, waits);
+  const standstills = visibleStandstills(view, waits);
 
   /** @param {Places} places */
   function draw(places) {
@@ -140,7 +140,7 @@ function curveAlone(view, setting, { shownTime }) {
     lanes: lanesBelowCurve(view, waits),
     signs: [curveSign(view, "committed, in the leader's colour"), standstillSign(standstills)],
     standstills,
-    overview: commitOverview(view, setting),
+    inSmall: smallCurve,
     draw,
   };
 }

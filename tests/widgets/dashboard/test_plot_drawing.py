@@ -1,0 +1,194 @@
+"""What the page alone decides in the live plots: steps or slopes, short names, totals, and the places of words."""
+
+import random
+import re
+from itertools import pairwise
+
+import pytest
+
+from groupkit import Cluster, Counter, Node, run
+from tests.page import Page
+from tests.seeds import seeds
+from tests.widgets.dashboard.test_plots import committed, cut_off, new_writer, texts_of
+
+pytestmark = pytest.mark.further
+
+GUTTER = 74
+
+
+def frame_of(cluster):
+    return new_writer(cluster).full(cluster)
+
+
+def drawn(frame, start=0, end=None, width=900):
+    return Page({**frame, "tall": [start, end or frame["t"], width, None, end is not None]})
+
+
+def follower_of(cluster):
+    return [peer.id for peer in cluster if peer.id != cluster.leader()][-1]
+
+
+async def writing(peers=3, seconds=6, every=0.25):
+    cluster = Cluster(peers, machine=Counter)
+    cluster.client(every=every)
+    await cluster.clock.advance(seconds)
+    return cluster
+
+
+def left_of(label):
+    width = 0.6 * label["size"] * len(label["text"])
+    return label["x"] - width * {"left": 0, "center": 0.5, "right": 1}[label["align"]]
+
+
+@pytest.mark.parametrize("seed", seeds(2))
+def test_a_steady_client_has_steps_or_a_slope_but_never_both(seed):
+    draw = random.Random(seed)
+
+    async def main():
+        return frame_of(await writing(seconds=24, every=draw.uniform(0.15, 0.3)))
+
+    frame, looks = run(main, seed=seed), set()
+    for width in range(400, 1700, 130):
+        shapes = drawn(frame, draw.uniform(5, 14), 24, width).commit_plot
+        curve = max(
+            (shape["points"] for shape in shapes if shape.get("width") == 2.5),
+            key=lambda line: line[-1][0] - line[0][0],
+        )
+        pieces = [(x2 - x1, y1 - y2) for (x1, y1), (x2, y2) in pairwise(curve)]
+        ramps = [piece for piece in pieces if piece[0] > 2 and piece[1] > 0]
+        if ramps:
+            assert len(ramps) == 1 and len(pieces) <= 4, (width, pieces)
+        looks.add("slope" if ramps else "steps")
+    assert looks == {"slope", "steps"}
+
+
+def test_the_words_of_an_old_leader_stand_on_its_bar():
+    async def main():
+        cluster = await writing(seconds=12, every=1)
+        old = cluster.leader()
+        cluster.isolate(old)
+        await cluster.clock.advance(1.5)
+        return old, frame_of(cluster)
+
+    old, frame = run(main, seed=7)
+    for start, width in (0, 600), (0, 1400), (11, 900):
+        shapes = drawn(frame, start, width=width).commit_plot
+        (lane,) = (shape["y"] for shape in shapes if shape.get("text") == "Old leader")
+        (words,) = (shape for shape in shapes if shape.get("y") == lane and shape["x"] > GUTTER)
+        lost_majority_at = GUTTER + (12 - start) / (13.5 - start) * (width - 2 * GUTTER)
+        assert old in words["text"].replace(":", "").split() and left_of(words) >= lost_majority_at
+    assert "still believes it leads" in words["text"]
+
+
+def test_a_total_that_is_not_of_now_has_its_time():
+    async def main():
+        cluster = await writing(seconds=8)
+        then = committed(cluster, cluster.leader())
+        await cluster.clock.advance(4)
+        return then, committed(cluster, cluster.leader()), frame_of(cluster)
+
+    then, now, frame = run(main, seed=7)
+    assert f"{then} committed by 8.00 s" in texts_of(drawn(frame, 4, 8, 500).commit_plot)
+    assert {str(then), "by 8.00 s"} <= set(texts_of(drawn(frame, 4, 8, 900).commit_plot))
+    assert f"{now} committed in all" in texts_of(drawn(frame, 4, 12, 500).commit_plot)
+
+    rewound = Page({**frame, "tall": [4, 10, 900, None, True, {"show": "both", "height": 350, "shownTime": 8}]})
+    assert f"{then} committed by 8.00 s" in texts_of(rewound.combined["shapes"])
+
+
+@pytest.mark.parametrize(
+    ("names", "expected"),
+    [
+        (["eu-north-1-db", "eu-south-1-db", "eu-west-1-db"], ["…north…", "…south…", "…west…"]),
+        ([f"eu-west-1-production-server-0{n}" for n in (1, 2, 3)], ["eu-…-01", "eu-…-02", "eu-…-03"]),
+        (["db", "replica17alpha", "replica18alpha"], ["db", "…7…", "…8…"]),
+        (["aaaaaaxaaaaaa", "aaaaaayaaaaaa", "baaaaaxaaaaab"], ["#1", "#2", "#3"]),
+    ],
+)
+def test_long_names_are_shortened_so_that_they_differ(names, expected):
+    async def main():
+        cluster = await writing(names, seconds=4, every=1)
+        return names.index(cluster.leader()), frame_of(cluster)
+
+    leader, frame = run(main, seed=7)
+    page = drawn(frame, width=330)
+    assert [shape["text"] for shape in page.leadership if shape.get("size") == 12] == expected
+    (lane,) = (shape["y"] for shape in page.commit_plot if shape.get("text") == "Leader")
+    on_bar = [shape["text"] for shape in page.commit_plot if shape.get("y") == lane]
+    assert any(expected[leader] in text or names[leader] in text for text in on_bar), "the leader's bar has a name"
+
+
+class Primary(Node):
+    """The first peer that runs is the primary. There are no terms."""
+
+    def on_start(self):
+        self.committed, self.role, self.leader = 0, "backup", None
+        self.after(self.peers.index(self.id), self.beat)
+
+    def beat(self):
+        self.role, self.leader = "primary", self.id
+        self.broadcast("alive")
+        self.after(0.2, self.beat)
+
+    def on_alive(self, sender):
+        if self.role == "backup" or sender < self.id:
+            self.role, self.leader = "backup", sender
+            self.after(1 + self.peers.index(self.id), self.beat)
+
+
+def test_a_leader_without_a_term_has_the_same_colours_in_both_plots():
+    async def main():
+        cluster = Cluster(3, node=Primary)
+        for verb in "kill", "restart":
+            await cluster.clock.advance(5)
+            getattr(cluster, verb)("a")
+        await cluster.clock.advance(5)
+        return frame_of(cluster)
+
+    def colours(shapes):
+        bars = [shape for shape in shapes if shape.get("opacity") == 1 and shape["colour"].startswith("term")]
+        wide = [bar for bar in bars if bar["points"][1][0] - bar["points"][0][0] > 100]
+        return [bar["colour"] for bar in sorted(wide, key=lambda bar: bar["points"][0][0])]
+
+    page = drawn(run(main, seed=1))
+    first, _, again = colours(page.commit_plot)
+    assert first != again, "a returns as a rival of b, and so in another colour"
+    assert colours(page.leadership) == colours(page.commit_plot)
+
+
+def test_a_window_that_ends_in_an_outage_does_not_say_how_it_ends():
+    async def main():
+        cluster = await writing(5, seconds=4)
+        cut_off(cluster, {"a", "b"} if cluster.leader() == "a" else {"a", cluster.leader()})  # The client begins at a.
+        await cluster.clock.advance(14)
+        return cluster.timeline.outages().iloc[0], cluster.timeline.outages(clients=True).iloc[-1], frame_of(cluster)
+
+    outage, wait, frame = run(main, seed=7)
+
+    def words(end):
+        return "\n".join(texts_of(drawn(frame, 2, end).commit_plot))
+
+    early, between, late = words(outage.end - 0.5), words(wait.end - 0.5), words(wait.end + 5)
+    assert f"outage {outage.duration:.1f} s in all" in early
+    assert not re.search("elected|no client write|then|ready", early)
+    assert "is elected" in between and "stuck" in between and not re.search("no client write|at peer|then", between)
+    assert "no client write" in late and "then it" in late
+
+
+def test_a_crash_with_a_restart_at_once_has_a_bar_in_its_row():
+    async def main():
+        cluster = await writing(every=1)
+        peer = follower_of(cluster)
+        cluster.kill(peer)
+        cluster.restart(peer)
+        await cluster.clock.advance(6)
+        return peer, frame_of(cluster)
+
+    peer, frame = run(main, seed=7)
+    shapes = drawn(frame).leadership
+    (row,) = (shape["y"] for shape in shapes if shape.get("text") == peer)
+    bar, _ = sorted(
+        (shape["points"] for shape in shapes if shape["colour"] == "amber"), key=lambda points: points[0][1]
+    )
+    assert bar[0][0] == 450 < bar[1][0] and bar[0][1] < row < bar[2][1]
+    assert "down" in texts_of(shapes), "the key explains it"

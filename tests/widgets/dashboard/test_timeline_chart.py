@@ -1,0 +1,178 @@
+"""The chart of ``TimelinePlot``: the rows above the curve, in a given height. It is compared with the two plots."""
+
+import random
+from functools import cache
+
+import pytest
+
+from groupkit import Cluster, Counter, run
+from tests.page import Page
+from tests.seeds import seeds
+from tests.widgets.dashboard.test_plot_drawing import GUTTER, frame_of, left_of
+from tests.widgets.dashboard.test_plots import Restless, cause_something, check_labels, cut_off, texts_of
+
+WIDTH, HEIGHT = 499, 350  # What a laptop leaves for the chart, beside the panel and below the heading.
+
+
+def drawn(frame, start=0, end=None, width=WIDTH, overview=None, show="both", height=HEIGHT):
+    options = {"show": show, "height": height}
+    return Page({**frame, "tall": [start, end or frame["t"], width, overview, end is not None, options]})
+
+
+@cache
+def failover():
+    """A crash of the leader at 6 s, and from 15 s to 26 s a split."""
+
+    async def main():
+        cluster = Cluster(5, machine=Counter, seed=7)
+        cluster.client()
+        await cluster.clock.advance(6)
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(6)
+        cluster.recover()
+        await cluster.clock.advance(3)
+        cut_off(cluster, {cluster.leader(), "b"})
+        await cluster.clock.advance(11)
+        cluster.heal()
+        await cluster.clock.advance(4)
+        return frame_of(cluster)
+
+    return run(main)
+
+
+def row_words(shapes, top, bottom):
+    return sorted((shape["x"], shape["text"]) for shape in shapes if top < shape.get("y", 0) < bottom)
+
+
+def curve_of(chart):
+    lines = [shape for shape in chart["shapes"] if shape.get("width") == 2.5 and shape["points"][0][1] < chart["axis"]]
+    return [point for line in lines for point in line["points"]]
+
+
+def bands_of(shapes, axis):
+    bands = [shape for shape in shapes if shape["colour"] in ("band", "red") and shape.get("opacity") == 0.1]
+    return [band["points"] for band in bands if band["radii"] and band["points"][0][1] < axis]
+
+
+def check_layout(chart, width):
+    check_labels(chart["shapes"])
+    for shape in chart["shapes"]:
+        heights = [y for _, y in shape["points"]] if "points" in shape else [shape["y"] - 5, shape["y"] + 5]
+        assert min(heights) >= 0 and max(heights) <= chart["height"], shape
+        assert "text" not in shape or left_of(shape) < width
+
+
+def test_five_peers_fit_a_laptop_with_all_words_of_the_rows():
+    page = drawn(failover(), 13, 28)
+    chart = page.combined
+    assert chart["height"] == HEIGHT
+    check_layout(chart, WIDTH)
+
+    in_rows = [shape for shape, names in zip(chart["shapes"], chart["named"]) if names]
+    assert row_words(in_rows, 0, HEIGHT) == row_words(page.leadership, 42, 42 + 5 * 32)
+    assert {"stepped", "down"} <= set(texts_of(in_rows))
+    assert [names for shape, names in zip(chart["shapes"], chart["named"]) if shape.get("size") == 12] == [
+        [name] for name in "abcde"
+    ]
+    assert min(y for _, y in curve_of(chart)) > max(shape["y"] for shape in in_rows)
+    assert {"committed", "outage", "wins an election", "client stuck"} <= set(texts_of(chart["shapes"]))
+    assert texts_of(chart["shapes"]).count("20 s") == 1
+
+
+def test_each_outage_is_one_band_across_the_rows_and_the_curve():
+    page = drawn(failover())
+    chart = page.combined
+    assert chart["height"] == HEIGHT
+    bands = bands_of(chart["shapes"], chart["axis"])
+    assert [(band[0][1], band[2][1]) for band in bands] == [(chart["top"] - 4, chart["bottom"])] * 2
+    assert [band[0][0] for band in bands] == [band[0][0] for band in bands_of(page.commit_plot, 270)]
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("show", ["both", "leadership", "commits"])
+def test_the_chart_has_the_given_height_and_grows_only_if_that_is_too_small(show):
+    least = drawn(failover(), show=show, height=0).combined
+    assert 150 < least["height"] <= HEIGHT
+    for height in least["height"] - 1, least["height"], 500, 777:
+        chart = drawn(failover(), show=show, height=height).combined
+        assert chart["height"] == max(height, least["height"])
+        assert bool(curve_of(chart)) == (show != "leadership")
+        assert any(chart["named"]) == (show != "commits")
+        check_layout(chart, WIDTH)
+
+
+@pytest.mark.further
+def test_nothing_moves_when_lanes_and_signs_leave_the_window():
+    page = drawn(failover())
+    before = page.combined
+    page.take({**failover(), "tall": [28, 30, WIDTH, None, True, {"show": "both", "height": HEIGHT}]})
+    assert (page.combined["bottom"], page.combined["axis"]) == (before["bottom"], before["axis"])
+    assert drawn(failover(), 28, 30).combined["axis"] > before["axis"], "a new chart has a shorter key"
+
+
+@pytest.mark.further
+def test_a_window_in_the_future_has_only_the_axis_and_the_names():
+    shapes = drawn(failover(), 60, 70).combined["shapes"]
+    assert set(texts_of(shapes)) == {*"abcde", "Index", *(f"{time} s" for time in range(60, 71, 2))}
+    assert not [shape for shape in shapes if shape["kind"] == "area"]
+
+
+@pytest.mark.further
+def test_nothing_is_drawn_in_the_part_of_a_window_that_has_not_come():
+    chart = drawn(failover(), 20, 40).combined
+    now = GUTTER + (WIDTH - 3 - GUTTER) / 2
+    bars = [shape for shape in chart["shapes"] if shape["colour"].startswith("term") and "points" in shape]
+    assert max(x for bar in bars for x, y in bar["points"] if y < chart["axis"]) == pytest.approx(now, abs=3)
+
+
+@pytest.mark.further
+def test_a_protocol_without_commits_has_only_the_rows():
+    async def main():
+        cluster = Cluster(2, node=Restless)
+        await cluster.clock.advance(0.35)
+        return frame_of(cluster)
+
+    chart = drawn(run(main, seed=1)).combined
+    assert chart["height"] == HEIGHT and "busy" in texts_of(chart["shapes"])
+    assert not {"Index", "committed"} & set(texts_of(chart["shapes"]))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(6))
+def test_no_labels_touch_in_any_window_of_any_run(seed):
+    draw = random.Random(seed)
+
+    async def main():
+        cluster, frozen = Cluster([5, 3, 25][seed % 3], machine=Counter), set()
+        cluster.client(every=0.5)
+        for _ in range(3 if seed % 3 == 2 else 8):
+            await cluster.clock.advance(draw.choice([1, 3, 5]))
+            cause_something(cluster, draw, frozen)
+        await cluster.clock.advance(3)
+        return frame_of(cluster)
+
+    frame = run(main, seed=seed)
+    for show in ["both"] * 6 + ["leadership", "commits"]:
+        start, width = draw.uniform(0, frame["t"]), draw.choice([400, WIDTH, 900])
+        chart = drawn(frame, start, start + draw.uniform(1, 30), width, show=show).combined
+        check_layout(chart, width)
+
+
+@pytest.mark.slow
+def test_a_crowded_run_has_a_summary_of_both_halves_and_an_overview():
+    async def main():
+        cluster = Cluster(5, machine=Counter)
+        cluster.random_faults(1)
+        await cluster.clock.advance(150)
+        return frame_of(cluster)
+
+    frame = run(main, seed=1)
+    page = drawn(frame, overview=0, height=420)
+    words = {text for shapes in page.summaries for text in texts_of(shapes) if not text.isdigit()}
+    assert words - set(texts_of(page.combined["shapes"])) == {"Committed", "index"}
+    assert page.combined["height"] == 420
+    check_layout(page.combined, WIDTH)
+
+    window = drawn(frame, 100, 115, overview=0).combined
+    assert "Outages in the whole run" in texts_of(window["shapes"]) and curve_of(window)
+    check_layout(window, WIDTH)
