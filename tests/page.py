@@ -40,8 +40,9 @@ def node():
 class Page:
     """A page that gets frames. Everything else is an attribute: ``time``, ``peers``, ``links``, ``led``, ``down`` and
     ``failed``, the last three as (peer, start, end); ``menus``: peer -> text -> the call of that fault;
-    ``feed``: its lines, with the writes merged; ``health``; ``words``: beside each peer, and ``shared``; ``bands``
-    and ``sentence``; ``first``: where its chart begins. Keys of a frame ask for more: ``chart``, (start, end, width,
+    ``feed``: its lines, with the writes merged; ``health``; ``words``: beside each peer, and ``shared``; ``bands``,
+    ``lingering``, ``falls``, ``headline`` and ``sentence``; ``absent``: when a peer cannot be behind; ``bars``, after
+    a full frame; ``first``: where its chart begins. Keys of a frame ask for more: ``chart``, (start, end, width,
     height, with details), for ``shapes``, those of its ``plot``, and ``lanes``;
     ``tall``, (start, end, width, start of an overview, is zoomed), for the shapes of ``commit_plot`` and
     ``leadership``, and the ``rows`` of the latter, whose present ``roles`` are always there;

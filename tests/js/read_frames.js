@@ -110,6 +110,7 @@ createInterface({ input: process.stdin }).on("line", (line) => {
       bands: history.bands,
       lingering: history.lingering,
       falls: history.falls,
+      bars: frame?.k === "full" ? history.bars : undefined,
       headline: history.headline,
       absent: periods(history.absences),
       sentence: history.sentence,

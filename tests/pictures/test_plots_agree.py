@@ -154,8 +154,8 @@ class Pictures:
             told = elections[elections.reason.isin(["handed_over", "timeout_now"])].start
             for before, spell in pairwise(spells):
                 is_told = any(abs(told - spell["start"]) < ROUNDING)
-                if spell["cause"] == "timed_out":
-                    assert spell["role"]["kind"] == "candidate" and not is_told
+                stands = spell["role"]["kind"] == "candidate" and before["role"]["kind"] in ("follows", "waits")
+                assert (spell["cause"] == "timed_out") == (stands and not is_told and "quorum" in self.timeline.meta)
                 if spell["cause"] == "stepped_down":
                     assert before["role"]["leader"] == peer and any(abs(own.end - spell["start"]) < ROUNDING)
 
@@ -183,11 +183,21 @@ class Pictures:
                 answered = self.served.submitted + self.served.waited
                 assert not any((self.served.submitted > start + ROUNDING) & (answered < start + 0.9 * (end - start)))
 
+    def check_a_lone_client_has_a_standstill_in_a_long_wait(self):
+        for band in self.wait_bands if self.waits.client.nunique() == 1 else ():
+            start, end = self.period_of(band)
+            inside = [one for one in self.outage_bands if overlap(self.period_of(one), (start, end)) > 0]
+            if len(inside) != 1 or inside[0]["start"] >= start:
+                continue
+            is_long = end - self.period_of(inside[0])[1] > self.timeout
+            commits = sum(start < time < end - 0.3 for time in self.rises)  # One is the new leader's empty entry.
+            assert band["standstill"] or not is_long or commits > 1
+
     def check_where_a_client_went_on(self):
         for band in self.wait_bands:
-            if band["finds_leader"]:
-                assert band["next_peer"] in set(self.leaders_at(band["end"] - ROUNDING).peer)
             if band["next_peer"]:
+                leaders = self.leaders_at(band["end"] - ROUNDING).peer
+                assert band["finds_leader"] == (band["next_peer"] in set(leaders))
                 start, end = self.period_of(band)
                 repairs = self.faults[~self.faults.open & (self.faults.verb == "isolate")]
                 assert not repairs[~repairs.peer.isin(self.removals())].end.between((start + end) / 2, end).any()
@@ -245,7 +255,8 @@ def test_the_pictures_of_a_run_agree_with_each_other_and_with_the_frames(seed):
         return timeline, live, Page({**new_writer(cluster).full(cluster), **question}), Page(whole_run(timeline))
 
     timeline, live, late, saved = run(main, seed=seed)
-    assert live.rows == late.rows
+    assert live.rows == late.rows and live.headline == late.headline
+    assert live.headline["kind"] == saved.headline["kind"]
     for name in ("bands", "lingering", "sentence", "falls"):
         assert getattr(live, name) == getattr(late, name) == getattr(saved, name)
 

@@ -13,8 +13,9 @@ from groupkit.timeline.analysis.period_log import FAILED
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.bands import bands_of, sentence_of
+from groupkit.timeline.content.bars.bar import DOWN, FAULT
 from groupkit.timeline.content.bars.board import BAR
-from groupkit.timeline.content.bars.run_bars import periods_with_bars
+from groupkit.timeline.content.bars.run_bars import bars_between, periods_with_bars
 from groupkit.timeline.recording import Recording
 
 MAX_CHANGES: Final = 300  # with more, a chart is a blur, and a page needs too long to draw it
@@ -30,6 +31,8 @@ def outline(run: Recording, most_changes: int = MAX_CHANGES) -> dict[str, Any]:
     bands, moments = bands_of(run, MAX_OUTAGES), set(_spread(start, end))
     for band in bands:  # or the line would rise during an outage
         moments |= {round(band.start, 6), round(band.end, 6)}
+    for fault in bars_between(run, start, end, DOWN, FAULT):  # a peer is furthest behind just before its repair
+        moments.add(round(fault.end, 6))
     for _, named in sentence_of(run, bands):
         if named is not None:
             margin = max(named.duration, election_time(run.meta))

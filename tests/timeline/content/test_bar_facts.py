@@ -48,6 +48,7 @@ def test_the_bars_of_faults_have_their_facts(seed):
     assert [bar.began_earlier for bar in content_of(excerpt, excerpt.start, excerpt.end).faults] == [True, False]
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", range(6))
 def test_stored_bars_get_back_what_is_needed_to_draw_them(seed):
     def needed(bar):

@@ -357,6 +357,7 @@ def test_each_claim_about_a_run_or_a_window_is_in_the_ledger(kind, seed):
         check(ledger, kind, ledger.timeline, *sorted(random.uniform(0, ledger.end) for _ in range(2)))
 
 
+@pytest.mark.further
 @pytest.mark.parametrize(
     "seed", [seed if seed == 4 else pytest.param(seed, marks=pytest.mark.long) for seed in range(36)]
 )

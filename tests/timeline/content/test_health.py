@@ -24,6 +24,7 @@ def line(cluster):
     return health.level, health.head, "".join(health.rests[:1])
 
 
+@pytest.mark.further
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(8))
 def test_it_is_red_during_outages_and_green_only_without_faults(seed, monkeypatch):

@@ -370,6 +370,7 @@ async def test_an_outage_beside_a_longer_wait_is_named_exactly_once(has_same_cau
     assert ("stopped the cluster" in headline.cause) != has_same_cause
 
 
+@pytest.mark.further
 @seeds(8)
 @virtual
 async def test_the_clients_behind_a_split_are_counted(seed):
@@ -392,6 +393,7 @@ async def test_the_clients_behind_a_split_are_counted(seed):
         assert re.search(f"{clients} .*for up to {round(longest, 1):g} s$", headline_of(cluster.timeline).texts[0])
 
 
+@pytest.mark.further
 @seeds(6)
 @virtual
 async def test_one_slow_client_among_quick_ones_has_its_wait_in_the_headline(seed):
@@ -460,6 +462,7 @@ async def test_the_fault_of_a_slowdown_beside_an_outage_stands_in_the_second_lin
     assert "80 ms latency" in headline.cause and "latency" not in headline.texts[0]
 
 
+@pytest.mark.further
 @seeds(30, main=range(6))
 @virtual
 async def test_the_search_for_a_new_leader_is_no_slowdown(seed):

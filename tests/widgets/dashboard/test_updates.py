@@ -1,13 +1,18 @@
 """What pictures receive: everything once, then only what is new, as plain JSON."""
 
 import asyncio
+import json
 import math
+import random
 
 import pytest
 
 from groupkit import Cluster, Counter, KeyValue, run
 from groupkit.pictures.page.json_data import ENTRIES_SHOWN
+from groupkit.pictures.page.outage_data import outages_as_json
+from groupkit.timeline.content import band_facts
 from groupkit_widgets.dashboard import message_updates, updates
+from groupkit_widgets.dashboard.splices import splice
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.helpers import virtual
 from tests.page import Page
@@ -258,3 +263,41 @@ async def test_frames_name_the_small_side_of_a_partition():
     assert writer.full(cluster)["obstacle"].startswith("5 peers are cut off from the majority: writes there wait")
     cluster.heal()
     assert writer.delta(cluster)["obstacle"] == ""
+
+
+def test_a_splice_makes_the_new_list_from_the_old_one():
+    for seed in range(200):
+        draw = random.Random(seed)
+        old, new = ([draw.randrange(8) for _ in range(draw.randrange(10))] for _ in range(2))
+        parts = [old[slice(*piece["keep"])] if "keep" in piece else [piece["add"]] for piece in splice(old, new)]
+        assert [item for part in parts for item in part] == new
+    assert splice([0, 1, 2, 3, 4], [1, 3, 4, 5]) == [{"keep": [1, 2]}, {"keep": [3, 5]}, {"add": 5}]
+
+
+@pytest.mark.slow
+@virtual
+async def test_a_delta_of_a_long_run_has_only_new_bands_and_gives_the_page_of_a_full_frame(monkeypatch):
+    monkeypatch.setattr(updates, "MAX_OUTAGES", 12)
+    made, outage_band = [], band_facts.outage_band
+    monkeypatch.setattr(band_facts, "outage_band", lambda outage: made.append(outage) or outage_band(outage))
+
+    cluster = Cluster(5, machine=Counter, seed=124)
+    cluster.client(every=1)
+    cluster.random_faults(24)
+    await cluster.clock.advance(300)
+    writer = FrameWriter(cluster, says=False, messages=False)
+    page = Page(writer.full(cluster))
+    first_bands = page.bands
+
+    for _ in range(60):
+        await cluster.clock.advance(1.5)
+        made.clear()
+        frame = next_frame(writer, cluster)
+        page.take(frame)
+        added = [piece for piece in frame.get("spliced", {}).get("bands", []) if "add" in piece]
+        assert frame["k"] == "delta" and len(added) <= 4 and len(made) <= 4
+
+    afresh = outages_as_json(cluster.timeline.until(cluster.clock.now), 12)  # An excerpt has settled nothing yet.
+    assert sum(band["look"] == "outage" for band in page.bands) == 12 and first_bands[0] not in page.bands
+    for name in ("bands", "lingering", "sentence", "headline", "falls"):
+        assert getattr(page, name) == json.loads(json.dumps(afresh[name]))

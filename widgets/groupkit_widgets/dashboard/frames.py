@@ -58,7 +58,8 @@ class Content(Status):
 class Replacements(TypedDict, total=False):
     """The keys of ``FullFrame`` that a delta may give a new value. Each is left out while the old value holds."""
 
-    outages: JsonObject
+    outages: JsonObject  # Only those of its keys that have changed, and that are not in ``spliced``.
+    spliced: JsonObject  # For each list of ``outages`` that has changed: how. See ``splices.py``.
     outline: JsonObject
     mail: float
 

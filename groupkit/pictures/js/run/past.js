@@ -49,6 +49,13 @@ export class History {
     this.lists.clear();
   }
 
+  // Changes lists such as `bands`. See widgets/groupkit_widgets/dashboard/splices.py.
+  splice(byName = {}) {
+    for (const [name, pieces] of Object.entries(byName)) {
+      this[name] = pieces.flatMap(({ keep, add }) => (keep ? this[name].slice(...keep) : [add]));
+    }
+  }
+
   // `named` gives the details of a finding their names.
   listOf(kind, named = () => ({})) {
     if (!this.lists.has(kind)) {

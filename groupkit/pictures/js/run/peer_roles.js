@@ -16,7 +16,6 @@ import { firstAfter } from "../base/drawing.js";
 /** @typedef {{names: string[], spells: Spell[]}} PeerRow */
 
 export const ORDINARY_KINDS = new Set(["follows", "waits", "candidate"]);
-export const NO_MAJORITY = "no majority"; // The shortest words for a peer that only believes it leads.
 
 /** @type {Role} The role before the oldest change that the page has. */
 const UNKNOWN = { kind: "unknown", leader: null, term: null, title: "", isCutOff: false };
@@ -232,7 +231,7 @@ function activityTexts({ kind, leader, term, title }) {
       return [
         term ? `still believes it leads term ${term}` : "still believes it leads",
         "believes it leads",
-        NO_MAJORITY,
+        "no majority",
       ];
     case "follows":
       return title ? [`${title}, follows ${leader}`, title] : [`follows ${leader}`];

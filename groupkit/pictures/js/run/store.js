@@ -172,6 +172,7 @@ export class Store {
     if (message.roles) this.history.roles.add(message.roles);
     if (message.outline && (message.k === "full" || this.view?.acceptsOutline() !== false)) this.history.addOutline(message.outline);
     Object.assign(this.history, message.outages);
+    this.history.splice(message.spliced);
     this.urgent ||= message.rows.some(([, kind]) => !ROUTINE.has(kind));
     this.addMessages(message, this.messages);
     this.older.messagesSince = message.mail ?? this.older.messagesSince;

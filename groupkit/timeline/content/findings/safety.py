@@ -97,7 +97,7 @@ def lacking_leader(run: Recording) -> LackingLeader | None:
 
         # What a node has committed may be in a snapshot, and so need not be in its log.
         committed = present_of(run.recorder).state.peers[span.leader].committed
-        indexes = [index for index in lacking_of(run.recorder, span.leader) if index > committed]
+        indexes = lacking_of(run.recorder, span.leader, above=committed)
         if indexes:
             is_new = run.end - span.start <= HANDOVER_TIMEOUTS * election_time(run.meta)
             return LackingLeader(span.leader, since=span.start, indexes=indexes, is_new=is_new)

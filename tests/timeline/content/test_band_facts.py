@@ -1,0 +1,148 @@
+"""The facts that the kernel gives a chart about outages, waits and roles, in short runs with one kind of fault."""
+
+import math
+
+import pytest
+
+from groupkit import Cluster, Counter
+from groupkit.pictures.page.json_data import whole_run
+from groupkit.pictures.still import health_of
+from groupkit.timeline.content.bands import bands_of, newest_bands
+from groupkit.timeline.content.chart import content_of
+from groupkit.timeline.content.headline import headline_of
+from groupkit.timeline.content.role_rows import rows_of
+from groupkit.timeline.content.roles import roles_of
+from groupkit_widgets.dashboard.updates import FrameWriter
+from tests.helpers import virtual
+from tests.page import Page
+from tests.pictures.test_worst_first import answer, call, led
+
+
+def out(story, start, end):
+    """Lets the leader a lose its majority for this time."""
+    return story.at(start).fault("isolate", "a").at(end).fault("heal")
+
+
+def waited(story, start, end, number=1, client=1):
+    return answer(call(story.at(start), number, client=client).at(end), number)
+
+
+def follower_of(cluster):
+    return next(peer.id for peer in cluster if peer.id != cluster.leader())
+
+
+def test_an_outage_that_its_leader_survives_has_no_election():
+    [band] = bands_of(out(led(), 10, 12).at(20).timeline)
+    assert (band.ending, band.next_leader, band.terms_without_winner) == ("regained", "a", None)
+
+
+@pytest.mark.parametrize(("rest", "grade"), [(0, None), (1.9, "lingering"), (2, "marked")])
+def test_a_wait_is_graded_by_how_long_it_outlasts_an_outage(rest, grade):
+    story = out(call(led().at(10), 1, client=1), 10, 13)
+    bands = newest_bands(answer(story.at(13 + rest), 1).at(30).timeline, None)
+    assert [band.grade for band in bands.marked + bands.lingering] == ([grade] if grade else [])
+
+
+def test_a_brief_wait_is_only_in_the_figure():
+    timeline = waited(led(), 10, 10.9).at(20).timeline
+    assert not bands_of(timeline) and len(content_of(timeline, 0, 20).stuck) == 1
+
+
+def test_a_wait_through_several_outages_is_marked_and_is_the_longest():
+    story = out(out(call(led().at(10), 1, client=1), 10, 14), 14.5, 18)
+    timeline = waited(answer(story.at(18.5), 1), 30, 36, number=2).at(50).timeline
+    assert [(band.start, band.end) for band in bands_of(timeline) if band.noun] == [(10, 18.5), (30, 36)]
+    assert "stuck for 8.5 s" in headline_of(timeline).texts[0]
+
+
+def test_the_headline_names_no_wait_that_a_lingering_one_outlasts():
+    story = answer(out(call(led().at(10), 1, client=1), 10, 18).at(19.9), 1)
+    timeline = waited(out(story, 25, 28), 30, 39.2, number=2).at(50).timeline
+    assert headline_of(timeline).kind == "outage" and "9.2 s" not in headline_of(timeline).texts[0]
+
+
+def test_a_lingering_wait_is_left_out_beside_the_marked_wait_of_another_client():
+    story = out(call(call(led().at(10), 1, client=1), 2, client=2), 10, 13)
+    bands = newest_bands(answer(answer(story.at(14), 1).at(17), 2).at(30).timeline, None)
+    assert [band.end for band in bands.marked] == [17] and not bands.lingering
+
+
+def test_a_wait_that_shows_late_is_not_lost_behind_the_settled_bands():
+    story = call(led(latency=(1, 1)).at(10), 1, client=1)  # With such links, a call may take 8 s.
+    assert len(bands_of(out(story, 11, 12).at(17).timeline)) == 1
+    assert [band.start for band in bands_of(story.at(30).timeline)] == [10, 11]
+
+
+@pytest.mark.parametrize("has_other_writer", [False, True])
+@virtual
+async def test_a_stall_lasts_until_a_write_gets_through(has_other_writer):
+    async with Cluster(3, machine=Counter, seed=7) as cluster:
+        leader = await cluster.when().leader_elected()
+        cluster.client(every=0.1, peer=leader, timeout=20)
+        if has_other_writer:
+            cluster.client(every=0.1, peer=follower_of(cluster), timeout=0.5)
+        await cluster.clock.advance(2)
+        cluster.freeze(leader)
+        await cluster.clock.advance(8)
+        bands = bands_of(cluster.timeline)
+
+    [outage], [wait] = [band for band in bands if not band.noun], [band for band in bands if band.open]
+    assert outage.ending == "elected"
+    if has_other_writer:
+        assert outage.stall is None or outage.stall[1] < outage.end + 1
+        assert wait.standstill is None
+    else:
+        assert outage.stall == (min(outage.start, wait.start), math.inf)
+        assert wait.standstill == (pytest.approx(outage.end, abs=0.1), math.inf)
+
+
+@virtual
+async def test_calls_that_take_their_usual_time_are_no_news():
+    async with Cluster(3, machine=Counter, seed=7) as cluster:
+        cluster.client(peer=await cluster.when().leader_elected())
+        await cluster.clock.advance(3)
+        cluster.kill(follower_of(cluster))
+        await cluster.clock.advance(3)
+        assert headline_of(cluster.timeline, is_live=True).texts[0] == "No outage so far, despite a crash"
+
+
+def test_only_the_whole_run_has_the_longest_outage():
+    timeline = out(led(), 10, 12).at(20).timeline
+    assert [content_of(timeline, *window).is_excerpt for window in [(0, 20), (5, 20), (0, 15)]] == [False, True, True]
+
+
+@pytest.mark.further
+@virtual
+async def test_a_page_gets_values_and_names_as_fields():
+    async with Cluster([f"production-server-{number}" for number in range(3)], seed=1) as cluster:
+        leader = await cluster.when().leader_elected()
+        cluster.set_loss(0.01)
+        await cluster.clock.advance(0.1)
+        health, bars = health_of(cluster.timeline), Page(whole_run(cluster.timeline)).bars
+
+    assert health.leader_name == f"produc…ver-{leader[-1]}" and health.present.startswith(health.leader_name)
+    assert [bar["nameLabel"] for bar in bars if bar["look"] == "leads"] == [health.leader_name]
+    assert [bar["valueLabel"] for bar in bars if bar["subject"] == "loss"] == ["1 %"]
+
+
+@pytest.mark.further
+@virtual
+async def test_peers_that_crash_together_keep_the_crash_in_their_shared_row():
+    async with Cluster(10, seed=1) as cluster:
+        leader = await cluster.when().leader_elected()
+        await cluster.clock.advance(0.5)
+        crashed, moment = [peer.id for peer in cluster if peer.id != leader][:2], round(cluster.clock.now, 6)
+        for name in crashed:
+            cluster.kill(name)
+            cluster.restart(name)
+        await cluster.clock.advance(1)
+        frame = FrameWriter(cluster, says=False, messages=False, roles=True).full(cluster)
+        rows = rows_of(roles_of(cluster.recorder).since(0), 0, frame["t"], 2.0)
+
+    for live, saved in zip(Page({**frame, "tall": [0, frame["t"], 800]}).rows, rows, strict=True):
+        assert [(one["start"], one["cause"]) for one in live["spells"]] == [
+            (one.start, one.cause) for one in saved.spells
+        ]
+        down = [(spell.start, spell.end) for spell in saved.spells if spell.role.kind == "down"]
+        assert down == ([(moment, moment)] if saved.names == crashed else [])
+    assert crashed in [row.names for row in rows]
