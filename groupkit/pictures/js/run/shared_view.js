@@ -13,6 +13,8 @@
 /** @type {TimeWindow} */
 export const WHOLE_RUN = [0, null];
 
+const CALM = 1500; // milliseconds without a full frame, after which it pays to load older rows again
+
 /** @param {number} time without the noise of floats */
 const rounded = (time) => Number(time.toFixed(6));
 
@@ -26,6 +28,8 @@ export class SharedView {
   /** @type {number | null} the number of the last notice, until it is answered */
   awaited = null;
   exactFrom = Infinity; // From here on the history has every commit, although the store may have dropped the rows.
+  /** @type {ReturnType<typeof setTimeout> | null} while it is set, no rows are loaded */
+  waitForCalm = null;
 
   /** @param {any} store */
   constructor(store) {
@@ -89,7 +93,7 @@ export class SharedView {
 
     const isAnswer = page === store.page && id === this.awaited;
     if (isAnswer && problem) store.error = { text: problem, time: performance.now() };
-    if (k === "full") this.exactFrom = Infinity;
+    if (k === "full") this.forgetRows();
     // The kernel may have lost a notice, if this page has lost frames.
     if (isAnswer || k === "full") this.awaited = null;
     if (view && this.awaited === null) Object.assign(this, view);
@@ -125,10 +129,24 @@ export class SharedView {
     return true;
   }
 
+  // A full frame has replaced the history. While a cell advances by hours, each frame is a full one. To load the rows
+  // of an old window after each of them would take longer than the run.
+  forgetRows() {
+    const hadRows = this.exactFrom < Infinity || this.waitForCalm !== null;
+    this.exactFrom = Infinity;
+    if (!hadRows) return;
+
+    clearTimeout(this.waitForCalm ?? undefined);
+    this.waitForCalm = setTimeout(() => {
+      this.waitForCalm = null;
+      if (this.store.latest) this.loadRows();
+    }, CALM);
+  }
+
   loadRows() {
     const { store } = this;
     const { history, older } = store;
-    if (!this.needsEveryCommit || older.loading) return;
+    if (!this.needsEveryCommit || older.loading || this.waitForCalm !== null) return;
 
     const start = Math.max(this.endsAt(store.time)[0], store.oldest);
     if (start < Math.min(this.exactFrom, history.start)) {

@@ -1,0 +1,50 @@
+// Is a page of a TimelinePlot without a browser. Each line of its input is a message of the kernel, or a gesture.
+// It answers with what it has sent and what it shows. tests/widgets/dashboard/test_timeline_page.py runs it.
+
+import { createInterface } from "node:readline";
+import { bandUntil, contentOf } from "../../groupkit/pictures/js/chart/chart.js";
+import { indexAt } from "../../groupkit/pictures/js/chart/chart_layout.js";
+import { SharedView } from "../../groupkit/pictures/js/run/shared_view.js";
+import { Store } from "../../groupkit/pictures/js/run/store.js";
+import { findingsIn, laterText } from "../../groupkit/pictures/js/tall/window_words.js";
+
+const stores = [];
+const sent = [];
+
+function newStore() {
+  const store = new Store({ on() {}, send: (content) => sent.push(content) });
+  store.view = new SharedView(store);
+  return store;
+}
+
+function wordsOf(store, [low, high]) {
+  const content = contentOf(store, store.time);
+  const bands = store.history.bands.map((band) => bandUntil(band, store.time));
+  return { findings: findingsIn(content, bands, { low, high }), later: laterText(content, high) };
+}
+
+createInterface({ input: process.stdin }).on("line", (line) => {
+  const { number, message, select, rewind, reset, words, indexes } = JSON.parse(line);
+  const store = (stores[number] ??= newStore());
+  const { view } = store;
+
+  if (message) store.receive(message);
+  if (select) view.choose(select);
+  if (reset) view.reset();
+  if (rewind !== undefined) {
+    store.lookAt(rewind);
+    view.reportTime();
+  }
+
+  const answer = {
+    sent: sent.splice(0),
+    window: view.window,
+    time: store.viewTime,
+    title: view.title,
+    error: store.error?.text ?? "",
+    rows: store.rows.length,
+    words: words && wordsOf(store, words),
+    indexes: indexes?.map((time) => indexAt(store.history.group, time)),
+  };
+  console.log(JSON.stringify(answer));
+});

@@ -1,0 +1,262 @@
+"""``TimelinePlot`` together with the JavaScript of its page: both end with the same view, and its words are true."""
+
+import asyncio
+import atexit
+import itertools
+import json
+import math
+import random
+import re
+import subprocess
+from collections import deque
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+from groupkit import Cluster, Counter
+from groupkit_widgets import TimelinePlot
+from tests.seeds import seeds
+
+SCRIPT = Path(__file__).parents[2] / "js" / "plot_page.js"
+NUMBERS = itertools.count()
+
+
+@cache
+def node():
+    from playwright._impl._driver import compute_driver_executable
+
+    command = [compute_driver_executable()[0], SCRIPT]
+    process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, encoding="utf-8")
+    atexit.register(process.communicate)
+    return process
+
+
+class PlotPage:
+    """A page whose messages, in both directions, wait until the test delivers them."""
+
+    def __init__(self, plot):
+        self.plot, self.number = plot, next(NUMBERS)
+        self.inbox, self.outbox = deque(), deque([{"do": "open", "page": f"new {self.number}"}])
+        self.shown = {}
+
+    def do(self, **step):
+        print(json.dumps({"number": self.number, **step}, allow_nan=False), file=node().stdin, flush=True)
+        self.shown = json.loads(node().stdout.readline())
+        self.outbox += self.shown["sent"]
+        return self.shown
+
+    def read_one(self):
+        if self.inbox:
+            self.do(message=self.inbox.popleft())
+
+    def write_one(self):
+        if self.outbox:
+            self.plot._receive(self.outbox.popleft())
+
+
+def open_pages(plot, count=1):
+    pages = [PlotPage(plot) for _ in range(count)]
+    plot.send = lambda message: [page.inbox.append(message) for page in pages]
+    settle(pages)
+    return pages
+
+
+def settle(pages):
+    for _ in range(500):
+        for page in pages:
+            page.write_one()
+            page.read_one()
+        if not any(page.inbox or page.outbox for page in pages):
+            return
+    pytest.fail("the page and the kernel never stop talking")
+
+
+def send_news(plot, cluster, pages):
+    plot._send_frame(plot._writer.delta(cluster))
+    settle(pages)
+
+
+async def busy_cluster(seconds, seed=7, size=5, every=0.25, **options):
+    cluster = Cluster(size, machine=Counter, seed=seed, **options)
+    cluster.clock.pause()
+    cluster.client(every=every)
+    await cluster.clock.advance(seconds)
+    return cluster
+
+
+@pytest.mark.parametrize("seed", seeds(3))
+def test_pages_and_kernel_end_with_the_same_view_however_their_messages_cross(seed):
+    async def main():
+        draw, plot = random.Random(seed), TimelinePlot(await busy_cluster(10, size=3))
+        pages = open_pages(plot, 2)
+        if seed % 2:  # An observer that overrules the user.
+            plot.observe(lambda change: setattr(plot, "window", (min(change.new[0], 3), change.new[1])), "window")
+
+        for _ in range(25):
+            for _ in range(6):
+                page, moment = draw.choice(pages), draw.randrange(1, 9)
+                match draw.choice(["select", "rewind", "reset", "window", "time", "read", "read", "write", "write"]):
+                    case "select":
+                        page.do(select=[moment, moment + 1])
+                    case "rewind":
+                        page.do(rewind=draw.choice([moment, None]))
+                    case "reset":
+                        page.do(reset=True)
+                    case "window":
+                        plot.window = draw.choice([moment, (moment, None), None])
+                    case "time":
+                        plot.time = draw.choice([moment, None])
+                    case "read":
+                        page.read_one()
+                    case "write":
+                        page.write_one()
+            settle(pages)
+
+            wanted = [None if time == math.inf else time for time in (*plot.window, plot.time)]
+            assert [[*page.shown["window"], page.shown["time"]] for page in pages] == [wanted, wanted]
+
+    asyncio.run(main())
+
+
+def test_a_drag_sends_one_time_until_it_is_answered_and_then_its_last():
+    async def main():
+        plot, seen = TimelinePlot(await busy_cluster(10, size=3)), []
+        plot.observe(lambda change: seen.append(change.new), "time")
+        (page,) = open_pages(plot)
+
+        for time in (9, 8, 7, 6.00000001):
+            page.do(rewind=time)
+        page.read_one()
+        settle([page])
+        assert seen == [9, 6]
+
+    asyncio.run(main())
+
+
+def test_an_older_value_of_the_kernel_does_not_undo_a_selection_for_a_moment():
+    async def main():
+        plot = TimelinePlot(await busy_cluster(10, size=3))
+        (page,) = open_pages(plot)
+
+        plot.window = (1, 2)
+        page.do(select=[5, 6])
+        page.read_one()
+        assert page.shown["window"] == [5, 6]
+
+    asyncio.run(main())
+
+
+def test_a_time_that_is_still_to_come_is_shown_once_the_page_has_it_and_never_reported_back():
+    async def main():
+        cluster = await busy_cluster(5, size=3)
+        plot = TimelinePlot(cluster, time=8)
+        (page,) = open_pages(plot)
+        assert (page.shown["time"], plot.time) == (None, 8)
+
+        await cluster.clock.advance(5)
+        send_news(plot, cluster, [page])
+        assert (page.shown["time"], plot.time) == (8, 8)
+
+    asyncio.run(main())
+
+
+def test_the_page_shows_the_error_of_an_observer_and_keeps_the_window():
+    async def main():
+        plot = TimelinePlot(await busy_cluster(5, size=3))
+        plot.observe(lambda change: 1 / 0, "window")
+        (page,) = open_pages(plot)
+
+        page.do(select=[1, 2])
+        settle([page])
+        assert page.shown["error"] == "An observer of window raised ZeroDivisionError: division by zero"
+        assert page.shown["window"] == [1, 2] and plot.window == (1, 2)
+
+    asyncio.run(main())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(2))
+def test_the_heading_counts_the_outages_of_the_window_and_the_notice_what_came_later(seed):
+    async def main():
+        draw, cluster, kills = random.Random(seed), await busy_cluster(5, seed), []
+        for _ in range(4):
+            victim = draw.choice([cluster.leader(), cluster.leader(), "a"])
+            kills.append(cluster.clock.now)
+            cluster.kill(victim)
+            await cluster.clock.advance(6)
+            cluster.restart(victim)
+            await cluster.clock.advance(2)
+        plot = TimelinePlot(cluster)
+        (page,) = open_pages(plot)
+        outages = cluster.timeline.outages()
+        elections = cluster.timeline.leadership().groupby("term")["start"].min()
+
+        for _ in range(30):
+            low, high = sorted(draw.uniform(4, cluster.clock.now) for _ in range(2))
+            words = page.do(words=[low, high])["words"]
+
+            inside = outages["end"].clip(low, high) - outages["start"].clip(low, high)
+            text = words["findings"][0]["text"]
+            if found := re.match(r"(\d+) outages?, ([\d.]+) (m?s)", text):
+                assert int(found[1]) == (inside > 0).sum()
+                assert float(found[2]) / (1000 if found[3] == "ms" else 1) == pytest.approx(inside.sum(), abs=0.051)
+            else:
+                assert inside.sum() == 0, text
+
+            later = {noun: int(count) for count, noun in re.findall(r"(\d+) (fault|election)", words["later"])}
+            assert later.get("fault", 0) == sum(time > high for time in kills)
+            assert later.get("election", 0) == (elections > high).sum()
+
+    asyncio.run(main())
+
+
+def test_the_heading_puts_lost_writes_first_but_only_in_their_window():
+    async def main():
+        cluster = await busy_cluster(6, size=3)
+        for name in "abc":
+            cluster.kill(name)
+        for name in "abc":
+            cluster.restart(name, True)
+        await cluster.clock.advance(10)
+        (page,) = open_pages(TimelinePlot(cluster))
+
+        worst = page.do(words=[5, 16])["words"]["findings"][0]
+        assert (worst["text"], worst["isRed"]) == ("writes were lost", True)
+        assert [one["text"] for one in page.do(words=[4, 5.5])["words"]["findings"]] == ["no outage"]
+        assert [one["text"] for one in page.do(words=[0, 0.5])["words"]["findings"]] == ["no leader"]
+
+    asyncio.run(main())
+
+
+@pytest.mark.slow
+def test_an_old_window_of_a_long_run_has_every_commit_while_the_page_drops_its_rows():
+    async def main():
+        cluster = await busy_cluster(150, size=3, every=0.05)
+        plot = TimelinePlot(cluster, window=(10, 11))
+        (page,) = open_pages(plot)
+        times = [10 + step / 50 + 0.001 for step in range(50)]
+        wanted = [int(cluster.timeline.until(time).committed().iloc[-1].max()) for time in times]
+
+        while page.do(indexes=times)["indexes"] != wanted:
+            await asyncio.wait_for(next_piece(page), timeout=30)
+            settle([page])
+
+        for _ in range(30):  # in short steps, so that the page gets deltas
+            await cluster.clock.advance(5)
+            send_news(plot, cluster, [page])
+            assert page.do(indexes=times)["indexes"] == wanted
+        assert page.shown["rows"] <= 20_000 < cluster.recorder.count
+
+        # A long advance brings one full frame after another. The page does not load the old rows after each.
+        await cluster.clock.advance(60)
+        plot._send_frame(plot._writer.delta(cluster))
+        assert page.inbox[0]["k"] == "full"
+        page.read_one()
+        assert [request["do"] for request in page.outbox] == ["ack"]
+
+    async def next_piece(page):
+        while not page.inbox:
+            await asyncio.sleep(0.01)
+
+    asyncio.run(main())

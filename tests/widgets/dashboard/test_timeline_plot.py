@@ -1,0 +1,208 @@
+"""``TimelinePlot`` in the kernel: its traits, its excerpt and its still picture. Also ``layout=`` of the others."""
+
+import asyncio
+import gc
+import inspect
+import re
+import weakref
+from math import inf, nan
+from xml.etree import ElementTree
+
+import numpy as np
+import pytest
+from ipywidgets import FloatRangeSlider, FloatSlider, Layout, link
+from traitlets import TraitError
+
+from groupkit import Cluster, Counter, run
+from groupkit.textbook import Raft
+from groupkit_widgets import CommitPlot, Controls, Dashboard, Feed, Leadership, Logs, TimelinePlot, Topology
+from groupkit_widgets.dashboard import live_widget
+
+OTHERS = [Dashboard, Topology, CommitPlot, Leadership, Logs, Feed, Controls]
+
+
+@pytest.fixture
+def cluster():
+    return Cluster(3, machine=Counter, seed=7)
+
+
+async def failover(size=5, **options):
+    """Returns a paused cluster at 20 s. Its leader was killed at 6 s."""
+    cluster = Cluster(size, seed=7, **(options or {"machine": Counter}))
+    cluster.clock.pause()
+    if not options:
+        cluster.client(every=0.25)
+    await cluster.clock.advance(6)
+    cluster.kill(cluster.leader())
+    await cluster.clock.advance(14)
+    return cluster
+
+
+def still_texts(plot):
+    picture = ElementTree.fromstring(plot._still()[1])
+    return ["".join(text.itertext()) for text in picture.iterfind(".//{*}text")]
+
+
+def ticks_in(texts):
+    return [float(text[:-2]) for text in texts if re.fullmatch(r"[\d.]+ s", text)]
+
+
+def test_a_window_always_reads_as_a_pair_of_floats(cluster):
+    plot = TimelinePlot(cluster)
+    assert (plot.window, plot.time, plot.title) == ((0, inf), inf, "")
+
+    for given, read in [
+        ((17.5, 31), (17.5, 31)),
+        (None, (0, inf)),
+        ([40, None], (40, inf)),
+        (10, (-10, inf)),
+        ((None, 5), (0, 5)),
+        ((-10, inf), (-10, inf)),
+        ((-3, 4), (0, 4)),
+        ((5, 5), (5, 5)),
+        ((-inf, inf), (0, inf)),
+        (np.array([1, 2]), (1, 2)),
+        (inf, (0, inf)),
+        (np.float32(2), (-2, inf)),
+    ]:
+        plot.window = given
+        assert plot.window == read and [type(end) for end in plot.window] == [float, float]
+
+
+def test_a_wrong_value_is_refused_at_the_call_and_changes_nothing(cluster, monkeypatch):
+    plot = TimelinePlot(cluster, window=(1, 2), time=1, title="one")
+    monkeypatch.setattr(TimelinePlot, "open", lambda self: pytest.fail("a refused plot was opened"))
+    wrong = {
+        "window": [(5, 1), 0, -3, nan, (1, nan), (1, 2, 3), "12", True, {1, 2}, (-5, -1), (inf, inf), slice(1, 2)],
+        "time": [-1, nan, "now", True, (1, 2)],
+        "title": [3, None],
+    }
+    for name, values in wrong.items():
+        for value in values:
+            with pytest.raises(TraitError, match=name):
+                setattr(plot, name, value)
+            with pytest.raises(TraitError, match=re.escape(repr(value))):
+                TimelinePlot(cluster, **{name: value})
+    for show in "ring", (), 3:
+        with pytest.raises(ValueError, match="'leadership' or 'commits'"):
+            TimelinePlot(cluster, show=show)
+
+    assert (plot.window, plot.time, plot.title) == ((1, 2), 1, "one")
+
+
+def test_sliders_and_another_plot_follow_a_link_in_both_directions(cluster):
+    plot, twin = TimelinePlot(cluster), TimelinePlot(cluster)
+    window, time = FloatRangeSlider(max=30), FloatSlider(max=30)
+    link((plot, "window"), (twin, "window"))
+    link((plot, "window"), (window, "value"))
+    link((plot, "time"), (time, "value"))
+
+    window.value, time.value = (3, 9), 4
+    assert (plot.window, twin.window, plot.time) == ((3, 9), (3, 9), 4)
+
+    twin.window, plot.time = None, None
+    assert (plot.window, window.value, time.value) == ((0, inf), (0, 30), 30)
+
+
+def test_the_timeline_is_the_window_and_no_trait_changes_the_run():
+    async def main():
+        cluster = await failover()
+        rows, calls = cluster.recorder.count, len(cluster.recorder.inputs)
+        plot = TimelinePlot(cluster, time=3)
+
+        for window, ends in [((5, 9), (5, 9)), (4, (16, 20)), ((15, 99), (15, 20)), (None, (0, 20))]:
+            plot.window = window
+            assert (plot.timeline.start, plot.timeline.end) == pytest.approx(ends)
+        assert (cluster.recorder.count, len(cluster.recorder.inputs)) == (rows, calls)
+
+    asyncio.run(main())
+
+
+def test_observers_run_inside_the_message_of_the_page():
+    async def main():
+        plot, seen = TimelinePlot(await failover(3)), []
+        plot.observe(lambda change: seen.append(change.new), "window")
+        live_widget._post_to_loop(plot, {"do": "view", "window": [2, None], "page": "p", "id": 1}, None)
+        assert seen == [(2, inf)]
+
+    asyncio.run(main())
+
+
+def test_a_closed_cluster_stays_for_as_long_as_a_page_shows_it():
+    async def main():
+        cluster = await failover(3)
+        plot, cluster_ref = TimelinePlot(cluster, window=(5, 9)), weakref.ref(cluster)
+        plot._receive({"do": "open", "page": "p"})
+        plot._receive({"do": "show", "page": "p"})
+        await cluster.close()
+        del cluster
+        plot._tick()
+        gc.collect()
+        assert not plot._is_live and len(plot.timeline.outages()) == 1
+
+        plot._receive({"do": "close", "page": "p"})
+        await asyncio.sleep(0)
+        gc.collect()
+        assert cluster_ref() is None
+        with pytest.raises(LookupError, match="keep it in a variable"):
+            plot.timeline.outages()
+
+    asyncio.run(main())
+
+
+def test_the_still_has_one_axis_with_the_window_and_keeps_the_time_and_the_title():
+    plot = TimelinePlot(cluster := run(failover), window=(5, 15), time=7, title="<b>$1 & $2</b>")
+    texts = still_texts(plot)
+    ticks = ticks_in(texts)
+    assert ticks == sorted(set(ticks)) and 5 <= ticks[0] <= 6 and 14 <= ticks[-1] <= 15
+    assert {"<b>$1 & $2</b>", "at 7 s", "index", *"abcde"} <= set(texts)
+
+    assert "index" not in still_texts(TimelinePlot(cluster, show="leadership"))
+    assert "a" not in still_texts(TimelinePlot(cluster, show="commits"))
+    assert max(ticks_in(still_texts(TimelinePlot(cluster)))) == 20
+    assert min(ticks_in(still_texts(TimelinePlot(cluster, window=4)))) == 16
+
+    future = still_texts(TimelinePlot(cluster, window=(60, 70)))
+    assert "The window begins at 60 s, which is still to come." in future and not ticks_in(future)
+
+
+def test_the_still_of_a_node_has_its_rows():
+    cluster = asyncio.run(failover(3, node=Raft))
+    assert {*"abc", "down"} <= set(still_texts(TimelinePlot(cluster, window=(5, 15))))
+
+
+def test_every_live_widget_takes_a_layout_and_leaves_it_as_it_is(cluster):
+    for kind in [*OTHERS, TimelinePlot]:
+        shared = Layout(width="50%")
+        assert kind(cluster, layout=shared).layout is shared and shared.height is None
+        assert kind(cluster, layout={"height": "300px"}).layout.height == "300px"
+        assert "layout" in inspect.signature(kind).parameters
+
+
+def test_the_plots_without_traits_name_the_one_that_has_them(cluster):
+    with pytest.raises(TypeError, match=r'CommitPlot\(\).*TimelinePlot\(cluster, show="commits", window='):
+        CommitPlot(cluster, window=10)
+    with pytest.raises(TypeError, match=r'TimelinePlot\(cluster, show="leadership", title='):
+        Leadership(cluster, title="one")
+    with pytest.raises(TypeError, match=r"unexpected keyword argument 'colour'$"):
+        Leadership(cluster, colour="red")
+
+
+def test_a_subclass_of_another_widget_keeps_its_own_names_and_its_layout(cluster):
+    for kind in OTHERS:
+
+        class Mine(kind):
+            def __init__(self, cluster, title):
+                self.title, self.window, self.time, self.timeline = title, "wide", "noon", []
+                self.layout = Layout(border="1px solid")
+                super().__init__(cluster)
+
+        mine = Mine(cluster, title=7)
+        assert (mine.title, mine.window, mine.time, mine.timeline) == (7, "wide", "noon", [])
+        assert mine.layout.border == "1px solid"
+
+
+def test_the_dashboard_takes_the_panel_leadership_but_does_not_offer_it(cluster):
+    assert Dashboard(cluster, show="leadership")._show == ["timeline"]
+    with pytest.raises(ValueError, match="'commits', not 'rows'"):
+        Dashboard(cluster, show="rows")
