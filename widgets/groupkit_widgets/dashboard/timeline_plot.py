@@ -26,7 +26,7 @@ from groupkit_widgets.dashboard.view_traits import WHOLE_RUN, TimeTrait, WindowT
 
 if TYPE_CHECKING:
     from groupkit import Group, Network, Timeline
-    from groupkit_widgets.dashboard.pages import Request
+    from groupkit_widgets.dashboard.pages import Page, Request
     from groupkit_widgets.dashboard.updates import FrameWriter
 
 HALVES = ("leadership", "commits")
@@ -122,6 +122,10 @@ class TimelinePlot(LiveWidget):
         """Keeps a cluster that has ended for as long as a page shows it: the user can still select a window."""
         super()._keep_final_state(writer, cluster)
         self._keep_alive = cluster
+
+    def _admit(self, page_id: str) -> Page:
+        self._keep_alive = self._network_ref()  # Also if it has ended.
+        return super()._admit(page_id)
 
     # -- the traits, to and from the pages -----------------------------------------------------------------------
 
