@@ -67,7 +67,7 @@ class Plot:
     def __init__(self, nb, nth=0):
         self.mouse = nb.page.mouse
         self.root = nb.locator(".gk:has(> .gk-plot-panel)").nth(nth)
-        self.chart = self.root.locator(".gk-chart")
+        self.chart = self.root.locator("div.gk-chart")
         self.heading = self.root.locator(".gk-heading")
 
     def shows(self, start, end):
@@ -127,7 +127,7 @@ def test_the_cells_of_the_readme(notebook):
     window = plot.select(start + 1, start + 7)
     shift_enter(nb, 2)
     nb.locator("img:not([data-gk-still] img)").nth(1).wait_for()
-    assert ask(nb, "committed.index[0].item(), committed.index[-1].item()") == repr(window)
+    assert ask(nb, "committed.index.tolist()") == repr([float(n) for n in range(999) if window[0] <= n <= window[1]])
 
     nb.run_cell(3)
     plot.shows(*window)
@@ -256,7 +256,9 @@ def test_two_closed_clusters_are_compared_and_a_picture_is_saved(notebook):
 
 
 def test_a_click_in_a_crowded_run_sets_the_window(notebook):
-    crowded = PAUSED.replace("Cluster(5", "Cluster(3") + "cluster.random_faults(1)\nawait cluster.clock.advance(280)\nplot"
+    crowded = (
+        PAUSED.replace("Cluster(5", "Cluster(3") + "cluster.random_faults(1)\nawait cluster.clock.advance(280)\nplot"
+    )
     nb = on_laptop(notebook, [crowded])
     nb.run_cell(0)
     plot = Plot(nb)

@@ -28,8 +28,12 @@ export class PlotFrame {
     home.classList.add("gk-plot-home");
     panel.downloadButton.addEventListener("click", () => this.download());
     panel.roomForChart = () => this.ruler.offsetHeight - (root.offsetHeight - panel.box.offsetHeight);
-    this.observer = new MutationObserver(requestDraw);
-    this.observer.observe(home, { attributeFilter: ["style"] });
+
+    // The chart takes the room that is left when the layout changes, or a line above it.
+    this.layoutObserver = new MutationObserver(requestDraw);
+    this.layoutObserver.observe(home, { attributeFilter: ["style"] });
+    this.sizeObserver = new ResizeObserver(requestDraw);
+    this.sizeObserver.observe(root);
   }
 
   draw() {
@@ -70,7 +74,8 @@ export class PlotFrame {
   }
 
   close() {
-    this.observer.disconnect();
+    this.layoutObserver.disconnect();
+    this.sizeObserver.disconnect();
   }
 }
 

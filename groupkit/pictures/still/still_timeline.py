@@ -39,7 +39,9 @@ TITLE_SIZE = 17.0
 ABOVE_CURVE = 22.0  # for the word "index"
 
 
-def timeline_still(shown: Recording, *, moment: Recording, since: float, halves: Collection[str], title: str) -> str:
+def timeline_still(
+    shown: Recording, since: float, *, is_whole_run: bool, moment: Recording, halves: Collection[str], title: str
+) -> str:
     """Returns the SVG of the run or excerpt ``shown``, from the virtual time ``since`` on.
 
     The health line is that of the end of ``moment``. ``halves`` has "leadership", "commits" or both.
@@ -57,9 +59,7 @@ def timeline_still(shown: Recording, *, moment: Recording, since: float, halves:
         heading = _note(f"The window begins at {time_text(start)}, which is still to come.")
         shapes, height = list[Shape](), 0.0
     else:
-        heading = heading_lines(headline_of(shown), TEXT_WIDTH)
-        if start > shown.start:  # The headline counts all of ``shown``.
-            heading += _note(f"The chart leaves out the first {length_text(start - shown.start)} of the run.")
+        heading = _heading(shown, start, is_whole_run)
         shapes, height = _figure(shown, start, halves)
         elements.insert(0, f"<desc>{escape(in_words(shown, start, shown.end))}</desc>")
 
@@ -72,6 +72,17 @@ def timeline_still(shown: Recording, *, moment: Recording, since: float, halves:
 def _title_lines(title: str) -> list[HeadingLine]:
     lines = text_lines(title, "ink", TEXT_WIDTH * TEXT / (TITLE_SIZE * BOLD), svg.text_width)
     return [line._replace(size=TITLE_SIZE, bold=True) for line in lines]
+
+
+def _heading(shown: Recording, start: float, is_whole_run: bool) -> list[HeadingLine]:
+    """Returns the headline, which counts all of ``shown``. A line says so if that is not what the others are about."""
+    lines = heading_lines(headline_of(shown), TEXT_WIDTH)
+    if start > shown.start:
+        lines += _note(f"The chart leaves out the first {length_text(start - shown.start)}.")
+
+    if not is_whole_run:
+        return _note(f"From {time_text(round(shown.start, 3))} to {time_text(round(shown.end, 3))}:") + lines
+    return _note("Whole run:") + lines if start > shown.start else lines
 
 
 def _note(text: str) -> list[HeadingLine]:

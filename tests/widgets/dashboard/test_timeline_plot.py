@@ -13,7 +13,7 @@ import pytest
 from ipywidgets import FloatRangeSlider, FloatSlider, Layout, link
 from traitlets import TraitError
 
-from groupkit import Cluster, Counter, run
+from groupkit import Cluster, Counter, Timeline, run
 from groupkit.textbook import Raft
 from groupkit_widgets import CommitPlot, Controls, Dashboard, Feed, Leadership, Logs, TimelinePlot, Topology
 from groupkit_widgets.dashboard import live_widget
@@ -155,7 +155,7 @@ def test_the_still_has_one_axis_with_the_window_and_keeps_the_time_and_the_title
     texts = still_texts(plot)
     ticks = ticks_in(texts)
     assert ticks == sorted(set(ticks)) and 5 <= ticks[0] <= 6 and 14 <= ticks[-1] <= 15
-    assert {"<b>$1 & $2</b>", "at 7 s", "index", *"abcde"} <= set(texts)
+    assert {"<b>$1 & $2</b>", "at 7 s", "From 5 s to 15 s:", "index", *"abcde"} <= set(texts)
 
     assert "index" not in still_texts(TimelinePlot(cluster, show="leadership"))
     assert "a" not in still_texts(TimelinePlot(cluster, show="commits"))
@@ -164,6 +164,24 @@ def test_the_still_has_one_axis_with_the_window_and_keeps_the_time_and_the_title
 
     future = still_texts(TimelinePlot(cluster, window=(60, 70)))
     assert "The window begins at 60 s, which is still to come." in future and not ticks_in(future)
+
+
+def test_the_still_does_not_cut_a_long_run_again_and_again(monkeypatch):
+    async def main():
+        cluster, cuts, between = await failover(3), [], Timeline.between
+        await cluster.clock.advance(50)
+        monkeypatch.setattr(Timeline, "between", lambda run, *ends: cuts.append(ends) or between(run, *ends))
+        plot = TimelinePlot(cluster, window=(5, 15), time=7)
+
+        assert plot._still() == plot._still() and len(cuts) == 2
+        plot.window = (6, 9)
+        assert "From 6 s to 9 s:" in still_texts(plot) and len(cuts) == 3
+
+        plot.window = (5, None)
+        texts = still_texts(plot)
+        assert "Whole run:" in texts and min(ticks_in(texts)) >= 5 and len(cuts) == 3
+
+    asyncio.run(main())
 
 
 def test_the_still_of_a_node_has_its_rows():

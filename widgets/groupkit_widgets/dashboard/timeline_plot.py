@@ -19,10 +19,9 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 import traitlets
 
-from groupkit.pictures.still.still_timeline import timeline_still
-from groupkit_widgets.dashboard import past, still
 from groupkit_widgets.dashboard.live_widget import LayoutArgument, LiveWidget
-from groupkit_widgets.dashboard.view_traits import WHOLE_RUN, TimeTrait, WindowTrait, time_as_json
+from groupkit_widgets.dashboard.view_traits import TimeTrait, WindowTrait, time_as_json
+from groupkit_widgets.dashboard.window_still import WindowStill
 
 if TYPE_CHECKING:
     from groupkit import Group, Network, Timeline
@@ -100,6 +99,7 @@ class TimelinePlot(LiveWidget):
         # A wrong value is refused before the widget is opened.
         self._show = _halves_in(show)
         self.window, self.time, self.title = window, time, title
+        self._window_still = WindowStill(self._show)
         super().__init__(cluster, layout=layout)
 
     @property
@@ -117,6 +117,10 @@ class TimelinePlot(LiveWidget):
         """Removes the widget from all pages."""
         super().close()
         self._keep_alive = None
+
+    def _let_go(self) -> None:
+        super()._let_go()
+        self._window_still.forget()
 
     def _keep_final_state(self, writer: FrameWriter, cluster: Network) -> None:
         """Keeps a cluster that has ended for as long as a page shows it: the user can still select a window."""
@@ -170,20 +174,7 @@ class TimelinePlot(LiveWidget):
 
     def _still(self) -> tuple[str, str] | None:
         cluster = self._network_ref()
-        if cluster is None:
-            return None
-
-        run = cluster.timeline
-        earlier = run.until(self.time + past.ROUNDING) if self.time < run.end else None
-        is_whole = self.window == WHOLE_RUN
-        picture = timeline_still(
-            run if is_whole else self.timeline,
-            moment=earlier or run,
-            since=still.start_of_chart(run, still.MAX_CHANGES_IN_ROWS) if is_whole else self.window[0],
-            halves=self._show,
-            title=self.title,
-        )
-        return "\n".join(filter(None, [self.title, still.text(cluster, earlier)])), picture
+        return None if cluster is None else self._window_still.draw(cluster, self.window, self.time, self.title)
 
 
 def _halves_in(show: str | Iterable[str] | None) -> list[str]:

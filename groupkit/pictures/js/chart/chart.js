@@ -487,9 +487,10 @@ export class ChartPanel extends CanvasPanel {
    * The handle on the time axis marks the time that the ring shows, and invites a drag. In a live run, what came later is pale.
    * @param {Chart} chart
    */
-  handle({ time, ceiling, axis, measure }) {
-    const { store, shownTime } = this;
+  handle({ content, time, ceiling, axis, measure }) {
+    const { store } = this;
     const looksBack = store.viewTime !== null || !store.isLive;
+    const shownTime = looksBack ? this.shownTime : content.now; // the clock has run on since the chart was laid out
     const outside = shownTime < time.low - time.unit || shownTime > time.high + time.unit;
     if (outside && (looksBack || this.isZoomed) && !this.drag) return { shapes: [], covers: () => false };
     const text = looksBack ? `‹ ${formatTime(shownTime)} ›` : "‹ now";
@@ -565,7 +566,7 @@ export class ChartPanel extends CanvasPanel {
    * @param {Chart} chart
    */
   describe(chart) {
-    const { time, lanes, top, bottom } = chart;
+    const { time, lanes, top, bottom, axis } = chart;
     const { store, box } = this;
     const { leaderships, steps, group } = store.history;
     const cluster = store.cluster();
@@ -574,6 +575,7 @@ export class ChartPanel extends CanvasPanel {
     setData(box, {
       window: words([time.low, time.high], (moment) => moment.toFixed(3)),
       lane: words([top, bottom], (y) => y.toFixed(0)),
+      axis: axis.toFixed(0),
       lanes: lanes.map(({ name }) => name).join(", "),
       committed: words([...steps.keys()].slice(0, 100), (name) => `${name}:${cluster.peers.get(name).committed}`),
       original: store.meta.fork.committed.at(-1)?.[1],

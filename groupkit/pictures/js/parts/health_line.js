@@ -24,7 +24,7 @@ const lastingBands = (store) =>
 
 /**
  * No row says that a client is stuck, or that the first election is overdue. That comes with the bands of the chart.
- * @type {(store: any) => {level: string, head: string, rests: string[], present: string, phrases: Phrase[]}}
+ * @type {(store: any) => {level: string, head: string, rests: string[], present: string, leader_name?: string, phrases: Phrase[]}}
  */
 export function healthOf(store) {
   const [{ health }, lasting] = [store.cluster(), lastingBands(store)];
@@ -67,14 +67,14 @@ export class HealthLine {
   /** @param {any} theme */
   draw(theme) {
     const { store } = this;
-    const { level, present } = healthOf(store);
+    const { level, present, leader_name: leaderName } = healthOf(store);
     const phrases = shownPhrases(store);
     const {
       health: { leaders },
       peers,
     } = store.cluster();
     setData(this.element, { level });
-    this.writeHead(present, leaders);
+    this.writeHead(present, leaderName);
     setData(this.head, { leader: leaders[0] });
     // A single leader is good news also while something else is broken, unless the chart has an outage.
     const serves = leaders.length === 1 && !lastingBands(store).some(({ look }) => look === "outage");
@@ -89,13 +89,12 @@ export class HealthLine {
 
   /**
    * The name of a single leader has its own element. Without a mark, the name "a" reads as an article.
-   * @type {(present: string, leaders: string[]) => void}
+   * @type {(present: string, name?: string) => void} `name`: the leader's, if `present` begins with it
    */
-  writeHead(present, [name, ...others]) {
+  writeHead(present, name) {
     if (this.head.textContent === present) return;
-    const beginsWithName = name && !others.length && present.startsWith(`${name} `);
     this.head.replaceChildren(
-      ...(beginsWithName ? [h("span", { class: "gk-name" }, name), present.slice(name.length)] : [present]),
+      ...(name ? [h("span", { class: "gk-name" }, name), present.slice(name.length)] : [present]),
     );
   }
 

@@ -121,10 +121,15 @@ export class TallPanel extends ChartPanel {
     if (this.keepsRoom && this.chart instanceof TallChart) this.seen = this.chart.seen;
   }
 
-  // The box takes the height of the chart, before the canvas takes that of the box.
-  begin() {
+  /** @type {(low: number, high: number, content: Content) => void} */
+  writeHeading(low, high, content) {
+    super.writeHeading(low, high, content);
     this.hint.hidden = !this.isSummary;
     setText(this.watchButton, this.isSummary ? `watch the last ${this.span} s` : "");
+  }
+
+  // The box takes the height of the chart, before the canvas takes that of the box.
+  begin() {
     if (this.chart instanceof TallChart) setAttribute(this.box, "style", `height:${this.chart.height}px`);
     return super.begin();
   }

@@ -24,6 +24,7 @@ import { findingsIn, laterText, stretchText } from "./window_words.js";
 const LEAST_SPAN = 1e-3; // seconds on the axis
 const OPEN_FUTURE = 10; // seconds on the axis of a window that has not begun, and has no end
 const LEAST_SELECTION = 8; // pixels
+const MOST_FINDINGS = 2; // in the headline
 const KEY_MOVE = 0.25; // the share of the window by which a key moves it
 
 export class TimelinePanel extends LeadershipPanel {
@@ -50,7 +51,7 @@ export class TimelinePanel extends LeadershipPanel {
 
     this.later = h("span", { class: "gk-later", role: "status" });
     this.zoomButton.before(this.later);
-    this.advice = h("span", {}, "Drag to select a time, double-click to reset");
+    this.advice = h("span", {}, "Drag to select, drag the axis to rewind, double-click to reset");
     this.downloadButton = linkButton("Download PNG", "download", () => {});
     this.element.append(h("div", { class: "gk-plot-foot" }, this.advice, this.hint, this.downloadButton));
 
@@ -66,6 +67,11 @@ export class TimelinePanel extends LeadershipPanel {
 
   get isSummary() {
     return this.span !== null && !this.isZoomed && this.canSumUp;
+  }
+
+  // Nothing moves in a window whose end has come.
+  get keepsRoom() {
+    return !this.isSummary && this.reaches(this.now);
   }
 
   get canSumUp() {
@@ -224,14 +230,17 @@ export class TimelinePanel extends LeadershipPanel {
     if (this.isInFuture(content.now)) {
       this.fitHeadline([`${stretch}: still to come`], "");
       setText(this.below, `The run has reached ${formatTime(content.now)}.`);
+    } else if (this.view.endsAt(content.now)[1] < content.first) {
+      this.fitHeadline(["The window is older than what the plot has"], "");
+      setText(this.below, `It has the run from ${formatTime(content.first)} on.`);
     } else if (low < this.overviewFrom) {
       this.fitHeadline([stretch], "");
       setText(this.below, `Outages before ${formatTime(this.overviewFrom)} are not marked. plot.timeline has them.`);
     } else {
       const findings = findingsIn(content, this.bandsUntil(content.now), { low, high });
-      const texts = [findings, findings.slice(0, 1)].map((some) => some.map(({ text }) => text).join("; "));
+      const named = findings.slice(0, MOST_FINDINGS).map(({ text }) => text);
       const red = findings[0]?.isRed ? findings[0].text : "";
-      this.fitHeadline(findings.length ? texts.map((text) => `${stretch}: ${text}`) : [stretch], red);
+      this.fitHeadline([named.length ? `${stretch}: ${named.join("; ")}` : stretch], red);
       setText(this.below, findings[0]?.detail ?? "");
     }
   }
