@@ -75,6 +75,7 @@ class Adder(Node):
         self.answer(request, self.value)
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("protocol", ["raft", "node"])

@@ -143,6 +143,7 @@ def figures() -> Iterator[Any]:
     pyplot.close("all")
 
 
+@pytest.mark.further
 def test_plot_marks_the_failing_call(figures: Any) -> None:
     axes = linearizable(STALE, RegisterModel).plot()
     axes.figure.canvas.draw()

@@ -33,6 +33,7 @@ KINDS = [{"every": 0.1}, {"rate": 10}, {"every": 0.1, "reads": 0.5}, {"rate": 10
 # -- a rate
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(6))
 @virtual
@@ -58,6 +59,7 @@ async def test_a_rate_gives_the_percentiles_of_planned_calls_and_shows_an_outage
     assert percentiles["rate"][2] > 0.45 and percentiles["every"][2] < 0.2
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("options", [{"machine": Counter}, {"node": textbook.Raft}], ids=["Raft", "nodes"])
 @virtual
 async def test_calls_begin_at_their_rate_whatever_happens_and_the_open_ones_follow_littles_law(options):
@@ -96,6 +98,7 @@ async def test_many_calls_that_fail_at_one_peer_move_the_client_once():
     assert "".join(cluster.timeline.commands().origin) == "a" * 8 + "b" * 8 + "c" * 8 + "d" * 8
 
 
+@pytest.mark.further
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(8))
 @virtual

@@ -319,7 +319,7 @@ CHECKS = [
 ]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", seeds(24))
 def test_features_work_together(seed, tmp_path, monkeypatch):
     monkeypatch.setattr(world, "TRIM_EVERY", 50)

@@ -114,6 +114,7 @@ def test_the_longest_outage_has_its_duration_at_every_width(seed):
         assert any(duration_text(timeline.outages()["duration"].max()) in text for text in texts)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_client_has_a_bar_for_its_whole_wait_if_it_is_stuck_while_the_group_works(seed):
     timeline = generated(seed)

@@ -25,6 +25,7 @@ WHOLE, FIRST, SECOND = (0, 282.71), (38.12, 43.12), (244.65, 249.65)
 INDEXES = [(*WHOLE, -24.92, 380.92), (*FIRST, 68.58, 75.42), (*SECOND, 286.58, 293.42)]
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize(

@@ -57,6 +57,7 @@ async def test_a_fork_shows_its_original_and_says_if_calls_keep_their_times(load
     assert f"outage {outage.duration:.1f} s" in shown and "outage" not in shown, "only the original has one"
 
 
+@pytest.mark.further
 def test_a_violation_is_marked_in_the_picture_and_in_its_words():
     story = Story("abc").everybody(1, "a").at(4.0).row("violation", "b", "Election Safety", (), ("a", "b"), 0, 1)
     story.at(6.0).fault("restart", "c", "wipe").at(9.0)

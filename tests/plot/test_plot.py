@@ -58,6 +58,7 @@ def test_peers_of_one_place_have_lanes_side_by_side() -> None:
     play(main)
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", OF_A_RUN)
 def test_dollar_signs_are_no_formula(run: Make, name: str) -> None:
@@ -70,6 +71,7 @@ def test_dollar_signs_are_no_formula(run: Make, name: str) -> None:
     assert drawn and not any(is_math_text(text.get_text()) for text in drawn)
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("name", OF_A_RUN)
@@ -81,6 +83,7 @@ def test_axes_in_axes_out(run: Make, name: str) -> None:
     axes[0].figure.canvas.draw()
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", OF_A_RUN)
 @pytest.mark.parametrize("peers", [[], ["a"]])
@@ -150,6 +153,7 @@ def test_rules_that_were_off_are_in_every_picture(story: Make) -> None:
         assert "rules off: pre_vote" in texts(s.timeline.plot(**options))
 
 
+@pytest.mark.further
 def test_the_theme_follows_the_axes(run: Make) -> None:
     timeline = run(LETTERS[:3], 10.0).timeline
     with plt.style.context("dark_background"):
@@ -164,6 +168,7 @@ def test_the_theme_follows_the_axes(run: Make) -> None:
 # -- protocols of users: see what they record in ``conftest.Story`` ------------------------------------------------
 
 
+@pytest.mark.further
 def test_a_protocol_without_terms_leaders_or_logs_is_drawn_as_messages_only(story: Make) -> None:
     s = story("abc", quorum=None).state("a", "peer", None).state("b", "peer", None).state("c", "peer", None)
     s.at(1.0).send("a", "b", Vote(0, 0, 0))
@@ -184,6 +189,7 @@ def test_a_protocol_without_terms_leaders_or_logs_is_drawn_as_messages_only(stor
     assert "vote" in texts(spacetime(timeline, start=0.0, end=3.0))
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("name", ["committed", "leadership", "roles", "logs", "spacetime"])
@@ -207,6 +213,7 @@ def test_a_peer_leads_that_is_its_own_leader(story: Make) -> None:
     assert {"b leads", "no leader"} <= set(texts(plot.leadership(s.at(8.0).timeline)))
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", OF_A_RUN)
 def test_there_is_room_for_a_title_of_ones_own(run: Make, name: str) -> None:
@@ -231,6 +238,7 @@ def test_spacetime_is_a_function_and_no_module() -> None:
 # -- committed ---------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.further
 def test_a_line_that_goes_down_is_red_and_labelled(story: Make) -> None:
     s = story("abcde").everybody(1, "a").at(1.0).committed(9).at(2.0).committed(4, "de").at(3.0).committed(9).at(4.0)
     ax = s.timeline.plot()

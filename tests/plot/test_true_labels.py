@@ -312,6 +312,7 @@ def test_each_label_is_true_where_it_stands(seed):
     assert checked.keys() >= {"leads", "outage", "down", "links", "members"}
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", SEEDS)
 def test_each_mark_stands_at_its_event(seed):
     facts = Facts(*generated(seed))

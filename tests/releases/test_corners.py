@@ -20,6 +20,7 @@ async def value_on(folder, name):
         return (await cluster["a"].group.query(Register.Read())).result
 
 
+@pytest.mark.further
 @pytest.mark.sampled(6)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("machine", [None, Mine, lambda: Register()])

@@ -29,6 +29,7 @@ async def test_a_stored_run_replays_forks_and_shows_its_links_as_it_did(path):
     assert {**await facts_of(timeline), "cut": cut} == facts
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("script", SCRIPTS)
 @virtual
 async def test_the_same_script_has_another_run_now_and_a_new_format_only_if_it_needs_one(script, tmp_path):

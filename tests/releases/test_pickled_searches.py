@@ -23,6 +23,7 @@ def facts(result):
     return result.verdict, result.states, result.steps, result.unused
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("name", SEARCHES)
 def test_it_has_the_result_of_a_new_search(name):
     old = stored(name)

@@ -53,6 +53,7 @@ RUNS = [
 ]
 
 
+@pytest.mark.further
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize(("release", "name"), RUNS)
 def test_a_stored_run_has_its_frames_and_is_played_again(release: str, name: str, tmp_path: Path) -> None:

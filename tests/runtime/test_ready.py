@@ -14,6 +14,7 @@ from tests.helpers import INC, led, virtual
 from tests.runtime import programs
 
 
+@pytest.mark.further
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("place", programs.PLACES)
 def test_programs_take_the_time_that_arithmetic_gives(place):

@@ -35,6 +35,7 @@ def cut(frame, start, end, names):
     return sorted(map(str, inside[[*names, "start", "end"]].to_numpy()))
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 6))])
 def test_its_frames_are_a_part_of_those_of_the_run(kind, seed):

@@ -7,6 +7,8 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from groupkit.raft.messages import Append, Vote
 
 Make = Callable[..., Any]
@@ -46,6 +48,7 @@ def test_a_list_and_a_tuple_of_entries_are_the_same_said(story: Make) -> None:
     assert as_list.timeline.digest() == as_tuple.timeline.digest()
 
 
+@pytest.mark.further
 def test_the_digest_is_the_same_in_every_process() -> None:
     code = """
 from groupkit.sim.recorder import Recorder

@@ -128,12 +128,14 @@ def test_leaderships_and_their_followers(kind, seed):
     assert sorted(found) == sorted(expected)
 
 
+@pytest.mark.further
 @RUNS
 def test_a_row_that_has_ended_never_changes(kind, seed):
     timeline, _, ended = played(kind, seed)
     assert ended and ended <= ended_rows(timeline)
 
 
+@pytest.mark.further
 @RUNS
 def test_plots_have_the_role_of_each_member_and_none_of_other_peers(kind, seed):
     timeline, ledger, _ = played(kind, seed)

@@ -76,6 +76,7 @@ def test_the_frames_and_the_sentence_have_the_writes_that_the_last_leader_lacks(
     assert timeline.status().lag.iloc[-1].min() == 0
 
 
+@pytest.mark.further
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize(("cause", "seed", "is_back"), NAMED)
 def test_one_loss_has_one_size_one_arrow_and_at_most_one_mark_of_a_violation(cause, seed, is_back):
@@ -128,6 +129,7 @@ def test_a_saved_run_and_its_end_have_the_same(cause, seed, is_back, tmp_path):
             assert health_of(last).head == health_of(whole).head
 
 
+@pytest.mark.further
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(8))
 def test_the_end_of_a_run_has_the_lag_of_the_whole_run(seed):
@@ -338,6 +340,7 @@ def calm_run(node, seed):
     return run(main)
 
 
+@pytest.mark.further
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("node", [None, Wraps, Forwards])

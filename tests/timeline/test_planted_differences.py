@@ -96,6 +96,7 @@ def plant(recorder, draw):
         return record[time_at]
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("form", ["compact", "unpacked", "loaded"])
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_a_planted_change_is_found_at_its_time(protocol, form, tmp_path):
@@ -126,6 +127,7 @@ async def test_fork_and_replay_refuse_a_planted_past(protocol, keep):
         assert error.value.difference.time == time
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("where", ["row", "message"])

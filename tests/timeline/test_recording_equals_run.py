@@ -112,6 +112,7 @@ async def with_many_snapshots(seed: int, quorum: str) -> Cluster:
     return cluster
 
 
+@pytest.mark.further
 @SEEDS
 @pytest.mark.parametrize("quorum", ["members", "bonded"])
 def test_with_many_snapshots_and_faulty_disks(quorum: str, seeds: range) -> None:

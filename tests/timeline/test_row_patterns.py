@@ -294,6 +294,7 @@ def test_the_live_runs_have_every_kind_of_row() -> None:
     assert kinds == set(RECORDED) == {*SENTENCES, *schema.UNCOUNTED}
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("name", LIVE)
 def test_the_rows_of_a_live_run_go_through_all_readers(name: str) -> None:
     check_readers(live(name))

@@ -132,6 +132,7 @@ def test_each_history_has_one_line_with_its_peers_and_its_index(kind, seed):
                 assert {at_last[name][0] for name in others} == {max(index for index, _ in at_last.values())}
 
 
+@pytest.mark.further
 @pytest.mark.parametrize(("kind", "seed"), CASES)
 def test_each_lost_history_has_one_arrow_and_the_line_of_the_group_falls_nowhere_else(kind, seed):
     split = played(kind, seed)
@@ -290,6 +291,7 @@ def test_a_stale_answer_of_a_former_leader_is_no_loss():
     run(main)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", range(3))
 def test_the_largest_of_several_losses_is_explained_and_reads_are_not_among_them(seed, tmp_path):
     class ForgetsItsLog(textbook.Raft):

@@ -87,6 +87,7 @@ def test_what_others_do_is_left_out() -> None:
     run(main)
 
 
+@pytest.mark.further
 def test_its_timeline_ends_at_the_moment_and_its_picture_marks_it() -> None:
     async def main() -> None:
         cluster = await fallen("log_up_to_date")

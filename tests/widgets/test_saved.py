@@ -73,6 +73,7 @@ def click(widget, **asked):
     widget._tick()
 
 
+@pytest.mark.further
 def test_an_earlier_dashboard_shows_the_moment_of_its_cell(shell):
     async def main():
         async with Cluster(3) as cluster, Cluster(3) as other:

@@ -38,6 +38,7 @@ async def assert_reported(groups: list[Group], acknowledged: list[str]) -> list[
     return lost
 
 
+@pytest.mark.further
 @pytest.mark.sampled(15)
 @pytest.mark.parametrize("seed", range(100))
 def test_given_a_split_three_to_two_with_writes_on_both_sides_when_healed_then_one_history_wins(seed: int) -> None:

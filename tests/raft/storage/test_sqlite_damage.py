@@ -149,6 +149,7 @@ def test_given_a_folder_or_a_missing_one_then_the_path_is_named(tmp_path: Path) 
         SqliteLog(tmp_path / "nowhere" / "a.db")
 
 
+@pytest.mark.further
 def test_given_a_file_in_use_then_it_is_refused_here_and_in_other_processes(written: Path) -> None:
     holder = SqliteLog(written)
     assert_refused(written, "close that first")

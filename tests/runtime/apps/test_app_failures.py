@@ -77,6 +77,7 @@ async def careless_client(cluster):
             await cluster.clock.sleep(0.3)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("start", [*RAISING, forgotten, discarded, never_read])
 @pytest.mark.parametrize("error", [AssertionError, KeyError])
 @pytest.mark.parametrize("end", ["run", "close"])
@@ -311,6 +312,7 @@ def test_the_end_of_a_script_warns_and_a_kill_excuses_but_not_for_an_assert():
                 with_app(partial(waits_and_cancels, error), end)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("failed_before", [False, True])
 @pytest.mark.parametrize("sibling", [0.1, 3, 1000])
 @pytest.mark.parametrize("use", ["drop", "keep", "wait", "shield"])

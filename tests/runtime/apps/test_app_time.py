@@ -19,6 +19,7 @@ from tests.fake_time import in_wall_time
 from tests.helpers import INC, virtual
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", range(20))
 @virtual
 async def test_a_sleep_follows_drift_freeze_and_kill(seed):
@@ -268,6 +269,7 @@ def test_logging_threads_and_perf_counter_keep_the_real_clock(caplog):
     assert max(of_thread, caplog.records[0].created) < own - 800 and counted <= time.perf_counter()
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("turn", ["nothing", "time.sleep", "yield", "slow work"])
 def test_a_busy_wait_ends(turn, monkeypatch):
     monkeypatch.setattr(time_and_random, "MANY_READINGS", 1000 if turn == "nothing" else math.inf)

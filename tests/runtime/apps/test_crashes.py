@@ -10,6 +10,7 @@ from groupkit import Cluster, storm
 from tests.helpers import virtual
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("app_time", ["real", "virtual"])
 @pytest.mark.parametrize("call", ["on_each_peer", "on_leader"])
 @pytest.mark.parametrize("seed", range(4))

@@ -26,6 +26,7 @@ WAYS = {
 }
 
 
+@pytest.mark.further
 @pytest.mark.sampled(35)
 @pytest.mark.parametrize("error", [AssertionError, KeyError, TimeoutError])
 @pytest.mark.parametrize("use", ["drops", "keeps", "result", "exception", "awaits"])

@@ -47,6 +47,7 @@ def test_it_equals_the_live_logs(kind, seed):
     assert discards(timeline) == live.discards
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize(("kind", "seed"), CASES)
 def test_the_end_of_a_run_has_the_entries_that_were_open_or_have_changed(kind, seed):
@@ -67,6 +68,7 @@ def test_the_end_of_a_run_has_the_entries_that_were_open_or_have_changed(kind, s
         assert records(saved) == records(whole[whole.appended >= start])
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize(("kind", "seed"), QUICK[1:4])
 def test_a_saved_run_and_a_fork_have_the_same(kind, seed, tmp_path):
@@ -203,6 +205,7 @@ def run_with_dicts(node, seed, random_faults=False, every=0.4):
     return run(main)
 
 
+@pytest.mark.further
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("node", [EditsCommands, ForgetsCommands])

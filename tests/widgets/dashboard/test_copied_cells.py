@@ -58,6 +58,7 @@ async def let_time_pass(luck, cluster, loop):
             asyncio.ensure_future(cluster.clock.sleep(0.004)).add_done_callback(lambda wait: wait.exception())
 
 
+@pytest.mark.further
 @pytest.mark.sampled(6)
 @pytest.mark.parametrize("seed", seeds(60))
 def test_the_copied_cell_gives_the_rows_of_random_clicks(seed):
@@ -104,6 +105,7 @@ async def test_a_click_between_two_steps_of_one_moment_runs_no_event():
         assert world.events == before + 1
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("name", ["Counter", "KeyValue", "NoOp", "Register"])
 @pytest.mark.parametrize("kind", ["own", "subclass", "factory"])
 @virtual

@@ -59,6 +59,7 @@ def test_older_rows_lead_to_how_things_stood_where_the_page_begins(wanted, monke
     run(main, seed=4)
 
 
+@pytest.mark.further
 def test_a_run_without_its_beginning_is_shown_from_its_first_row():
     async def main():
         cluster = await a_run()

@@ -42,6 +42,7 @@ def frame_of(cluster):
     return FrameWriter(cluster, says=True, messages=True).full(cluster)
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("seed", range(len(ALIKE)))
 @virtual
 async def test_the_feed_counts_only_what_was_repeated_directly(seed):
@@ -163,6 +164,7 @@ async def test_a_saved_page_takes_no_message_of_a_user_for_a_heartbeat(monkeypat
     assert whole_run(cluster.timeline)["note"] == "To stay small, no messages before 3 s are drawn."
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("built", [0.01, {("a", "b"): 0.04}])
 @pytest.mark.parametrize("for_all", ["set_loss", "set_latency"])
 @pytest.mark.parametrize("for_c", ["set_loss", "set_latency"])

@@ -79,6 +79,7 @@ async def test_the_timers_of_nodes_are_not_recorded_so_the_past_shows_none():
     assert page.pasts[0]["timed"] == []
 
 
+@pytest.mark.further
 @pytest.mark.parametrize("size, machine", [(3, Counter), (9, Counter), (10, Counter), (3, KeyValue)])
 @virtual
 async def test_a_peer_has_its_counter_or_its_index_and_is_amber_if_it_stays_behind(size, machine):

@@ -37,6 +37,7 @@ def titles(view):
     return "\n".join(one.text for one in ElementTree.fromstring(f"<svg>{view['diagram']['svg']}</svg>").iter("title"))
 
 
+@pytest.mark.further
 @pytest.mark.sampled(4)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("given", BROKEN)
@@ -88,6 +89,7 @@ def test_it_says_since_which_step_a_puzzle_cannot_be_won(monkeypatch):
     assert outlook(ask) == ("", None)
 
 
+@pytest.mark.further
 def test_a_search_that_gave_up_finds_no_dead_end(monkeypatch):
     monkeypatch.setattr(stepping, "GLANCE_SLICE", 60)
     stepper = Stepper(rules=SHORT, timers=2, most_states=5)
@@ -95,6 +97,7 @@ def test_a_search_that_gave_up_finds_no_dead_end(monkeypatch):
     assert outlook(page_of(stepper)) == ("", None)
 
 
+@pytest.mark.further
 @pytest.mark.sampled(1)
 @pytest.mark.in_ci
 @pytest.mark.parametrize("given", BROKEN)
@@ -155,6 +158,7 @@ def test_a_solved_puzzle_names_its_moves_and_the_fewest(given, monkeypatch):
     assert min(lengths) == fewest < max(lengths)
 
 
+@pytest.mark.further
 def test_a_puzzle_counts_neither_later_moves_nor_a_search_that_gave_up():
     stepper = Stepper(**TWICE, most_states=5)
     stepper.take(*Stepping(**TWICE).hint().steps)
@@ -197,6 +201,7 @@ def test_a_leader_has_a_crown_and_its_entry_a_cell(given):
     assert peers[0]["log"] == [{"text": "'x'", "term": 1, "colour": "gk-c-1", "committed": False}]
 
 
+@pytest.mark.further
 @pytest.mark.parametrize(
     "entry, first_step, hidden",
     [((2, 2), "the timer start_election of e", 4), ((2, 3), "a -> e: append_entries", 3)],
