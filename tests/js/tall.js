@@ -34,7 +34,7 @@ export const tallOf = (store, [low, high, width, overviewFrom = null, isZoomed =
     rows,
     combined: combined && factsOf(combined),
     commit_plot: commitChart(setting, Infinity).shapes(),
-    leadership: leadershipChart(setting, { rows }).shapes(),
+    leadership: leadershipChart(setting, rows).shapes(),
     summaries: overviewFrom === low ? [commitSummary(setting).shapes(), leadershipSummary(setting).shapes()] : [],
   };
 };

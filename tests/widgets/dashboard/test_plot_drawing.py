@@ -49,7 +49,7 @@ def test_a_steady_client_has_steps_or_a_slope_but_never_both(seed):
 
     frame, looks = run(main, seed=seed), set()
     for width in range(400, 1700, 130):
-        shapes = drawn(frame, draw.uniform(5, 14), 24, width).commit_plot
+        shapes = drawn(frame, 3 + width / 170 + draw.random(), 24, width).commit_plot
         curve = max(
             (shape["points"] for shape in shapes if shape.get("width") == 2.5),
             key=lambda line: line[-1][0] - line[0][0],
@@ -156,6 +156,20 @@ def test_a_leader_without_a_term_has_the_same_colours_in_both_plots():
     assert colours(page.leadership) == colours(page.commit_plot)
 
 
+def test_both_peers_of_the_smaller_side_are_behind_until_it_commits():
+    async def main():
+        cluster = Cluster(5, machine=Counter, quorum="bonded", seed=115)
+        cluster.client(every=0.2, peer="a")
+        cluster.client(every=0.4, peer="e")
+        await cluster.clock.advance(6)
+        cut_off(cluster, {"d", "e"})
+        await cluster.clock.advance(16)
+        return frame_of(cluster)
+
+    (lag,) = (text for text in texts_of(drawn(run(main)).commit_plot) if " fell " in text)
+    assert re.match(r"d, e fell (up to )?2\d ", lag)
+
+
 def test_a_window_that_ends_in_an_outage_does_not_say_how_it_ends():
     async def main():
         cluster = await writing(5, seconds=4)
@@ -192,3 +206,22 @@ def test_a_crash_with_a_restart_at_once_has_a_bar_in_its_row():
     )
     assert bar[0][0] == 450 < bar[1][0] and bar[0][1] < row < bar[2][1]
     assert "down" in texts_of(shapes), "the key explains it"
+
+
+@pytest.mark.slow
+def test_an_old_lag_keeps_its_size_when_the_page_has_only_samples_of_it():
+    async def main():
+        cluster = await writing(seconds=100)
+        away = follower_of(cluster)
+        cluster.isolate(away)
+        await cluster.clock.advance(100)
+        lag = committed(cluster, cluster.leader()) - committed(cluster, away)
+        cluster.heal()
+        await cluster.clock.advance(700)
+        return lag, frame_of(cluster)
+
+    lag, frame = run(main, seed=7)
+    assert frame["since"] > 210
+    for width in 700, 1100:
+        said = re.search(r"fell (\d+)", " ".join(texts_of(drawn(frame, width=width).commit_plot)))
+        assert int(said[1]) == pytest.approx(lag, abs=2)

@@ -70,7 +70,7 @@ export function contentOf({ history, latest, meta: { fork } }, now) {
   }));
   const { group, steps: peers, falls, branches, lingering } = history;
   const diverged = branches.flatMap((/** @type {Branch} */ one) =>
-    one.peers.map(([peer, until, since]) => ({ peer, start: Math.max(since, one.line[0][0]), end: until ?? Infinity })),
+    one.peers.map(([peer, until, since]) => ({ peer, start: Math.max(since, partingOf(one)), end: until ?? Infinity })),
   );
   const absences = [...history.absences, ...diverged]; // in these periods a peer is not behind
   const original = fork.committed.length ? (fork.steps ??= stepsOfOriginal(fork)) : null;
@@ -100,6 +100,9 @@ export function contentOf({ history, latest, meta: { fork } }, now) {
     now,
   };
 }
+
+/** @type {(branch: Branch) => number} when it gets an entry of its own. Until then, all its peers are only behind */
+const partingOf = ({ line, shared }) => (line.find(([, index]) => index > shared) ?? line[0])[0];
 
 /**
  * Marks the points that are samples, so that the line rises evenly up to them.

@@ -12,8 +12,8 @@ import { TallView } from "./tall_view.js";
 /** @import {PeerRow} from "../run/peer_roles.js" */
 /** @import {Setting} from "./tall_view.js" */
 
-/** @type {(setting: Setting, peers: {rows: PeerRow[], knowsTimers?: boolean}) => TallChart} */
-export function leadershipChart(setting, { rows: peerRows }) {
+/** @type {(setting: Setting, peerRows: PeerRow[]) => TallChart} */
+export function leadershipChart(setting, peerRows) {
   const view = new TallView(setting, peerRows);
   const rows = layOutRows(view, peerRows);
   const overview = overviewOf(view, setting, smallRows);

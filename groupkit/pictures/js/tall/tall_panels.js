@@ -192,7 +192,7 @@ export class LeadershipPanel extends TallPanel {
     const setting = this.setting(content, low, high, measure);
     if (this.isSummary) return leadershipSummary(setting);
     const rows = history.roles.rows(low, high, meta.election);
-    return leadershipChart(setting, { rows, knowsTimers: Boolean(meta.timeouts) });
+    return leadershipChart(setting, rows);
   }
 
   /**

@@ -202,8 +202,8 @@ export class TimelinePanel extends LeadershipPanel {
     const options = { show: this.halves, height: this.roomForChart() };
     if (this.isSummary) return timelineSummary(setting, options);
 
-    const peers = { rows: history.roles.rows(low, high, meta.election), knowsTimers: Boolean(meta.timeouts) };
-    return timelineChart(setting, { ...options, ...peers, shownTime: viewTime ?? Infinity });
+    const rows = history.roles.rows(low, high, meta.election);
+    return timelineChart(setting, { ...options, rows, shownTime: viewTime ?? Infinity });
   }
 
   /** @param {Chart} chart */
