@@ -12,6 +12,7 @@ import { mergeWrites } from "../../groupkit/pictures/js/run/feed_lines.js";
 import { healthOf } from "../../groupkit/pictures/js/parts/health_line.js";
 import { columnsOf, piecesOf } from "../../groupkit/pictures/js/logs/log_columns.js";
 import { firstDifference } from "../../groupkit/pictures/js/run/log_facts.js";
+import { commandWrittenTwice, shortenUnlike } from "../../groupkit/pictures/js/logs/log_commands.js";
 import { rowsOf } from "../../groupkit/pictures/js/logs/log_rows.js";
 import { linkItems } from "../../groupkit/pictures/js/parts/menu.js";
 import { wordOf } from "../../groupkit/pictures/js/ring/message_words.js";
@@ -126,6 +127,8 @@ createInterface({ input: process.stdin }).on("line", (line) => {
       indexes: frame?.indexes?.map((moment) => indexAt(history.group, moment)),
       original: frame?.original?.map((moment) => indexAt(contentOf(store, time).commits.original, moment)),
       logs: frame?.logs?.map((question) => logsOf(latest, question)),
+      twice: frame?.twice?.map(([logs, index]) => commandWrittenTwice(logs, index)),
+      unlike: frame?.unlike?.map(([text, others, most]) => shortenUnlike(text, others, ({ length }) => length <= most)),
       roles: Object.fromEntries([...history.roles.changes.keys()].map((name) => [name, history.roles.at(name, time)])),
       ...(frame?.tall && tallOf(store, frame.tall)),
       ...(frame?.chart && chartOf(store, frame.chart)),

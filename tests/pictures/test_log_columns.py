@@ -185,3 +185,32 @@ def test_beside_a_busy_client_peers_that_keep_up_share_the_shortest_of_their_log
         story.put(name, 1, *[(1, "write")] * (2 if name in "ef" else 3))
     (shown,) = page_of(story.committed(1, "abcdefghij").at(1), ([], 480, None))
     assert [(row["name"], row["last"]) for row in shown["busyRows"]] == [("a", 3), ("9 peers", 2), ("k, l", 3)]
+
+
+@pytest.mark.parametrize("count", [2, 3])
+def test_a_short_log_of_long_commands_is_not_folded(count):
+    story = Story("ab").put("a", 1, *[(1, "x")] * count).at(1)
+    asked = [[[], {"room": room, "cell": 120, "folded": FOLDED}, None] for room in (100, 150, 230)]
+    for shown in Page({**json_data.whole_run(story.timeline), "logs": asked}).logs:
+        assert ranges(shown) == [(index, index) for index in range(1, count + 1)]
+
+
+def answers_of_page(key, questions):
+    return getattr(Page({**json_data.whole_run(Story("a").at(1).timeline), key: questions}), key)
+
+
+def test_two_commands_are_not_cut_before_they_differ():
+    luck, questions = Random(0), []
+    for _ in range(200):
+        start, end = ("".join(luck.choices("abc", k=luck.randrange(20))) for _ in range(2))
+        one, other, most = f"{start}1{end}", f"{start}2{end}", luck.randint(3, 25)
+        questions += [(one, [one, other, None], most), (other, [one, other], most)]
+    for (text, _, most), shown in zip(questions, answers_of_page("unlike", questions)):
+        assert len(shown) <= most and shown.strip("…") in text and set(shown) & set("12") == set(text) & set("12")
+
+
+def test_a_write_is_said_to_be_there_twice_only_if_the_page_has_both_commands():
+    known, other = ({"base": 0, "entries": [[term, "+3"]], "last": 1} for term in (1, 2))
+    too_old, empty = {"base": 1, "entries": [[2, "+3"]], "last": 2}, {"base": 0, "entries": [], "last": 0}
+    questions = [([known, other, empty], 1), ([known, too_old], 1), ([too_old, known], 1)]
+    assert answers_of_page("twice", questions) == ["+3", "", ""]

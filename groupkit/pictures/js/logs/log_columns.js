@@ -14,6 +14,7 @@ import { termAt } from "../run/log_facts.js";
 /** @typedef {Range & {term: number | null, look: "committed" | "uncommitted" | "down" | "unknown" | "missing"}} Piece */
 
 const LEAST_UNFOLDED = 3; // entries at the end. Under a busy client the logs end at different ones of them all the time
+const NARROWEST_CELL = 27; // pixels
 
 /** @type {(numbers: Iterable<number>) => number[]} */
 const ascending = (numbers) => [...new Set(numbers)].sort((a, b) => a - b);
@@ -23,8 +24,9 @@ const ascending = (numbers) => [...new Set(numbers)].sort((a, b) => a - b);
  * `focus`: the index to which the reader has scrolled back, or null. The entries up to `snapshot` are drawn as one bar.
  * @type {(logs: Log[], difference: number | null, struck: Range[], widths: Widths, focus: number | null, snapshot?: number) => Column[]}
  */
-export function columnsOf(logs, difference, struck, widths, focus, snapshot = 0) {
+export function columnsOf(logs, difference, struck, wanted, focus, snapshot = 0) {
   const last = Math.max(0, ...[...logs, ...struck].map((one) => one.last));
+  const widths = withRoomForNewest(wanted, last);
   const most = Math.max(1, Math.floor(widths.room / widths.cell));
   if (last <= most)
     return place(
@@ -63,6 +65,15 @@ export function columnsOf(logs, difference, struck, widths, focus, snapshot = 0)
   unfold(newest, snapshot + 1, -1);
   if (newest < most) unfold(newest + 1, last, 1);
   return place(starts, last, widths);
+}
+
+/**
+ * Long commands make cells wide. They get narrower before the few newest entries would be folded.
+ * @type {(widths: Widths, last: number) => Widths}
+ */
+function withRoomForNewest(widths, last) {
+  const share = Math.floor(widths.room / Math.min(last, LEAST_UNFOLDED));
+  return { ...widths, cell: Math.min(widths.cell, Math.max(share, NARROWEST_CELL)) };
 }
 
 /**

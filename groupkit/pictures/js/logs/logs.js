@@ -5,6 +5,7 @@
 
 import { CanvasPanel, clamp, deepColour, drawArrow, formatTime, h, hasValue, label, setAttribute, setText, shorten, strokeLines, termColour } from "../base/drawing.js";
 import { columnsOf, piecesOf } from "./log_columns.js";
+import { commandWrittenTwice, commandsAt, shortenUnlike } from "./log_commands.js";
 import { MOST_SINGLE_ROWS, rowsOf } from "./log_rows.js";
 import { firstDifference, recentIndex } from "../run/log_facts.js";
 import { entryAt } from "../run/state.js";
@@ -15,7 +16,6 @@ const FLASH = 700; // milliseconds that a newly committed entry is bright
 const RECENT = 30; // seconds for which discarded entries stay when their indexes are no longer among the newest
 const HEADER = 18; // pixels above the first row
 const READABLE = 13; // pixels: a lower row has no text
-const LONGEST_TOLD = 8; // letters of a command
 const ASIDE = 105; // pixels at the end of the rows, for discarded entries in slow motion
 const LARGE_ROW = 30; // pixels, for up to five peers in slow motion
 const PALE = 0.35;
@@ -94,7 +94,7 @@ export class LogsPanel extends CanvasPanel {
     const columns = columnsOf(peers, difference, below.map(struckRange), widths, this.focus, inSnapshot).map((column) => ({ ...column, left: left + column.left }));
     const rows = peers.flatMap((peer) => (below.includes(peer) ? [{ peer }, { peer, struck: true }] : [{ peer }]));
     const row = this.rowHeight(fullRow, peers.length, rows.length);
-    const grid = { left, row, tall: row - (row >= 20 ? 5 : 1), columns };
+    const grid = { left, row, tall: row - (row >= 20 ? 5 : 1), columns, peers };
     setAttribute(this.box, "style", `min-height:${rows.length * row + HEADER + 2}px`);
     const context = this.begin();
     for (const column of columns) {
@@ -149,13 +149,13 @@ export class LogsPanel extends CanvasPanel {
     return struckRange(peer).last > (this.focus ?? this.last) - count || this.store.clock() - peer.discard.time <= seconds;
   }
 
-  drawDiscarded(context, theme, peer, y, { left, row, tall, columns }) {
+  drawDiscarded(context, theme, peer, y, { left, row, tall, columns, peers }) {
     const cells = columns.filter((column) => isStruck(peer, column));
     for (const column of cells) {
       const [, term, text, wasCommitted] = struckEntry(peer, column);
       const box = [column.left + 1.5, y + 0.5, column.width - 3, tall - 1];
       drawEntries(context, theme, "down", term, box);
-      writeInto(context, theme, this.cellText(column, [term], text), column, y, tall, theme.ink);
+      writeInto(context, theme, this.cellText(column, [term], text), column, y, tall, theme.ink, null, this.rivalsIn(column, peers));
       drawStrike(context, wasCommitted ? theme.red : theme.ink, box);
     }
     if (row < READABLE) return;
@@ -168,7 +168,7 @@ export class LogsPanel extends CanvasPanel {
     }
   }
 
-  drawDiscardedAside(context, theme, peer, y, { left, row, tall, columns }) {
+  drawDiscardedAside(context, theme, peer, y, { left, row, tall, columns, peers }) {
     if (row < READABLE) return;
     const end = columns.findLast(({ first }) => first <= this.last);
     const range = struckRange(peer);
@@ -180,12 +180,12 @@ export class LogsPanel extends CanvasPanel {
     const cell = { ...range, left: x + 56, width: Math.min(this.cell * 1.3, this.width - x - 56) };
     const box = [cell.left + 1.5, y + 1.5, cell.width - 3, tall - 3];
     drawEntries(context, theme, "down", term, box);
-    writeInto(context, theme, this.cellText(cell, [term], command), cell, y, tall, theme.ink);
+    writeInto(context, theme, this.cellText(cell, [term], command), cell, y, tall, theme.ink, null, this.rivalsIn(cell, peers));
     drawStrike(context, wasCommitted ? theme.red : theme.faint, box);
   }
 
   // Each piece of a cell is as wide as its share of the indexes.
-  drawCell(context, theme, peer, column, y, { tall }) {
+  drawCell(context, theme, peer, column, y, { tall, peers }) {
     const pieces = piecesOf(peer, column);
     const inset = tall > 12 ? 1.5 : 0.5;
     const xOf = (index) => column.left + 1.5 + ((column.width - 3) * (index - column.first)) / countOf(column);
@@ -202,7 +202,12 @@ export class LogsPanel extends CanvasPanel {
     const text = peer.last < column.last ? `ends at ${peer.last}` : this.cellText(column, terms, entryAt(peer, column.first)?.[1]);
     const strong = pieces.filter(({ look }) => look === "committed" || look === "unknown").length;
     const colour = strong === pieces.length ? theme.onTerm : peer.role === "down" && peer.last >= column.last ? theme.faint : theme.ink;
-    writeInto(context, theme, text, column, y, tall, colour, strong && strong < pieces.length ? theme.paper : null);
+    writeInto(context, theme, text, column, y, tall, colour, strong && strong < pieces.length ? theme.paper : null, this.rivalsIn(column, peers));
+  }
+
+  // The commands that the logs have in a column of one index. A cell must not hide how its own differs from these.
+  rivalsIn(column, peers) {
+    return countOf(column) === 1 && !this.showTerms ? commandsAt(peers, column.first) : [];
   }
 
   // `command` is missing if the entry is too old for this page.
@@ -241,13 +246,6 @@ export class LogsPanel extends CanvasPanel {
   }
 }
 
-// The short command that all logs have at the index at which they differ, or "". Its entries differ only in colour.
-function commandWrittenTwice(peers, index) {
-  const commands = new Set(peers.map((peer) => entryAt(peer, index)?.[1]).filter(Boolean));
-  const [command] = commands;
-  return commands.size === 1 && command !== "no-op" && command.length <= LONGEST_TOLD ? command : "";
-}
-
 function drawTermAside(context, theme, peer, index, y, { row, tall, columns }) {
   const [term] = entryAt(peer, index) ?? [];
   const column = columns.find(({ last }) => last === index);
@@ -275,10 +273,12 @@ export function drawEntries(context, theme, look, term, box) {
 
 export const drawStrike = (context, colour, [x, y, width, height]) => strokeLines(context, colour, 1, [[x, y + height], [x + width, y]]);
 
-function writeInto(context, theme, text, { first, last, left, width }, y, tall, colour, paper = null) {
+function writeInto(context, theme, text, { first, last, left, width }, y, tall, colour, paper = null, rivals = []) {
   if (tall < READABLE - 1) return;
   context.font = `${Math.min(first === last ? (tall > 19 ? 15 : 12) : 11, tall - 3)}px ${theme.font}`;
-  label(context, shorten(context, text, width - 6), left + width / 2, y + tall / 2 + 0.5, context.font, colour, "center", paper);
+  const fits = (shown) => context.measureText(shown).width <= width - 6;
+  const shown = fits(text) ? text : (shortenUnlike(text, rivals, fits) ?? shorten(context, text, width - 6));
+  label(context, shown, left + width / 2, y + tall / 2 + 0.5, context.font, colour, "center", paper);
 }
 
 // The recording still has the entries up to the index `base`, but the peer has only a snapshot. Slow motion speaks of that.
