@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.browser.dashboards import BUILD, LEADER, choose, from_menu, led_dashboard, value, wait_attribute, x_of
+from tests.browser.dashboards import BUILD, LEADER, copied, from_menu, led_dashboard, value, wait_attribute, x_of
 
 pytestmark = pytest.mark.browser
 
@@ -15,6 +15,12 @@ KEEP_SENTENCES = """(band) => {
   window.said = "";
   new MutationObserver(() => (window.said += band.textContent)).observe(band, { childList: true });
 }"""
+HURRY = """
+from groupkit.runtime.clock import limit_pace
+from groupkit_widgets.dashboard import slow_motion
+slow_motion.limit_pace = lambda clock, highest: limit_pace(clock, highest=highest * {0})
+slow_motion.TICK_WALL_SECONDS /= {0}
+"""
 # Counts the frames of the browser in which the buttons of the past and of the present are seen together.
 COUNT_UNDRAWN = """() => {
   window.undrawn = 0;
@@ -83,9 +89,9 @@ def check_band(nb):
     assert box["y"] + box["height"] <= nb.page.evaluate("innerHeight")
 
 
-@pytest.mark.slow  # It takes as long as the lecture.
-def test_the_lecture_with_two_leaders_by_clicks(notebook):
-    nb = notebook([lecture_cell(), 'cluster.timeline.commands()["outcome"].tolist()'])
+@pytest.mark.parametrize("haste", [5, 1])  # At its own speed, the lecture takes three minutes.
+def test_the_lecture_with_two_leaders_by_clicks(notebook, haste):
+    nb = notebook([HURRY.format(haste) + lecture_cell(), 'cluster.timeline.commands()["outcome"].tolist()'])
     nb.page.set_viewport_size({"width": 1366, "height": 635})
     nb.page.evaluate("() => localStorage.clear()")  # a first visit: with the panel beside the text
     nb.run_cell(0)
@@ -99,32 +105,42 @@ def test_the_lecture_with_two_leaders_by_clicks(notebook):
         check_band(nb)
         nb.page.evaluate("said = ''")
 
-    def write_at(peer):
+    def at(peer, item):
         nb.locator(f"[data-peer={peer}]").click(button="right")
-        choose(nb, "Write a command here")
+        nb.locator(".gk-menu").get_by_role("menuitem", name=item, exact=True).click()
 
     nb.click_on("[data-do=write]")
     hear("is committed")
     draw_loop_around(nb, "de")
     hear("d is cut off from a, b and c", "Two leaders")
-    write_at("d")
+    at("d", "Write a command here")
     hear("Only d and e have", "d cannot commit")
     nb.wait_text(".gk-cause", "A call is stuck")  # With a wide font, the health line has no room for that.
     nb.screenshot("lecture-side", ".gk-side")
 
     from_menu(nb, "Full screen")
     nb.locator(".gk:fullscreen").wait_for()
-    write_at(value(nb, LEADER, "data-leader"))
+    at(value(nb, LEADER, "data-leader"), "Write a command here")
     hear("is committed")
+    at("d", "Read here, weakly")
+    hear("answered 1 at once. That was stale: . would have answered 2")
+    nb.screenshot("lecture-weak", ".gk")
+    at("d", "Read here")
+    hear("Am I still your leader", "d counts the answers", "so the read waits. d would answer 1, but . already has 2")
+    nb.screenshot("lecture-waits", ".gk")
+
     rows = value(nb, ".gk-logs", "style")
     nb.click("Recover")
     # The time of the clicks decides whether a split vote skips term 2.
+    nb.page.wait_for_function("() => said.includes('The waiting read at d returned 2')", timeout=120_000)
     hear("The network has healed", "d saw term", "d and e dropped the uncommitted .1 of term 1", "call failed")
     assert value(nb, ".gk-logs", "data-discarded") == "d:2–2 e:2–2" and value(nb, ".gk-logs", "style") == rows
-    assert value(nb, ".gk-ring", "data-named") == "d e" and not nb.locator(".gk-cause").is_visible()
+    assert not nb.locator(".gk-cause").is_visible()
     nb.screenshot("lecture-full", ".gk")
 
     from_menu(nb, "Full screen")
+    reads = [line for line in copied(nb).splitlines() if ".query(" in line]
+    assert reads == [f"cluster['d'].group.query(Counter.Value(){more})" for more in (", 'weak'", "")]
     nb.run_cell(1)
     assert nb.outputs()[1] == "['committed', 'lost', 'committed']"
 

@@ -69,6 +69,8 @@ IN_THE_PRESENT = {
     "Slow motion": "slow_motion (True|False)",
     "Write": "write None",
     "Write a command here": "write .",
+    "Read here": "read . strong",
+    "Read here, weakly": "read . weak",
     "Recover": "recover",
     "Keep writing": "keep_writing .*",
     r"(.): .*Enter (kill|restart)s it.*": r"verb \2 \1",

@@ -6,8 +6,7 @@ from itertools import groupby
 from groupkit import Cluster, Counter, textbook
 from groupkit.cluster.network import run_of
 from groupkit_widgets import Dashboard
-from groupkit_widgets.dashboard import slow_motion
-from tests.widgets.dashboard.claims import false_claims
+from tests.widgets.dashboard.claims import false_claims, sentences_of
 
 LOOK = 0.25  # wall seconds between two looks
 RAFT = {"machine": Counter}
@@ -19,7 +18,8 @@ class Audience:
 
     def __init__(self, size=5, seed=1, pace=1.0, **options):
         self.cluster = Cluster(size, seed=seed, pace=pace, **(options or RAFT))
-        self.checked = ""
+        self.were_true = []  # the sentences of the last look
+        self.checked = 0  # how many sentences it has checked
 
     async def begin(self, slow=True, after=6):
         await self.cluster.clock.advance(after)
@@ -34,12 +34,12 @@ class Audience:
     def speed(self):
         return run_of(self.widget._selection.network).pump.pace.rate
 
-    def check(self, sentence):
-        """What a scene says is true at each look. Words that stay after it are checked when they appear."""
-        running = slow_motion.slow_motion_of(self.cluster)
-        if sentence != self.checked or (running and running.scene):
-            assert not false_claims(sentence, self.cluster), (sentence, self.cluster.view()["peers"])
-        self.checked = sentence
+    def check(self, caption):
+        """Each sentence is true at each look, also one that stays after its scene."""
+        false = false_claims(caption, self.cluster, self.were_true)
+        assert not false, (false, caption, self.cluster.view()["peers"])
+        self.were_true = sentences_of(caption)
+        self.checked += len(self.were_true)
 
     async def watch(self, seconds):
         """Returns the sentences in their order, and the wall seconds for which the clock was slowed."""

@@ -1,42 +1,66 @@
 """Compares the sentences of slow motion with a cluster. It uses the live peers and the raw rows, and no scene.
 
-Each sentence of a caption must match a pattern, so one that nobody checks counts as false.
+Each sentence of a caption must match a pattern, so one that nobody checks counts as false. A sentence must hold at each
+look. Only one that tells of an event, such as "a replaced +3 with +8", stays true once it has been true.
 """
 
 import re
+from functools import cache
 from itertools import pairwise
 
 from groupkit.plain import BLANK
+from groupkit.timeline.short_texts import command_text
+from tests.widgets.dashboard import claims_of_calls
 
-PEERS = r"((?:\w, )*\w and \w|\d+ peers|\w)"
+PEERS = r"((?:[a-z], )*[a-z] and [a-z]|\d+ peers|[a-z])"
 GENERAL_TRUTHS = {
     "Whoever runs out first tries to get elected",
     "A pre-vote is no promise, so a peer may say yes to all",
     "New random timeouts make a second tie unlikely",
-    "A leader must have all committed entries",
     "A follower drops an entry only for another one",
+    "A leader commits entries of earlier terms only together with one of its own term",
+    "A change is an entry in the log",
+    "It is safe to try again",
 }
+OF_AN_EVENT = re.compile(
+    r"restarted|began at|The disk kept|The old leader|stepped down|Split vote|Nobody got|lost, since|Voters compare"
+    r"|was not elected|said no|dropped the|counts$|replaced .* with|never committed|caught up|applied its whole"
+    r"|still differed|answered (the read with )?\d|returned \d|That was|was behind|had not applied|failed:"
+    r"|was committed, so|It made|refused the change|gave up"
+)
 
 
-def false_claims(caption, cluster):
-    """Returns the sentences of ``caption`` that do not hold now."""
-    if not caption:
+def false_claims(caption, cluster, were_true=()):
+    """Returns the sentences of ``caption`` that do not hold now. ``were_true`` has those of the look before."""
+    sentences = [one for one in sentences_of(caption) if not (one in were_true and OF_AN_EVENT.search(one))]
+    if not sentences:
         return []
 
     truth = Truth(cluster, caption)
-    claims = {**truth.of_faults(), **truth.of_elections(), **truth.of_writes(), **truth.of_repairs()}
+    claims = [*truth.of_faults().items(), *truth.of_elections().items(), *truth.of_repairs().items()]
+    claims += [*claims_of_calls.of_writes(truth).items(), *claims_of_calls.of_changes(truth).items()]
+    claims += claims_of_calls.of_reads(truth)
 
     def holds(sentence):
-        matches = ((re.fullmatch(text.replace("@", PEERS), sentence), check) for text, check in claims.items())
+        matches = ((pattern_of(text).fullmatch(sentence), check) for text, check in claims)
         return sentence in GENERAL_TRUTHS or any(found and check(*found.groups()) for found, check in matches)
 
-    return [sentence for sentence in caption.removesuffix(".").split(". ") if not holds(sentence)]
+    return [sentence for sentence in sentences if not holds(sentence)]
+
+
+def sentences_of(caption):
+    return caption.removesuffix(".").split(". ") if caption else []
+
+
+@cache
+def pattern_of(text):
+    return re.compile(text.replace("@", PEERS))
 
 
 def text_of(command):
     if command is BLANK:
         return "an empty entry"
-    return f"+{command.n}" if hasattr(command, "n") else repr(command)
+    return f"+{command.n}" if hasattr(command, "n") else command_text(command)
 
 
 def describes(text, entries):
@@ -55,7 +79,7 @@ def common(one, other):
 
 
 class Truth:
-    """The facts. In the patterns, @ is a list of peers. The runs have one write at a time."""
+    """The facts. In the patterns, @ is a list of peers."""
 
     def __init__(self, cluster, caption):
         view = cluster.view()
@@ -64,25 +88,40 @@ class Truth:
         self.up = {name for name, peer in self.peers.items() if peer["role"] != "down" and not peer["frozen"]}
         self.leaders = {name for name in self.up if self.role[name] == "leader"}
         self.leader = max(self.leaders, key=lambda name: self.peers[name]["term"], default=None)
-        self.majority = len(self.peers) // 2 + 1
+        self.caption = caption
         first = re.search(rf"\b{PEERS}\b", caption)
         self.subject = first and first[1]  # what "it" means
 
+        first_voters = cluster.recorder.meta.get("voters") or list(self.peers)
+        self.voters = {name: [set(first_voters)] for name in self.peers}  # two sets during a joint change
+        self.former_voters = dict(self.voters)
+        self.committed_log = []
         self.logs = {name: [] for name in self.peers}
         self.old_logs, self.since = dict(self.logs), 0  # at the last fault or victory
+        self.frozen_logs = dict(self.logs)  # the same, but before thawed peers have read their waiting messages
+        roles = dict.fromkeys(self.peers)
         for row in cluster.recorder.rows:
+            if row[1] == "state":
+                roles[row[2]] = row[3]
             if row[1] == "fault" and row[3:] == ("restart", ("wipe",)):
                 self.logs[row[2]] = []
             match row:
                 case (time, "fault", *_) | (time, "state", _, "leader", _, _):
                     self.old_logs, self.since = dict(self.logs), time
-                    if row[1] == "state":
-                        winner = row[2]
+                    self.frozen_logs = dict(self.logs)
+                case (_, "voters", peer, new, old):
+                    self.former_voters[peer] = self.voters[peer]
+                    self.voters[peer] = [set(voters) for voters in (old, new) if voters]
+                case (_, "committed", peer, index) if len(self.committed_log) < index <= len(self.logs[peer]):
+                    self.committed_log = self.logs[peer][:index]
                 case (_, "applied", peer, index):
-                    self.logs[peer] = self.logs[winner][:index]
-                case (_, "log", peer, first_index, entries, _, _):
+                    self.logs[peer] = self.committed_log[:index]
+                case (time, "log", peer, first_index, entries, _, _):
                     new = [(term, text_of(command)) for term, command, _ in entries]
                     self.logs[peer] = self.logs[peer][: first_index - 1] + new
+                    # A thawed peer reads its waiting messages at once, and an old leader may still append.
+                    if time == self.since or (roles[peer] == "leader" and peer != self.leader):
+                        self.old_logs[peer] = self.logs[peer]
 
     def rows(self, kind, since=0):
         return [row[2:] for row in self.cluster.recorder.rows if row[1] == kind and row[0] >= since]
@@ -109,8 +148,28 @@ class Truth:
     def hears(self, name):
         return any((leader, name) not in self.cut for leader in self.leaders - {name})
 
-    def is_majority(self, needed, of):
-        return (int(needed), int(of)) == (self.majority, len(self.peers))
+    def is_majority(self, name, needed, of):
+        """Whether ``name`` needs so many of so many voters: more than half of them, and no more than that."""
+        return [int(of)] == [*map(len, self.voters[name])] and 2 * int(needed) - 2 <= int(of) < 2 * int(needed)
+
+    def suffice(self, name, peers):
+        """Whether these peers are a majority of each set of voters that ``name`` counts."""
+        return claims_of_calls.is_majority_of_each(self.voters[name], peers)
+
+    def reaches_majority(self, name):
+        return name in self.up and self.suffice(name, self.reach(name))
+
+    def voters_in_reach(self, name):
+        return self.reach(name) & self.voters[name][-1]
+
+    def are_voters(self, name, *texts):
+        """Whether these lists of peers are the sets of voters that ``name`` counts, the old one first."""
+        named = [text for text in texts if text]
+        return len(named) == len(self.voters[name]) and all(map(self.exactly, named, self.voters[name]))
+
+    def flying(self, kind, src=None, dst=None):
+        messages = [one for one in self.cluster.in_flight() if kind in (None, one.kind)]
+        return [one for one in messages if src in (None, one.src) and dst in (None, one.dst)]
 
     def went(self, name, led, term):
         states = [(role, str(its_term)) for peer, role, its_term, _ in self.rows("state") if peer == name]
@@ -119,7 +178,7 @@ class Truth:
     def of_faults(self):
         peers, role, each, it = self.peers, self.role, self.each, self.subject
         faults = [row[:2] for row in self.rows("fault", self.since - 0.01)]
-        deaf = {name for name in self.up - self.leaders if not self.hears(name)}
+        deaf = {name for name in self.up - self.leaders if not self.hears(name) and role[name] != "observer"}
         return {
             "The leader @ is down": lambda one: role[one] == "down",
             "The leader @ is frozen": lambda one: peers[one]["frozen"] and role[one] == "leader",
@@ -131,6 +190,7 @@ class Truth:
             "(?:No heartbeats get through, so|Where no heartbeats arrive,) .* runs? down": lambda: deaf,
             "Meanwhile no heartbeats reach @, so .* runs? down": lambda who: self.exactly(who, deaf),
             "The network has healed": lambda: not self.cut and any(verb == "heal" for _, verb in faults),
+            "A part of the network has healed": lambda: self.cut and any(verb == "heal" for _, verb in faults),
             "@ restarted": lambda who: each(who, lambda one: (one, "restart") in faults),
             "@ restarted with (?:an empty disk|empty disks)": lambda who: each(
                 who, lambda one: (one, "restart", ("wipe",)) in self.rows("fault", self.since - 0.01)
@@ -146,9 +206,19 @@ class Truth:
             "The old leader @ heard from no majority .* so it stepped down": (
                 lambda one: self.rows("unseated")[-1][0] == one and role[one] != "leader"
             ),
-            r"The old leader @ saw term (\d+) in a message": lambda one, term: peers[one]["term"] == int(term),
-            r"That is newer than its term (\d+), so it stepped down": (
-                lambda led: any(self.went(one, led, str(peers[one]["term"])) for one in peers)
+            "The old leader @ committed its own removal from the voters, so it stepped down": (
+                lambda one: role[one] == "observer" and not any(one in voters for voters in self.voters[one])
+            ),
+            "The old leader @ stepped down as planned, and voted for @": lambda one, successor: (
+                (one, successor, ()) in self.rows("transfer")
+                and (one, successor, peers[one]["term"], False, True) in [vote[:5] for vote in self.rows("vote")]
+            ),
+            "The old leader @ stepped down": lambda one: role[one] != "leader",
+            r"The old leader @ saw term (\d+) in a message": lambda one, term: any(
+                self.went(one, str(led), term) for led in range(int(term))
+            ),
+            r"That is newer than its term (\d+), so it stepped down": lambda led: self.went(
+                re.search(r"leader (\w) saw", self.caption)[1], led, re.search(r"saw term (\d+)", self.caption)[1]
             ),
             r"The old leader @ went from term (\d+) to term (\d+), and stepped down": self.went,
             r"Two leaders: @ leads term (\d+)": lambda one, term: (one, int(term)) == (self.leader, peers[one]["term"]),
@@ -169,8 +239,27 @@ class Truth:
         rule = f"(?:[:,] .*({'|'.join(reasons)}))?"
         committed = max((index for _, index in self.rows("committed")), default=0)
 
+        def supporters(candidate):
+            return {candidate} | {voter for voter, to, _, _, granted, _ in votes if to == candidate and granted}
+
         def count(candidate):
-            return 1 + sum(granted for _, to, _, _, granted, _ in votes if to == candidate)
+            return len(supporters(candidate))
+
+        def has_lost(candidate):
+            return not self.suffice(candidate, supporters(candidate))
+
+        def stands(name, term):
+            return (name, int(term)) in stood and name in self.up and self.role[name] == "candidate"
+
+        def compared(candidate, voter, *numbers):
+            """Whether these are the last terms and the lengths of both logs, and the voter's are ahead."""
+            own, other = ((log[-1][0] if log else 0, len(log)) for log in (self.logs[candidate], self.logs[voter]))
+            is_refused = voter in refusers(candidate, "behind its own")
+            return is_refused and own < other and (*own, *other) == tuple(map(int, numbers))
+
+        def has_tried(name):
+            states = [role for peer, role, _, _ in self.rows("state", self.since - 0.3) if peer == name]
+            return (name in rounds or "candidate" in [*states, self.role[name]]) and self.role[name] != "leader"
 
         def refusers(candidate, text):
             return {voter for voter, to, why in refusals if to == candidate and why == reasons.get(text, why)}
@@ -186,23 +275,27 @@ class Truth:
         return {
             "The timer of @ ran out": lambda one: rounds[one][2] in ("leader_silent", "no_leader", "no_winner"),
             "@ won the pre-vote": lambda one: rounds[one][2] == "pre_vote_won",
+            "@ need not wait for its timer, since the leader asked it to take over": (
+                lambda one: rounds[one][2] == "handed_over"
+            ),
             "You told @ to skip its timer": lambda one: (one, "timeout_now", ()) in self.rows("fault"),
-            "First it holds a trial, the pre-vote: .*": lambda: rounds[it][1],
+            "First it holds a trial, the pre-vote: .*": lambda: rounds[it][1] and it in self.up,
             "Several timers ran out almost together": lambda: len(rounds) > 1,
             "Each peer first holds a trial, the pre-vote: .*": lambda: (
                 sum(is_pre for _, is_pre, _ in rounds.values()) > 1
             ),
-            r"It stands for election in term (\d+), and asks for votes": lambda term: (it, int(term)) in stood,
+            r"It stands for election in term (\d+), and asks for votes": lambda term: stands(it, term),
             r"It stands for election in term (\d+), although it has missed committed entries": (
-                lambda term: (it, int(term)) in stood and peers[it]["log"][1] < committed
+                lambda term: stands(it, term) and peers[it]["log"][1] < committed
             ),
-            r"@ stands? for election in term (\d+)": lambda who, term: each(who, lambda one: (one, int(term)) in stood),
+            r"@ stands? for election in term (\d+)": lambda who, term: each(who, lambda one: stands(one, term)),
             r"The election in term (\d+) begins": lambda term: any(int(term) == its for _, its in stood),
             "Each candidate votes for itself, and asks the others": lambda: stood,
             "The answers travel to @": (
                 lambda who: each(who, has_stood) and any(has_stood(one.dst) for one in self.cluster.in_flight())
             ),
-            "Other peers answer @": lambda who: any(self.sent(src, dst) for src in peers for dst, _ in stood),
+            "Other peers answer @": lambda who: self.some(who, lambda one: self.flying(None, dst=one)),
+            "No answer is on its way to @": lambda who: each(who, lambda one: not self.flying("vote_reply", dst=one)),
             "The answers travel back": lambda: votes,
             "If a majority says yes, it (wins|starts the real election)": lambda aim: rounds[it][1] == (aim != "wins"),
             "Whoever gets a majority (wins|starts the real election)": (
@@ -213,63 +306,41 @@ class Truth:
                 count(one) == 1 and refusers(one, why) for one in rounds
             ),
             "The others are out of its reach": lambda: self.reach(it) < set(peers),
-            "Too few peers can answer @": lambda one: len(self.reach(one)) < self.majority,
-            "@ cannot win": lambda one: len(self.reach(one)) < self.majority,
+            "Too few peers can answer @": lambda one: not self.reaches_majority(one),
+            "@ cannot win": lambda one: not self.reaches_majority(one),
+            "While the voters change, it needs a majority of @(?:, and one of @)?": (
+                lambda *sets: self.are_voters(it, *sets)
+            ),
             r"It needs a majority, (\d+) of (\d+), and can get only (\d+) votes?, including its own": (
-                lambda needed, of, has: self.is_majority(needed, of) and len(self.reach(it)) == int(has)
+                lambda needed, of, has: self.is_majority(it, needed, of) and len(self.voters_in_reach(it)) == int(has)
             ),
             "Split vote: @ voted for themselves": lambda who: each(who, rounds.__contains__),
             r"Nobody got (\d+) votes": (
-                lambda needed: int(needed) == self.majority and each(it, lambda one: count(one) < self.majority)
-            ),
-            "@ lost, since its log is out of date": (
-                lambda one: (
-                    count(one) < self.majority and refusers(one, "behind its own") == refusers(one, None) != set()
+                lambda needed: each(
+                    it,
+                    lambda one: (
+                        one in rounds and has_lost(one) and self.is_majority(one, needed, len(self.voters[one][0]))
+                    ),
                 )
             ),
-            "@ was not elected": lambda one: count(one) < self.majority,
+            "@ lost, since its log was out of date": (
+                lambda one: has_lost(one) and refusers(one, "behind its own") == refusers(one, None) != set()
+            ),
+            r"Voters compare .*: both logs ended in term (\d+), but @ had length (\d+), and @ had length (\d+)": (
+                lambda term, one, length, voter, longer: compared(one, voter, term, length, term, longer)
+            ),
+            r"Voters compare .*: @ had last term (\d+) and length (\d+), but @ had last term (\d+) and length (\d+)": (
+                lambda one, term, length, voter, *its: compared(one, voter, term, length, *its)
+            ),
+            "@ was not elected": has_lost,
             f"@ said no{rule}": lambda who, why: self.exactly(who, refusers(it, why)),
-            "@ tried to get elected, but nobody has won so far": (
-                lambda who: each(who, lambda one: has_stood(one) and one not in self.leaders)
+            "@ tried to get elected, without success so far": lambda who: each(who, has_tried),
+            "@ has added an empty entry": lambda one: (
+                one in self.leaders and (peers[one]["term"], "an empty entry") in self.logs[one]
             ),
             "@ has won the election(?:, and sends its first (?:heartbeats|messages))?": self.leaders.__contains__,
-            r"A majority is (\d+) of (\d+) votes?": lambda has, of: self.is_majority(has, of) and got(it, has),
+            r"A majority is (\d+) of (\d+) votes?": lambda has, of: self.is_majority(it, has, of) and got(it, has),
             "The election is over": lambda: self.leader,
-        }
-
-    def of_writes(self):
-        peers, it = self.peers, self.subject
-        calls = self.rows("command") + self.rows("call")
-        submitted = [(peer, number, info[1][-1]) for peer, number, event, info in calls if event == "submitted"]
-        if not submitted:
-            return {}
-
-        at, number, command = submitted[-1]
-        writer = at if self.role[at] == "leader" else (peers[at]["leader"] or at)
-        log, write = self.logs[writer], re.escape(text_of(command))
-        holders = {name for name in peers if self.logs[name][: len(log)] == log}
-        is_committed = peers[writer]["committed"] == len(log)
-        return {
-            f"@ has received {write}, but is not the leader": lambda one: one == at and at not in self.leaders,
-            f"@ received {write}, but is in touch with no leader .*": lambda one: one == at and not self.hears(at),
-            "The leader @ can reach no majority": lambda one: len(self.reach(one)) < self.majority,
-            f"A client asks it to write {write}": lambda: it == at,
-            f"The leader @ has added ({write}) to its log.*": lambda one, text: (one, text) == (writer, log[-1][1]),
-            f"Only @ (?:has|have) {write}": lambda who: self.exactly(who, holders),
-            "The other (?:peer is|peers are) out of reach": lambda: self.reach(writer) <= holders,
-            f"A majority of the logs has {write}.*": lambda: len(holders) >= self.majority and not is_committed,
-            "@ (?:waits for the answers|tells its followers)": lambda one: one == writer,
-            f"{write} is committed(?:, since a majority has answered| at {writer})": lambda: is_committed,
-            f"@ cannot commit {write}": lambda one: one == writer and len(self.reach(one)) < self.majority,
-            r"That needs a majority, (\d+) of (\d+), and only (\d+) (has|have|can confirm) it": (
-                lambda needed, of, has, verb: (
-                    self.is_majority(needed, of) and int(has) == len(self.reach(it) if "can" in verb else holders)
-                )
-            ),
-            "So the client gets no result": lambda: (at, number, "committed") not in [call[:3] for call in calls],
-            rf"{write} got into (\d+) of {len(peers)} logs, and {writer} did not commit it": (
-                lambda count: int(count) == len(holders) and not is_committed
-            ),
         }
 
     def of_repairs(self):
@@ -290,12 +361,18 @@ class Truth:
         def answered(who, ok):
             return each(who, lambda one: any(sent.ok == ok for sent in self.sent(one, leader, "append_reply")))
 
+        def begins(text, entries):
+            """As ``describes``, but the leader may have taken further writes meanwhile."""
+            later = max(0, len(model) - len(old[leader]))
+            return any(describes(text, entries[: len(entries) - count]) for count in range(later + 1))
+
         def is_sent(who, at, text):
-            is_right = each(who, lambda one: agreed[one] == int(at) and describes(text, missing[one]))
+            is_right = each(who, lambda one: agreed[one] == int(at) and begins(text, missing[one]))
             return is_right and each(who, lambda one: any(sent.entries for sent in self.sent(leader, one, "append")))
 
         def is_level(one):
-            return peers[one]["log"] == peers[leader]["log"] and self.role[one] == "follower"
+            has_old_log = logs[one] == model[: len(logs[one])] and len(logs[one]) >= len(old[leader])
+            return has_old_log and self.role[one] in ("follower", "observer")
 
         def was_never_committed(one):
             return all(index <= agreed[one] for peer, index in before if peer == one)
@@ -321,9 +398,9 @@ class Truth:
             r"@ dropped the uncommitted (.+), so (the client's|\d+) calls? failed": of_each(
                 lambda one, own, calls: was_never_committed(one) and describes(own, surplus[one]) and calls == failed
             ),
-            "Only (.+) counts": (lambda new: each(it, lambda one: is_level(one) and describes(new, missing[one]))),
+            "Only (.+) counts": (lambda new: each(it, lambda one: is_level(one) and begins(new, missing[one]))),
             f"@ lacks? (.+), which the leader {leader} has": of_each(
-                lambda one, text: describes(text, model[len(logs[one]) :])
+                lambda one, text: begins(text, model[len(logs[one]) :])
             ),
             f"The leader {leader} can reach @ again": of_each(self.reach(leader).__contains__),
             f"Messages of the leader {leader} travel to @ again": of_each(lambda one: self.sent(leader, one)),
@@ -370,19 +447,21 @@ class Truth:
             "@ took the state from the snapshot": of_each(dict(self.rows("applied", self.since)).__contains__),
             "Still missing: (.+)": lambda text: each(it, lambda one: describes(text, model[len(logs[one]) :])),
             f"@ got a snapshot(?: and then (.+))?, and caught up with the leader {leader}": of_each(
-                lambda one, text: is_level(one) and describes(text or "nothing", after_snapshot(one))
+                lambda one, text: is_level(one) and begins(text or "nothing", after_snapshot(one))
             ),
             "@ replaced (.+) with (.+)": of_each(
-                lambda one, own, new: is_level(one) and describes(own, surplus[one]) and describes(new, missing[one])
+                lambda one, own, new: is_level(one) and describes(own, surplus[one]) and begins(new, missing[one])
             ),
             r"The old entr\w+ \w+ never committed(?:, and (the client's|\d+) calls? failed)?": (
                 lambda calls: each(it, was_never_committed) and calls == failed
             ),
             f"@ got (.+), and (?:applied its whole committed log|caught up with the leader {leader})": of_each(
-                lambda one, text: is_level(one) and describes(text, missing[one])
+                lambda one, text: (
+                    is_level(one) and (begins(text, missing[one]) or begins(text, model[len(self.frozen_logs[one]) :]))
+                )
             ),
             "@ learned what is committed, and applied its whole committed log": of_each(
-                lambda one: peers[one]["committed"] == len(old[one])
+                lambda one: peers[one]["committed"] >= len(old[one])
             ),
             f"@ caught up with the leader {leader}": of_each(
                 lambda one: is_level(one) and not self.sent(leader, one, "snapshot")

@@ -26,6 +26,7 @@ def random_click(luck, cluster):
     clicks = [{"do": "verb", "verb": verb, "args": args} for verb, args in verbs]
     clicks += [{"do": name} for name in ("pause", "resume", "step", "step", "step", "next_change", "recover")] * 2
     clicks += [{"do": "write", "peer": peer} for peer in (None, None, a, b)]
+    clicks += [{"do": "read", "peer": a, "consistency": consistency} for consistency in ("weak", "strong")]
     clicks += [
         {"do": "hold"},
         {"do": "add_peer"},

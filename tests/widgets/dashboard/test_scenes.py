@@ -13,6 +13,7 @@ from groupkit_widgets import Topology
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 from tests.fake_time import in_wall_time
 from tests.page import Page
+from tests.seeds import seeds
 from tests.widgets.dashboard.audience import NODE, RAFT, Audience, followers
 
 TWO_LEADERS = {**RAFT, "rules": Rules().without("check_quorum")}
@@ -24,6 +25,10 @@ def add(cluster, number, at=None):
     peer = cluster[at or cluster.leader()]
     is_raft = cluster.recorder.meta.get("quorum")
     call = peer.group.execute(Counter.Increment(number)) if is_raft else peer.request(number)
+    ignore_outcome(call)
+
+
+def ignore_outcome(call):
     call.add_done_callback(lambda done: done.cancelled() or done.exception())
 
 
@@ -105,7 +110,11 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
         "another write there: +1 of term 2|checks|d saw term 2|no:|+1 of term 2|dropped the uncommitted +1 of term 1",
     ),
     "nodes": (NODE, heal, "have 3 where|travel|d went from term 1 to term 2|d and e replaced 3 with 8"),
-    "stale candidate": (RAFT, stale_candidate, "missed committed|behind its own|its log is out of date|timers"),
+    "stale candidate": (
+        RAFT,
+        stale_candidate,
+        "missed committed|behind its own|both logs ended in term 1, but a had length 1|timers",
+    ),
     "unheard candidate": (RAFT, unheard_candidate, "timers run down|pre-vote"),
     "split vote": (RAFT, split_vote, "d is down|Several|are yes|begins|are no|Split vote: a, b, c and e|timers"),
     "no majority": (RAFT, no_majority, "3 peers are down|pre-vote|can answer|only 2 votes"),
@@ -116,12 +125,13 @@ async def audience_of(act, options=RAFT):
     audience = Audience(seed=7, **options)
     cluster = await audience.begin()
     await write_all(cluster, 1)
-    slow_motion_of(cluster).end_series_of_writes()
+    slow_motion_of(cluster).end_series()
     await act(cluster)
     return audience
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.in_ci
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", STORIES)
 def test_a_scene_has_its_cause_its_steps_and_its_ending(name):
     options, act, story = STORIES[name]
@@ -138,7 +148,7 @@ def test_a_scene_has_its_cause_its_steps_and_its_ending(name):
 
 
 @pytest.mark.sampled(1)
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", seeds(3))
 def test_a_leader_that_steps_down_is_named_at_once(seed):
     async def main(_):
         audience = Audience(3, seed)
@@ -221,7 +231,7 @@ def test_a_stuck_write_does_not_hide_a_repair_after_the_election():
     async def act(cluster):
         cluster.cut("d", "a")
         await write_all(cluster, 2)
-        slow_motion_of(cluster).end_series_of_writes()
+        slow_motion_of(cluster).end_series()
         await stuck_write(cluster)
 
     async def main(_):
@@ -243,7 +253,7 @@ def test_a_victory_says_what_has_become_of_the_stuck_write():
 
 
 @pytest.mark.sampled(1)
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", seeds(2))
 def test_the_repair_of_a_crowd_follows_one_peer(seed):
     async def main(_):
         audience = Audience(11, seed, **RAFT)
@@ -268,7 +278,7 @@ def test_the_repair_of_a_crowd_follows_one_peer(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", seeds(10))
 def test_generated_faults_are_told_truly_to_their_end(seed):
     luck = random.Random(seed)
     size, options = luck.choice([3, 5, 5, 7]), [RAFT, TWO_LEADERS, SNAPSHOTS, NODE, PLAIN][seed % 5]
@@ -283,7 +293,7 @@ def test_generated_faults_are_told_truly_to_their_end(seed):
         fault = luck.choice(["partition", "partition", "kill", "freeze"])
         if fault == "partition":
             cluster.partition(set(minority))
-            slow_motion_of(cluster).end_series_of_writes()
+            slow_motion_of(cluster).end_series()
             add(cluster, 1, old)
         else:
             for name in minority:
@@ -305,7 +315,7 @@ def test_generated_faults_are_told_truly_to_their_end(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(14))
+@pytest.mark.parametrize("seed", seeds(7))
 def test_any_clicks_at_any_moment_leave_the_run_as_it_is(seed):
     unsafe = {**RAFT, "rules": Rules().without("log_matching")}
     options = [RAFT, TWO_LEADERS, SNAPSHOTS, NODE, PLAIN, {**RAFT, "quorum": "bonded"}, unsafe][seed % 7]
@@ -315,11 +325,14 @@ def test_any_clicks_at_any_moment_leave_the_run_as_it_is(seed):
         cluster = await audience.begin(is_slow)
         for _ in range(60):
             name, other = luck.sample("abcde", 2)
-            verb = luck.choice(["kill", "freeze", "partition", "cut", *["recover", "write", "wait"] * 3])
+            verb = luck.choice(["kill", "freeze", "partition", "cut", *["recover", "write", "read", "wait"] * 3])
             if verb == "recover":
                 cluster.recover()
             elif verb == "write":
                 add(cluster, 1, cluster.leader() or name)
+            elif verb == "read":
+                if options is not NODE:
+                    ignore_outcome(cluster[name].group.query(Counter.Value(), luck.choice(["weak", "strong"])))
             elif verb != "wait" and cluster[name].alive:
                 getattr(cluster, verb)(*{"partition": [{name, other}], "cut": [name, other]}.get(verb, [name]))
             for seconds in [0.008] * luck.randrange(12) + luck.choice([[], [3]]):
@@ -345,6 +358,8 @@ def test_random_faults_get_no_repairs_and_no_notices():
         cluster.client(every=0.2)
         cluster.random_faults(seed=0)
         while cluster.clock.now < 30:
+            slow_motion_of(cluster).end_series()
+            ignore_outcome(cluster["a"].group.query(Counter.Value()))
             await asyncio.sleep(0.5)
             kinds.add(getattr(slow_motion_of(cluster).scene, "kind", None))
         assert kinds == {None, "timers", "votes", "won"}

@@ -15,6 +15,7 @@ from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.sim.faults import repairs
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.recording import Recording
+from groupkit_widgets.dashboard.clicked_reads import answer_labels
 from groupkit_widgets.dashboard.frames import (
     JsonList,
     JsonObject,
@@ -42,6 +43,7 @@ def status(network: Network, view: JsonObject, *, broken: bool, caption: str) ->
         broken=broken,
         obstacle=why_no_progress(network) or who_is_cut_off(network),
         caption=caption,
+        answers=answer_labels(network),
         clients=len(network.clients) if isinstance(network, Cluster) else None,
         cells=getattr(jupyter_shell(), "execution_count", 0),
     )

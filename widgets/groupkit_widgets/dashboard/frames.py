@@ -37,6 +37,7 @@ class Status(TypedDict):
     broken: bool  # Whether ``recover`` has anything to do.
     obstacle: str  # Why the group, or a part of it, makes no progress, or "".
     caption: str  # Why the clock stands still or when it will, or what slow motion shows, or "".
+    answers: dict[str, str]  # By peer, the recent outcome of a click on *Read here*, such as "answered 3".
     clients: int | None  # How many background clients run. A ``Network`` cannot have any, and gives None.
     cells: int  # How many cells the notebook has run. A page ends a close-up when this changes.
 

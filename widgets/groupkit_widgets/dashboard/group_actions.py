@@ -1,4 +1,4 @@
-"""``GroupActions``: what clicks do to the group, such as faults, writes, and changes of the members.
+"""``GroupActions``: what clicks do to the group, such as faults, writes, reads, and changes of the members.
 
 Each action returns the Python that does the same. Wherever it can, it goes through ``_Target.call``, which makes the
 call and its line from the same data, so that the two cannot differ.
@@ -17,6 +17,7 @@ from groupkit.cluster.as_python import as_python
 from groupkit.machines import example_command
 from groupkit.sim.places import Latencies
 from groupkit.timeline.verbs import DESCRIPTIONS
+from groupkit_widgets.dashboard.clicked_reads import query_to_click, show_answer
 from groupkit_widgets.dashboard.machines import MACHINES, has_example_command
 from groupkit_widgets.dashboard.pages import Request
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
@@ -55,6 +56,8 @@ class GroupActions:
                 return target.call("recover")
             case "write":
                 return self._write(target, request["peer"] or _leader_or_live_peer(network))
+            case "read":
+                return _read(target, request["peer"], request["consistency"])
             case "keep_writing":
                 return _keep_writing(target, on=request["on"])
             case "members":
@@ -70,13 +73,25 @@ class GroupActions:
         if not has_example_command(target.network):
             raise TypeError(f"the dashboard has no example command for {machine}: call group.execute(command)")
 
-        slow_motion = slow_motion_of(target.network)
-        if slow_motion is not None:
-            slow_motion.end_series_of_writes()  # The user wants to see this write, however many came before it.
-
+        _show_next_call(target.network)
         self._writes += 1
         command = example_command(MACHINES[machine], self._writes)
         return target.call("submit", peer, "execute", (command,))
+
+
+def _read(target: _Target, peer: str, consistency: str) -> str:
+    """Makes an example query at ``peer``. Its answer will stand beside that peer."""
+    arguments = peer, query_to_click(target.network), consistency
+    _show_next_call(target.network)
+    show_answer(target.network, peer, do(target.network, "query", *arguments))
+    return as_python("query", *arguments, cluster=target.variable)
+
+
+def _show_next_call(network: Network) -> None:
+    """Lets slow motion show the call of a click, however many calls came before it."""
+    slow_motion = slow_motion_of(network)
+    if slow_motion is not None:
+        slow_motion.end_series()
 
 
 def _cause_or_repair_fault(target: _Target, verb: str, json_arguments: list[object]) -> str:
@@ -151,6 +166,7 @@ def _change_members(target: _Target, method: str, peer: str) -> str:
         case _:
             raise ValueError(f"a widget cannot call {method!r}")
 
+    _show_next_call(target.network)
     return target.call("administer", _leader_or_live_peer(target.network), added, removed, new_leader)
 
 

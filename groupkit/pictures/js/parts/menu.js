@@ -155,8 +155,17 @@ export function peerItems(panel, name) {
     ...faultItems(store, peer, true),
     pick,
     ...(store.meta.writes ? [["Write a command here", () => store.sendAction({ do: "write", peer: name })]] : []),
+    ...readItems(store, name),
     ...(rare.length ? [null, ["Other actions…", () => menu.open(peerText(peer), ...menu.point, rare)]] : []),
   ];
+}
+
+const READABLE_MACHINES = ["Counter", "Register", "KeyValue"];
+
+function readItems(store, peer) {
+  if (!store.meta.writes || !READABLE_MACHINES.includes(store.meta.machine)) return [];
+  const read = (text, consistency) => [text, () => store.sendAction({ do: "read", peer, consistency })];
+  return [read("Read here", "strong"), read("Read here, weakly", "weak")];
 }
 
 // Changes of the voters, of the leader and of the members: only where voters are named.

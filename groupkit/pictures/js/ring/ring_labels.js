@@ -15,7 +15,7 @@ import { TAU, clamp, hasValue, label, plural, shorten } from "../base/drawing.js
 import { firstDifference, haveDiverged, recentIndex } from "../run/log_facts.js";
 import { FULL_SPEED, crownOf } from "./ring_drawing.js";
 import { isChanging, sidesOf, votersOf } from "../run/state.js";
-import { isFocused, namedPeers, storyOf } from "../run/story.js";
+import { isFocused, labelsOf, namedPeers, storyOf } from "../run/story.js";
 
 /** @import {Values} from "./ring_values.js" */
 /** @typedef {{x: number, y: number, angle: number}} Spot */
@@ -154,7 +154,7 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
   );
   const crowd = peers.length > MOST_WITH_FACTS;
   const [sides, isSlow] = [sidesOf(cluster), store.rate < FULL_SPEED];
-  const labels = new Map(Object.entries(storyOf(store)?.labels ?? {}));
+  const labels = new Map(Object.entries(labelsOf(store)));
   const hasWall = sides.length > 1;
   const isElection = storyOf(store) !== null && ["votes", "won"].includes(store.slowPhase);
   const hasTraffic = Object.keys(storyOf(store)?.words ?? {}).length > 0; // in a crowd, a label would stand in its way

@@ -37,6 +37,7 @@ export class Store {
     this.realPace = 1; // the pace that the clock really has: slow motion and Next change leave `pace` as it is
     this.slowPhase = null; // what slow motion shows; "" between two phases, null while it is off
     this.story = null; // see story.js
+    this.answers = {}; // by peer, the outcome of a click on *Read here*
     this.paused = false;
     this.ended = "";
     this.version = 0; // goes up with everything that may change a picture
@@ -184,6 +185,7 @@ export class Store {
     this.realPace = message.speed > 0 ? message.speed : this.pace;
     this.slowPhase = message.slow ?? null;
     this.story = message.story ?? null;
+    this.answers = message.answers ?? {};
     this.paused = message.paused;
     this.ended = message.ended;
     this.randomFaults = message.faults ?? null;

@@ -9,6 +9,15 @@
 export const storyOf = (store) => (store.viewTime === null && !store.ended ? (store.story ?? null) : null);
 
 /**
+ * A few words for some peers: those of the story, and the answers to *Read here*.
+ * @type {(store: any) => Record<string, string>}
+ */
+export function labelsOf(store) {
+  if (store.viewTime !== null || store.ended) return {};
+  return { ...store.answers, ...store.story?.labels };
+}
+
+/**
  * The peers that the sentence of a scene names or counts. If these are all of them, none would stand out.
  * @type {(store: any) => Set<string>}
  */
@@ -26,7 +35,7 @@ export function namedPeers(store) {
  * @type {(store: any) => boolean}
  */
 export const isFocused = (store) =>
-  storyOf(store) !== null && store.running && ["write", "repair", "notice"].includes(store.slowPhase);
+  storyOf(store) !== null && store.running && ["write", "read", "change", "repair", "notice"].includes(store.slowPhase);
 
 /** @type {(store: any, message: {number: number}) => boolean} */
 export const isOfScene = (store, { number }) => storyOf(store)?.words?.[number] !== undefined;

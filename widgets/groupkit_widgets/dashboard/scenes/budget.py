@@ -1,4 +1,4 @@
-"""The budget of slow motion: which elections and which writes are worth the viewer's time.
+"""The budget of slow motion: which elections and which calls are worth the viewer's time.
 
 A group without a majority holds elections for ever, and a loop in a cell may write a thousand times. If slow motion
 showed them all, the clock would stay slow. These classes only count; they know neither the cluster nor the clock.
@@ -14,7 +14,7 @@ WINNABLE_ELECTIONS = 2  # A full budget has so many elections whose candidate re
 HOPELESS_ELECTIONS = 1  # It also has so many whose candidate does not.
 CALM_TIMEOUTS = 5  # A group is calm when no peer has won an election for so many election timeouts.
 
-SERIES_GAP = 5.0  # Writes of one cell that are closer to each other than this are a series.
+SERIES_GAP = 5.0  # Calls of one cell that are closer to each other than this are a series.
 BACKGROUND_SERIES_GAP = SERIES_GAP / 4  # A series with shorter gaps than this goes on although a new cell has begun.
 
 
@@ -69,36 +69,30 @@ class ElectionBudget:
         self._hopeless = HOPELESS_ELECTIONS
 
 
-class _Write(NamedTuple):
+class _Call(NamedTuple):
     time: float
     cell: int
     continued_series: bool
 
 
-class WriteSeries:
-    """Tells a single write from one that continues a series. Only the first write of a series is shown.
-
-    The argument ``cell`` is the notebook's execution count at the time of the write.
-    """
+class CallSeries:
+    """Tells a single call, such as a write, from one that continues a series. Only the first of a series is shown."""
 
     def __init__(self) -> None:
-        self._last: _Write | None = None
+        self._last: _Call | None = None
 
-    def is_continued_by(self, time: float, cell: int) -> bool:
-        """Whether a write at ``time`` belongs to the same series as the write before it."""
+    def note(self, time: float, cell: int) -> bool:
+        """Notes a call, and returns whether it begins a new series. ``cell`` is the notebook's execution count."""
+        continues = self._is_continued_by(time, cell)
+        self._last = _Call(time, cell, continued_series=continues)
+        return not continues
+
+    def _is_continued_by(self, time: float, cell: int) -> bool:
         if self._last is None:
             return False
 
         gap = time - self._last.time
         if cell == self._last.cell:
             return gap < SERIES_GAP
-        # The write of a new cell is worth showing. But if a dense series just goes on, a background task is writing.
+        # The call of a new cell is worth showing. But if a dense series just goes on, a background task is calling.
         return self._last.continued_series and gap < BACKGROUND_SERIES_GAP
-
-    def note_write(self, time: float, cell: int) -> None:
-        """Notes a write, whether it is shown or not."""
-        self._last = _Write(time, cell, continued_series=self.is_continued_by(time, cell))
-
-    def end(self) -> None:
-        """Ends the series, so that the next write is a single one, however soon it comes."""
-        self._last = None

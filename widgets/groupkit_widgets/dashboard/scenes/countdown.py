@@ -27,7 +27,7 @@ class Countdown(Scene):
     kind = "timers"
 
     @classmethod
-    def begin(cls, facts: Facts, budget: ElectionBudget, *, follows_write: bool = False) -> Countdown | None:
+    def begin(cls, facts: Facts, budget: ElectionBudget, *, follows_call: bool = False) -> Countdown | None:
         """Returns a countdown if the group lacks a leader, and its next election will be shown."""
         if budget.is_exhausted or not facts.lacks_leader():
             return None
@@ -35,11 +35,11 @@ class Countdown(Scene):
         first = min(_timers_worth_watching(facts, budget), default=None)
         if first is None:
             return None
-        return cls(facts, first, follows_write)
+        return cls(facts, first, follows_call)
 
-    def __init__(self, facts: Facts, first: _Timer, follows_write: bool) -> None:
+    def __init__(self, facts: Facts, first: _Timer, follows_call: bool) -> None:
         super().__init__(facts, facts.now, LAST_HEARTBEAT_FLIGHTS)
-        self._follows_write = follows_write  # The sentences of that write already have the cause.
+        self._follows_call = follows_call  # The sentences of that write or read already have the cause.
         self.deadline += first.longest_timeout
         # A timer that has nearly run out is not stretched over the whole countdown: it would seem to stand still.
         self._virtual_seconds = max(first.due - facts.now, first.longest_timeout / 2)
@@ -69,12 +69,13 @@ class Countdown(Scene):
 
     def _beside_leaders(self, leaders: list[str]) -> Sentence:
         facts = self.facts
-        cut_off = [name for name in facts.running() if name not in leaders and not facts.hears_leader(name)]
+        with_timer = [name for name in facts.running() if name not in leaders and facts.peers[name].role != "observer"]
+        cut_off = [name for name in with_timer if not facts.hears_leader(name)]
         if len(leaders) > 1 or not cut_off:
             return Sentence("Where no heartbeats arrive, the election timers run down.")
 
         timers = by_number(cut_off, "its election timer runs", "their election timers run")
-        if self._follows_write:
+        if self._follows_call:
             return Sentence(f"Meanwhile no heartbeats reach {named(*cut_off)}, so {timers} down.")
 
         cause = f"The leader {named(*leaders)} is cut off from {named(*cut_off)}"

@@ -1,95 +1,153 @@
 """``Director``: decides which scene slow motion shows.
 
-| scene | it begins when | unless |
-|---|---|---|
-| ``Countdown`` | the group lacks a leader | any other scene is shown |
-| ``Election`` | a peer stands for election | an election, a victory or a repair is shown |
-| ``Victory`` | a peer wins during an election, or in a calm group | |
-| ``Write`` | a single write is submitted within a leader's reach | an election or a repair is shown |
-| ``Repair`` | logs differ after a heal, a restart, a thaw or a victory | random faults are on |
+| scene | it begins when |
+|---|---|
+| ``Countdown`` | the group lacks a leader, and no other scene is shown |
+| ``Election`` | a peer stands for election |
+| ``Victory`` | a peer wins during an election, or in a calm group |
+| ``Write`` | a single write is submitted within a leader's reach |
+| ``Read`` | a single query is made |
+| ``VoterChange`` | a leader is asked for other voters |
+| ``Handover`` | a leader is asked to hand over, or has removed itself |
+| ``Repair`` | logs differ after a heal, a restart, a thaw or a victory |
 
-There is one scene at a time, and one that begins replaces the present one. A ``Notice`` only covers the scene, which
-then goes on. So a leader that steps down is named at once, also during an election. While nothing is shown, the last
-notice or ending stays in view.
+There is one scene at a time, and only ``_cut_to`` changes it. A new scene replaces the present one, unless
+``YIELDS_TO`` says otherwise. A notice (``remarks.py``) only covers the scene, which then goes on. So a leader that
+steps down is named at once, also during an election. While nothing is shown, the last notice or ending stays in view.
 
-The clock must not stay slow. So ``budget.py`` limits elections and writes, only one step down is told for each fault,
-and random faults get neither repairs nor notices.
+The clock must not stay slow. So ``budget.py`` limits elections and calls, only one step down is told for each fault,
+and under random faults only elections and writes are shown.
 """
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from typing import Final, Literal
 
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.sim.recorder import Row
 from groupkit.timeline.analysis.state import shown_role
 from groupkit.timeline.schema import KIND, TIME
-from groupkit_widgets.dashboard.scenes.budget import ElectionBudget, WriteSeries
-from groupkit_widgets.dashboard.scenes.comeback import COMEBACK_VERBS, Comeback, comeback_since
+from groupkit_widgets.dashboard.scenes.budget import CallSeries, ElectionBudget
+from groupkit_widgets.dashboard.scenes.comeback import COMEBACK_VERBS, comeback_since
 from groupkit_widgets.dashboard.scenes.countdown import Countdown
 from groupkit_widgets.dashboard.scenes.election import Candidacy, Election, candidacy_in
 from groupkit_widgets.dashboard.scenes.facts import Facts
-from groupkit_widgets.dashboard.scenes.log_gap import widest_gap
-from groupkit_widgets.dashboard.scenes.raft_repair import RaftRepair
-from groupkit_widgets.dashboard.scenes.repair import Repair
-from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, Notice, Scene
+from groupkit_widgets.dashboard.scenes.handover import Handover
+from groupkit_widgets.dashboard.scenes.raft_repair import begin_repair
+from groupkit_widgets.dashboard.scenes.read import Read
+from groupkit_widgets.dashboard.scenes.remarks import Remarks, ending_of
+from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, CallScene, Kind, Scene
 from groupkit_widgets.dashboard.scenes.step_down import StepDowns
 from groupkit_widgets.dashboard.scenes.victory import Victory
+from groupkit_widgets.dashboard.scenes.voter_change import VoterChange
 from groupkit_widgets.dashboard.scenes.words import Sentence
 from groupkit_widgets.dashboard.scenes.write import Write, why_stuck
+
+# For a kind of scene: the kinds that it does not interrupt.
+YIELDS_TO: Final[dict[Kind, tuple[Kind, ...]]] = {
+    "votes": ("won", "repair"),
+    "write": ("votes", "repair"),
+    "read": ("votes", "repair"),
+    "change": ("votes", "repair"),
+}
+
+Call = Literal["write", "weak read", "strong read", "change"]  # Each of these has its own series.
 
 
 class Director:
     """Chooses the scenes of one network. Pass each row of the recording to ``follow`` once."""
 
     def __init__(self, facts: Facts) -> None:
-        self.writes = WriteSeries()
-
         self._facts = facts
         self._elections = ElectionBudget()
+        self._series: defaultdict[Call, CallSeries] = defaultdict(CallSeries)
+        self._open_calls: dict[Call, CallScene] = {}  # The last single call of each kind, until it has an outcome.
         self._step_downs = StepDowns(facts)
         self._may_tell_step_down = True
-        self._notices: list[Notice] = []  # Each one starts at the deadline of the one before it.
-        self._last_words: Sentence | None = None  # The last notice or ending, for as long as it is true.
-        self._interrupted: Sentence | None = None  # What the scene said when a leader stepped down.
+        self._remarks = Remarks(facts)
         self._scene: Scene | None = Countdown.begin(facts, self._elections)
 
     @property
     def shown(self) -> Scene | None:
         """The notice or the scene that the viewer sees now."""
-        return self._notices[0] if self._notices else self._scene
+        return self._remarks.notice or self._scene
 
     def sentence(self) -> Sentence | None:
         """Returns what is being said, or else how the last scene has ended."""
-        if self.shown is None:
-            return self._last_words
+        return self._remarks.sentence(self._scene)
 
-        sentence = self.shown.sentence()
-        if sentence == self._interrupted:
-            return self._last_words or sentence  # The notice stays until the scene has something new to say.
-        return sentence
+    def end_series(self) -> None:
+        """Makes the next write, read or change count as a single one, however soon it comes."""
+        self._series.clear()
 
     def follow(self, rows: Sequence[Row]) -> None:
         """Goes on to the present. ``rows`` were recorded since the last call."""
-        had_scene, had_write = self._scene is not None, isinstance(self._scene, Write)
+        kind_before = self._kind
         for row in _without_calls_of_clients(rows):
             self._take(row)
 
-        self._notices = [notice for notice in self._notices if not notice.is_over()]
+        self._remarks.drop_finished_notices()
         if self._scene is not None:
             self._scene.update()
-            if self._scene.is_over():
-                self._finish(self._scene)
+        if self._open_calls:
+            self._close_calls()
+        if self._scene is not None and self._scene.is_over():
+            self._finish(self._scene)
 
         # This method runs after every event, so it looks for a countdown only if there can be a new reason for one.
         peers_have_changed = any(row[KIND] in ("state", "fault") for row in rows)
-        if self._scene is None and (had_scene or peers_have_changed):
-            goes_on = had_write and not peers_have_changed
-            self._scene = Countdown.begin(self._facts, self._elections, follows_write=goes_on)
+        if self._scene is None and (kind_before or peers_have_changed):
+            follows_call = kind_before in ("write", "read") and not peers_have_changed
+            self._cut_to(Countdown.begin(self._facts, self._elections, follows_call=follows_call))
+
+    # -- the present scene
+
+    @property
+    def _kind(self) -> Kind | None:
+        return None if self._scene is None else self._scene.kind
+
+    def _may_begin(self, kind: Kind) -> bool:
+        return self._kind not in YIELDS_TO.get(kind, ())
+
+    def _cut_to(self, scene: Scene | None) -> None:
+        """Replaces the present scene. With None, the clock has its own pace again."""
+        self._scene = scene
+
+    def _finish(self, scene: Scene) -> None:
+        scene.finish()
+        sequel = scene.sequel()
+        self._cut_to(sequel)
+
+        ending = scene.ending() if sequel is None else None
+        self._remarks.leave_in_view(None if ending is None else ending_of(scene))
+        # The outcome of an open call may come at any moment, and would replace an ending that nobody has read.
+        if ending is not None and (ending.holds_clock or self._has_open_call_besides(scene)):
+            self._remarks.tell(ending_of(scene))
+
+        if scene.kind == "timers":
+            self._elections.exhaust()  # No peer has stood for election, so none would after another countdown.
+        elif scene.kind == "votes" and not self._facts.lacks_leader():
+            self._elections.exhaust()  # The leader stays, and the next attempt would end in the same way.
+
+    def _has_open_call_besides(self, scene: Scene) -> bool:
+        return any(other is not scene for other in self._open_calls.values())
+
+    def _close_calls(self) -> None:
+        """Forgets the calls that have an outcome. That of a call whose scene is not shown becomes a notice."""
+        for call, scene in list(self._open_calls.items()):
+            if scene.has_outcome:
+                del self._open_calls[call]
+                if scene is not self._scene:
+                    self._remarks.tell(ending_of(scene))
+
+    # -- rows
 
     def _take(self, row: Row) -> None:
-        if self._scene is not None:
-            self._scene.take(row)
+        for scene in {self._scene, *self._open_calls.values()}:
+            if scene is not None:
+                scene.take(row)
 
         step_down = self._step_downs.take(row)
         if step_down is not None and self._is_news(row[TIME]):
@@ -99,30 +157,43 @@ class Director:
         if candidacy is not None:
             self._after_candidacy(candidacy)
 
+        facts = self._facts
         match row:
-            case (time, "fault", _, verb, _) if verb in COMEBACK_VERBS and self._is_news(time):
-                self._after_fault()
-                self._after_comeback(time)
-            case (_, "fault" | "transfer", *_):
-                self._after_fault()
+            case (time, "fault", _, verb, _):
+                self._after_intervention()
+                if verb in COMEBACK_VERBS and self._is_news(time):
+                    self._after_comeback(time)
             case (time, "state", peer, role, _, leader) if shown_role(peer, role, leader) == "leader":
                 self._after_victory(time, peer)
             case (time, "command" | "call", peer, _, "submitted", (_, (*_, last_command))):
-                self._after_submission(time, peer, last_command)
+                self._after_write(time, peer, last_command)
+            case (time, "query", peer, number, consistency, query) if self._is_news(time):
+                self._after_read(time, peer, number, query, is_weak=consistency == "weak")
+            case (time, "transfer", leader, target, reason) if not reason:
+                self._after_intervention()
+                if self._is_single_change(time):
+                    self._open("change", Handover(facts, time, leader, target))
+            case (time, "change", leader, added, removed, reason) if not reason:
+                if leader in removed:
+                    self._after_intervention()
+                if self._is_single_change(time):
+                    self._open("change", VoterChange(facts, time, leader, added, removed))
+            case (time, "unseated", leader, _, ("removed",)) if self._may_explain_change(time):
+                self._cut_to(Handover(facts, time, leader, target=None))
 
     def _is_news(self, time: float) -> bool:
         """Whether a row of this time is of the present moment. When the switch goes on, older rows are read, too."""
         return self._facts.now - time <= READING_FLIGHTS * self._facts.flight
 
-    # -- what begins a scene
+    # -- faults and elections
 
-    def _after_fault(self) -> None:
-        """Handles a fault, the end of one, or a transfer of the leadership."""
+    def _after_intervention(self) -> None:
+        """Handles a fault, the end of one, or a request that ends a leadership."""
         self._elections.note_fault()
         self._may_tell_step_down = True
-        self._forget_notices()
-        if isinstance(self._scene, Countdown | Victory | Repair):
-            self._scene = None  # Other timers may run now, and the peers of the scene may be down.
+        self._remarks.clear()
+        if self._scene is not None and not self._scene.outlasts_faults:
+            self._cut_to(None)  # Other timers may run now, and the peers of the scene may be down.
 
     def _after_comeback(self, time: float) -> None:
         facts = self._facts
@@ -130,121 +201,90 @@ class Director:
         if cause is None:
             return
 
-        repair = self._repair(cause, since=time, only_committed=False)
+        repair = begin_repair(facts, cause, since=time, only_committed=False)
         if repair is None:
-            self._tell(Sentence(cause.text))
+            self._remarks.tell(lambda: Sentence(cause.text))
         else:
-            self._scene = repair
-
-    def _repair(self, cause: Comeback, *, since: float, only_committed: bool) -> Repair | None:
-        """Returns the repair that is due, if any. With ``only_committed``, a peer may lack newer entries."""
-        facts = self._facts
-        leader = facts.serving_leader()
-        if leader is None or self._facts.has_random_faults:
-            return None
-
-        model = facts.peers[leader]
-        up_to = min(model.committed, model.log.last) if only_committed else model.log.last
-        gap = widest_gap(facts, leader, up_to=up_to, restarted=cause.restarted)
-        if gap is None:
-            return None
-
-        kind = RaftRepair if facts.knows_reasons else Repair
-        return kind(facts, gap, cause, since=since)
+            self._cut_to(repair)
 
     def _after_step_down(self, sentence: Sentence) -> None:
-        self._forget_notices()  # They may call that peer a leader.
+        self._remarks.clear()  # They may call that peer a leader.
         if not self._may_tell_step_down:
             return
         self._may_tell_step_down = False
 
-        scene = self._scene
-        if isinstance(scene, Repair) and scene.is_being_read():  # The notice covers the opening, as after a thaw.
-            sentence = Sentence(f"{scene.cause.text} {sentence.marked}", sentence.labels)
-        self._tell(sentence)
-        if scene is not None:
-            self._interrupted = scene.sentence()
+        if self._scene is not None:
+            sentence = self._scene.introduce(sentence)
+        self._remarks.tell(lambda: sentence, interrupting=self._scene)
 
     def _after_candidacy(self, candidacy: Candidacy) -> None:
-        scene = self._scene
-        if isinstance(scene, Victory | Repair):
+        if not self._may_begin("votes"):
             return
 
         # A candidate that can win is more interesting than an election that nobody can win.
-        can_win = self._facts.reach(candidacy.peer).is_majority
+        scene, can_win = self._scene, self._facts.reach(candidacy.peer).is_majority
         if isinstance(scene, Election) and (scene.can_be_won or not can_win):
             scene.add(candidacy)
         elif self._elections.allows(can_win=can_win):
             self._elections.spend(can_win=can_win)
-            self._scene = Election(self._facts, candidacy)
+            self._cut_to(Election(self._facts, candidacy))
 
     def _after_victory(self, time: float, winner: str) -> None:
         was_calm = self._elections.is_calm(time)
         self._elections.note_victory(time, election_timeout=self._facts.election_timeout)
-        self._forget_notices()
+        self._remarks.clear()
 
-        if was_calm or isinstance(self._scene, Election):
-            self._scene = Victory(self._facts, time, winner)
-        elif not isinstance(self._scene, Victory):
+        if was_calm or self._kind == "votes":
+            self._cut_to(Victory(self._facts, time, winner))
+        elif self._kind != "won":
             # The leader changes again and again. That ends any scene, and no further election is shown.
             self._elections.exhaust()
-            self._scene = None
+            self._cut_to(None)
 
-    def _after_submission(self, time: float, peer: str, command: object) -> None:
-        facts = self._facts
+    # -- calls
+
+    def _is_single(self, call: Call, time: float) -> bool:
+        """Notes a call, and returns whether it begins a new series."""
         cell = getattr(jupyter_shell(), "execution_count", 0)
-        is_single = not self.writes.is_continued_by(time, cell)
-        self.writes.note_write(time, cell)
+        return self._series[call].note(time, cell)
 
-        if isinstance(self._scene, Write):
-            self._scene = None  # The write that is being shown must not slow down those that follow it.
-        if not is_single:
+    def _after_write(self, time: float, peer: str, command: object) -> None:
+        facts = self._facts
+        if self._kind == "write":
+            self._cut_to(None)  # The write that is being shown must not slow down those that follow it.
+        if not self._is_single("write", time):
             return
 
-        has_leader = peer in facts.leaders() or facts.hears_leader(peer)
+        has_leader = facts.leader_for(peer) is not None or facts.hears_leader(peer)
         may_need_none = not facts.knows_reasons and not facts.lacks_leader()
-        if (has_leader or may_need_none) and not isinstance(self._scene, Election | Repair):
-            self._forget_notices()
-            self._scene = Write(facts, time, peer, command)
-            return
+        if (has_leader or may_need_none) and self._may_begin("write"):
+            self._remarks.clear()
+            self._cut_to(Write(facts, time, peer, command))
+        elif why_stuck(facts, peer, command) is not None:
+            self._remarks.clear()
+            self._remarks.tell(lambda: why_stuck(facts, peer, command))
 
-        obstacle = why_stuck(facts, peer, command)
-        if obstacle is not None:
-            self._forget_notices()
-            self._tell(obstacle)
+    def _after_read(self, time: float, peer: str, number: int, query: object, *, is_weak: bool) -> None:
+        call: Call = "weak read" if is_weak else "strong read"
+        if self._is_single(call, time):
+            if not self._facts.has_random_faults:
+                self._open(call, Read(self._facts, time, peer, number, query, is_weak=is_weak))
+        elif self._scene is not None and self._scene is self._open_calls.get(call):
+            del self._open_calls[call]
+            self._cut_to(None)  # The read that is being shown must not slow down those that follow it.
 
-    # -- endings and notices
+    def _is_single_change(self, time: float) -> bool:
+        return self._is_single("change", time) and self._may_explain_change(time)
 
-    def _finish(self, scene: Scene) -> None:
-        self._scene = None
-        self._last_words = self._interrupted = None
-        if isinstance(scene, Victory) and scene.about_former_leader() is None:
-            self._scene = self._repair(Comeback("The election is over."), since=scene.start, only_committed=True)
-            if self._scene is not None:
-                return  # The ending would cover the first sentences of the repair.
+    def _may_explain_change(self, time: float) -> bool:
+        return self._is_news(time) and self._facts.knows_reasons and not self._facts.has_random_faults
 
-        ending = scene.ending()
-        if ending is not None:
-            self._last_words = ending.sentence
-            if ending.holds_clock:
-                self._tell(ending.sentence)
-
-        if isinstance(scene, Countdown):
-            self._elections.exhaust()  # No peer has stood for election, so none would after another countdown.
-        elif isinstance(scene, Election) and not self._facts.lacks_leader():
-            self._elections.exhaust()  # The leader stays, and the next attempt would end in the same way.
-
-    def _tell(self, sentence: Sentence) -> None:
-        if self._facts.has_random_faults:
-            return
-
-        start = self._notices[-1].deadline if self._notices else self._facts.now
-        self._notices.append(Notice(self._facts, start, sentence))
-        self._last_words = sentence
-
-    def _forget_notices(self) -> None:
-        self._notices.clear()
-        self._last_words = self._interrupted = None
+    def _open(self, call: Call, scene: CallScene) -> None:
+        """Follows a single call to its outcome, and shows its scene if that may begin."""
+        self._open_calls[call] = scene
+        self._remarks.leave_in_view(None)
+        if call != "weak read" and self._may_begin(scene.kind):  # A weak read takes no time, so it is only a notice.
+            self._cut_to(scene)
 
 
 def _without_calls_of_clients(rows: Sequence[Row]) -> Iterator[Row]:

@@ -16,7 +16,7 @@ from groupkit.timeline.analysis.timers import TIMED_OUT
 from groupkit.timeline.sentences import counted
 from groupkit_widgets.dashboard.scenes.facts import Facts, is_candidate
 from groupkit_widgets.dashboard.scenes.scene import STEP_WALL_SECONDS, Ending, Scene
-from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majority_of, named
+from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majorities_of, majority_of, named
 
 VOTE_FLIGHTS = 6  # An election is shown for at most so long.
 
@@ -50,6 +50,7 @@ class _Answer(NamedTuple):
     candidate: str
     is_granted: bool
     reason: str
+    details: tuple[object, ...]  # What the recorded reason has after its name.
 
 
 def candidacy_in(row: Row, facts: Facts) -> Candidacy | None:
@@ -66,12 +67,14 @@ class Election(Scene):
     """Candidates ask for votes, and get their answers."""
 
     kind = "votes"
+    outlasts_faults = True
 
     def __init__(self, facts: Facts, first: Candidacy) -> None:
         super().__init__(facts, first.time, VOTE_FLIGHTS)
         self.can_be_won = facts.reach(first.peer).is_majority
         self._in_any_round = {first.peer}
         self._expects_rivals = False  # Several peers are about to win the pre-vote.
+        self._is_decided = False  # It is set at the end, unless a candidate may still win.
         self._begin_round(first)
 
     def _begin_round(self, first: Candidacy) -> None:
@@ -96,9 +99,9 @@ class Election(Scene):
 
     def take(self, row: Row) -> None:
         match row:
-            case (_, "vote", voter, candidate, term, is_pre_vote, is_granted, (reason, *_)):
+            case (_, "vote", voter, candidate, term, is_pre_vote, is_granted, (reason, *details)):
                 if candidate in self._candidates and Round(not is_pre_vote, term) == self._first.round:
-                    self._answers.add(_Answer(voter, candidate, is_granted, reason))
+                    self._answers.add(_Answer(voter, candidate, is_granted, reason, tuple(details)))
 
     def update(self) -> None:
         if self._is_answered:
@@ -118,16 +121,19 @@ class Election(Scene):
         return self.facts.flight / STEP_WALL_SECONDS  # There is more to read.
 
     def is_over(self) -> bool:
-        return super().is_over() or self._has_voting_stopped()
+        return super().is_over() or self._has_lost_a_candidate() or self._has_voting_stopped()
+
+    def _has_lost_a_candidate(self) -> bool:
+        return not self._candidates.issubset(self.facts.running())
 
     def _has_voting_stopped(self) -> bool:
         facts = self.facts
-        if facts.now <= self.start + facts.flight:
+        standing = {name for name in self._in_any_round if is_candidate(facts.peers[name].role)}
+        if standing and facts.now <= self.start + facts.flight:
             return False  # Even a candidate that reaches nobody is shown for one flight.
         if facts.world.writing:
             return False  # A peer waits for its disk, and may send its vote after that.
 
-        standing = {name for name in self._in_any_round if is_candidate(facts.peers[name].role)}
         return not any(mail.src in standing or mail.dst in standing for mail in facts.on_the_way(self.start))
 
     # -- the steps
@@ -161,17 +167,22 @@ class Election(Scene):
             return f"{who} won the pre-vote"
         if reason == "timeout_now" and not self.facts.has_random_faults:
             return f"You told {who} to skip its timer"
-        return f"{who} does not wait for its timer"  # A leader hands over, for example.
+        if reason == "handed_over":
+            return f"{who} need not wait for its timer, since the leader asked it to take over"
+        return f"{who} does not wait for its timer"
 
     def _about_answers(self) -> str:
-        if not self.facts.is_raft:
-            return f"Other peers answer {named(*self._candidates)}."
-
-        if not any(answer.is_granted for answer in self._answers):
-            return f"The answers on the way are no{self._rule_of_refusals()}."
-
-        if not self.facts.reach(self._first.peer).is_majority:
+        facts = self.facts
+        has_support = any(answer.is_granted for answer in self._answers)
+        if has_support and not facts.reach(self._first.peer).is_majority:
             return f"Too few peers can answer {named(self._first.peer)}. The others are out of its reach."
+
+        if not any(mail.dst in self._candidates for mail in facts.on_the_way(self._first.time)):
+            return f"No answer is on its way to {named(*self._candidates)}."
+        if not facts.is_raft:
+            return f"Other peers answer {named(*self._candidates)}."
+        if not has_support:
+            return f"The answers on the way are no{self._rule_of_refusals()}."
 
         answered = {answer.candidate for answer in self._answers}  # A rival may only just have asked.
         is_unanimous = all(answer.is_granted for answer in self._answers)
@@ -197,24 +208,31 @@ class Election(Scene):
 
     # -- the ending
 
+    def finish(self) -> None:
+        self._is_decided = self._has_voting_stopped() and not self._has_lost_a_candidate()
+
     def ending(self) -> Ending | None:
-        if not self._has_voting_stopped():
-            return None  # The time is up, but a candidate may still win.
-
-        without_reason = Sentence(f"{named(*self._candidates)} tried to get elected, but nobody has won so far.")
-        return Ending(self._why_nobody_won() or without_reason, holds_clock=True)
-
-    def _why_nobody_won(self) -> Sentence | None:
-        facts = self.facts
-        if not facts.knows_reasons or not self._candidates.issubset(facts.running()):
+        if not self._is_decided:
             return None
 
-        reach = facts.reach(self._first.peer)
+        tried = f"{named(*self._candidates)} tried to get elected, without success so far."
+        return Ending(self._why_nobody_won() or Sentence(tried), holds_clock=True)
+
+    def _why_nobody_won(self) -> Sentence | None:
+        facts, first = self.facts, self._first.peer
+        if not facts.knows_reasons or self._has_lost_a_candidate():
+            return None
+
+        reach, voter_sets = facts.reach(first), facts.voter_sets(first)
+        if len(voter_sets) > 1 or first not in voter_sets[0]:  # The voters change, so one count does not explain it.
+            if reach.is_majority:
+                return None
+            return Sentence(
+                f"{named(first)} cannot win. While the voters change, it needs {majorities_of(voter_sets)}."
+            )
         if not reach.is_majority:
             can_get = f"only {counted(reach.connected, 'vote')}, including its own"
-            return Sentence(
-                f"{named(self._first.peer)} cannot win. It needs {majority_of(reach)}, and can get {can_get}."
-            )
+            return Sentence(f"{named(first)} cannot win. It needs {majority_of(reach)}, and can get {can_get}.")
 
         needed = reach.voters // 2 + 1
         votes = {name: self._votes_for(name) for name in self._candidates}
@@ -232,10 +250,24 @@ class Election(Scene):
             return None
 
         if all(answer.reason == "log_behind" for answer in refusals):
-            return Sentence(f"{who} lost, since its log is out of date. A leader must have all committed entries.")
+            return _about_compared_logs(min(refusals))
         voters = {answer.voter for answer in refusals}
         return Sentence(f"{who} was not elected. {named(*voters)} said no{self._rule_of_refusals()}.")
 
     def _votes_for(self, candidate: str) -> int:
         others = {answer.voter for answer in self._answers if answer.candidate == candidate and answer.is_granted}
         return len(others | {candidate})
+
+
+def _about_compared_logs(refusal: _Answer) -> Sentence:
+    """Returns what a voter has compared before it refused a candidate (section 5.4.1 of the Raft paper)."""
+    last_term, length, voters_last_term, voters_length = refusal.details
+    candidate, voter = named(refusal.candidate), named(refusal.voter)
+    rule = "Voters compare the last term, then the length"
+    if last_term == voters_last_term:
+        lengths = f"{candidate} had length {length}, and {voter} had length {voters_length}"
+        compared = f"both logs ended in term {last_term}, but {lengths}"
+    else:
+        own = f"{candidate} had last term {last_term} and length {length}"
+        compared = f"{own}, but {voter} had last term {voters_last_term} and length {voters_length}"
+    return Sentence(f"{candidate} lost, since its log was out of date. {rule}: {compared}.")

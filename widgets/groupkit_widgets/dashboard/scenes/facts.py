@@ -2,22 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from itertools import takewhile
 from typing import NamedTuple
 
 from groupkit import Network
 from groupkit.cluster.network import run_of
+from groupkit.raft.host import RaftHost
 from groupkit.sim.recorder import Recorder, Row, Sent
-from groupkit.timeline.analysis.majority import Quorum, quorum, serves
+from groupkit.timeline.analysis.majority import Quorum, quorum, serves, voter_sets
 from groupkit.timeline.analysis.present import present_of
 from groupkit.timeline.analysis.state import PeerState, RunState, shown_role
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.recording import rules_off
 from groupkit.timeline.schema import SENT_AT, TIME, is_builtin_raft
+from groupkit_widgets.dashboard.machines import hosts_of
 
 SHORTEST_FLIGHT = 1e-6  # Links without latency would otherwise give a pace of 0.
-LIVENESS_RULES = frozenset({"pre_vote", "check_quorum", "timers_randomised"})  # Raft is safe without these.
+# The logs are safe without these rules.
+OPTIONAL_RULES = frozenset({"pre_vote", "check_quorum", "timers_randomised", "read_index"})
 
 
 class Mail(NamedTuple):
@@ -53,7 +56,8 @@ class Facts:
         self.is_raft = is_builtin_raft(self.meta)
         # Sentences give the reasons of the Raft paper only where these hold. For a user's nodes, under bonded quorum,
         # and without a safety rule, they say only what the peers show.
-        self.knows_reasons = self.meta.get("quorum") == "members" and LIVENESS_RULES.issuperset(rules_off(self.meta))
+        self.knows_reasons = self.meta.get("quorum") == "members" and OPTIONAL_RULES.issuperset(rules_off(self.meta))
+        self.confirms_reads = "read_index" not in rules_off(self.meta)
 
     @property
     def now(self) -> float:
@@ -110,6 +114,19 @@ class Facts:
         """Returns the running peers that believe that they lead."""
         return [name for name in self.running() if self.claims_to_lead(name)]
 
+    def leads(self, name: str, term: int) -> bool:
+        """Whether this peer runs, and believes that it leads this term."""
+        return name in self.leaders() and self.term_of(name) == term
+
+    def leader_for(self, name: str) -> str | None:
+        """Returns the running leader that the calls of this peer get to. It can be the peer itself."""
+        leaders, followed = self.leaders(), self.peers[name].leader
+        if name in leaders:
+            return name
+        if followed in leaders and name in self.running() and self.state.links.carries((name, followed)):
+            return followed
+        return None
+
     def serving_leader(self) -> str | None:
         """Returns the leader that has a majority. Of several, it is the one with the highest term."""
         serving = [name for name in self.leaders() if serves(self.state, name, self.meta)]
@@ -137,6 +154,18 @@ class Facts:
         """Returns how many voters this peer can exchange messages with. It counts itself."""
         return quorum(self.state, name, self.meta, as_leader=False)
 
+    def voter_sets(self, name: str) -> list[Sequence[str]]:
+        """Returns the voters that this peer counts. During a joint change there are two sets, the new one first."""
+        return voter_sets(self.state, name, self.meta)
+
+    def is_in_joint_change(self, name: str) -> bool:
+        """Whether this peer needs two majorities."""
+        return len(self.voter_sets(name)) > 1
+
+    def live_hosts(self) -> dict[str, RaftHost]:
+        """Returns the live peers of groupkit's Raft, also frozen ones. They have what no row says. Only read them."""
+        return {name: host for name, host in hosts_of(self.network).items() if host.process.alive}
+
     def rows_since(self, time: float) -> Iterator[Row]:
         """Yields the rows from ``time`` on, the newest first."""
         return takewhile(lambda row: row[TIME] >= time, reversed(self.recorder.rows))
@@ -146,5 +175,13 @@ class Facts:
         return [Mail(*sent) for sent in self.recorder.opened(sent_since(self.recorder, since))]
 
     def on_the_way(self, since: float) -> list[Mail]:
-        """Returns those of ``mail(since)`` that have not arrived before now."""
-        return [mail for mail in self.mail(since) if mail.arrival is not None and mail.arrival >= self.now]
+        """Returns those of ``mail(since)`` that have not arrived, and are not lost."""
+        return [mail for mail in self.mail(since) if self._is_on_the_way(mail)]
+
+    def _is_on_the_way(self, mail: Mail) -> bool:
+        fate, _ = self.recorder.fates.get(mail.number, (None, None))
+        if mail.arrival is None or fate not in (None, "duplicate"):
+            return False
+        if mail.arrival == self.now:  # The recording does not say which events of this moment have run.
+            return any(message.number == mail.number for message in self.network.in_flight())
+        return mail.arrival > self.now

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
+from functools import partial
+from itertools import zip_longest
 
 from groupkit.timeline.analysis.state import PeerLog
 from groupkit.timeline.short_texts import command_text
@@ -24,6 +26,7 @@ class LogGap:
     missing_text: str
     surplus_term: int | None  # That of the first surplus entry.
     looks_alike: bool  # The commands look the same on both sides, so the texts name their terms.
+    differs_at: int  # The place in the texts of the first two commands at which these differ.
     was_committed: bool  # One of the peers has committed a surplus entry, which safe Raft never does.
 
     @property
@@ -71,19 +74,30 @@ def _worst_gap(facts: Facts, leader: str, agreed: Mapping[str, int]) -> LogGap |
 def _gap(facts: Facts, leader: str, peers: tuple[str, ...], agreed: int) -> LogGap:
     own, model = facts.peers[peers[0]].log, facts.peers[leader].log
     surplus, missing = range(agreed + 1, own.last + 1), range(agreed + 1, model.last + 1)
-    looks_alike = entries_text(own, surplus[:1]) == entries_text(model, missing[:1])
+    differs_at = _first_different_letter(own, model, agreed + 1)
+    words = partial(entries_text, differs_at=differs_at)
+    looks_alike = words(own, surplus[:1]) == words(model, missing[:1])
     return LogGap(
         leader=leader,
         peers=peers,
         agreed=agreed,
         surplus=surplus,
         missing=missing,
-        surplus_text=entries_text(own, surplus, with_terms=looks_alike),
-        missing_text=entries_text(model, missing, with_terms=looks_alike),
+        surplus_text=words(own, surplus, with_terms=looks_alike),
+        missing_text=words(model, missing, with_terms=looks_alike),
         surplus_term=term_at(own, agreed + 1),
         looks_alike=looks_alike,
+        differs_at=differs_at,
         was_committed=any(facts.peers[name].reached > agreed for name in peers),
     )
+
+
+def _first_different_letter(one: PeerLog, other: PeerLog, index: int) -> int:
+    match one.entry(index), other.entry(index):
+        case (_, command, _), (_, other_command, _):
+            pairs = zip_longest(command_text(command), command_text(other_command))
+            return next((place for place, (a, b) in enumerate(pairs) if a != b), 0)
+    return 0
 
 
 def agreed_index(one: PeerLog, other: PeerLog) -> int:

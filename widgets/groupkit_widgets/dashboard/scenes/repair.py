@@ -12,9 +12,10 @@ from __future__ import annotations
 import math
 from dataclasses import replace
 
+from groupkit.sim.recorder import Row
 from groupkit_widgets.dashboard.scenes.comeback import Comeback
 from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
-from groupkit_widgets.dashboard.scenes.log_gap import LogGap, agree_at
+from groupkit_widgets.dashboard.scenes.log_gap import LogGap, agree_at, widest_gap
 from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, Ending, Scene
 from groupkit_widgets.dashboard.scenes.words import MOST_NAMES, Sentence, by_number, entries_text, named
 
@@ -42,13 +43,33 @@ class Repair(Scene):
 
         self._committed = facts.peers[gap.leader].committed
         self._mail_read_until = since
+        self._since = since
         self._opening = Sentence(f"{cause.text} {self._difference()}".strip())
+        self._compare_after = math.inf  # After this moment, the logs are compared again.
+        self._newer_gap: LogGap | None = None  # It is set if ``gap`` is out of date before the repair has begun.
+        self._outcome: Sentence | None = None
+
+    def take(self, row: Row) -> None:
+        match row:
+            # A thawed peer first reads the messages that have waited for it, so its log has to be compared again.
+            case (time, "log", peer, _, _, _, _) if peer in self.gap.peers and not self._has_reached(peer):
+                self._compare_after = time
+
+    def _has_reached(self, name: str) -> bool:
+        """Whether a message of the repair has arrived at this peer."""
+        arrivals = [mail.arrival for mail in self.exchange.values() if mail.dst == name]
+        return any(arrival is not None and arrival <= self.facts.now for arrival in arrivals)
 
     def update(self) -> None:
         for mail in reversed(self.facts.mail(self._mail_read_until)):
             if mail.number not in self.exchange and self.belongs(mail):
                 self.take_mail(mail)
         self._mail_read_until = self.facts.now
+
+        if self.facts.now > self._compare_after:
+            self._compare_after = math.inf
+            last = self.facts.peers[self.gap.leader].log.last
+            self._newer_gap = widest_gap(self.facts, self.gap.leader, up_to=last, restarted=self.cause.restarted)
 
     def belongs(self, mail: Mail) -> bool:
         """Whether a message is a part of the repair."""
@@ -75,9 +96,20 @@ class Repair(Scene):
     def sentence(self) -> Sentence:
         if self.exchange and not self.is_being_read():
             return self._with_counted_peers(self.step())
-        if any(self._has_taken_entries(name) for name in self.gap.peers):
-            return Sentence(self.cause.text)  # A thawed peer reads its old messages at once, so the difference is old.
+        if self._have_logs_changed():
+            return Sentence(self.cause.text)
         return self._with_counted_peers(self._opening)
+
+    def _have_logs_changed(self) -> bool:
+        gap = self.gap
+        has_grown = self.facts.peers[gap.leader].log.last > gap.agreed + len(gap.missing)
+        has_taken_entries = any(self.agrees_at(name, gap.agreed + 1) for name in gap.peers)
+        return has_taken_entries or (has_grown and bool(gap.surplus))
+
+    def introduce(self, notice: Sentence) -> Sentence:
+        if not self.is_being_read():
+            return notice
+        return Sentence(f"{self.cause.text} {notice.marked}", notice.labels)  # It covers the opening, as after a thaw.
 
     def _with_counted_peers(self, sentence: Sentence) -> Sentence:
         return replace(sentence, counted=self.gap.peers) if len(self.gap.peers) > MOST_NAMES else sentence
@@ -108,11 +140,12 @@ class Repair(Scene):
     # -- the ending
 
     def is_over(self) -> bool:
-        if super().is_over() or not self.facts.claims_to_lead(self.gap.leader):
+        if super().is_over() or self._newer_gap is not None or not self.facts.claims_to_lead(self.gap.leader):
             return True
-        return not self.is_being_read() and self._is_done()
+        return not self.is_being_read() and self.is_done()
 
-    def _is_done(self) -> bool:
+    def is_done(self) -> bool:
+        """Whether all peers of the gap are repaired."""
         return all(self.is_repaired(name) for name in self.gap.peers)
 
     def is_repaired(self, name: str) -> bool:
@@ -125,14 +158,20 @@ class Repair(Scene):
         peers = self.facts.peers
         return agree_at(peers[name].log, peers[self.gap.leader].log, index)
 
-    def _has_taken_entries(self, name: str) -> bool:
-        return self.agrees_at(name, self.gap.agreed + 1)
+    def sequel(self) -> Scene | None:
+        if self._newer_gap is None:
+            return None
+        return type(self)(self.facts, self._newer_gap, self.cause, since=self._since)
+
+    def finish(self) -> None:
+        self._outcome = self._with_counted_peers(self.outcome()) if self.is_done() else self._about_delay()
 
     def ending(self) -> Ending | None:
-        if self._is_done():
-            # No scene follows a repair, so the sentence stays.
-            return Ending(self._with_counted_peers(self.outcome()), holds_clock=False)
+        if self._outcome is None:
+            return None
+        return Ending(self._outcome, holds_clock=False)  # No scene follows a repair, so the sentence stays.
 
+    def _about_delay(self) -> Sentence | None:
         peers = self.facts.peers
         model = peers[self.gap.leader].log
         longest = {name: max(peers[name].log.last, model.last) for name in self.gap.peers}
@@ -142,7 +181,7 @@ class Repair(Scene):
 
         logs = f"{by_number(differing, 'log', 'logs')} of {named(*differing)}"
         text = f"After {self.facts.now - self.start:.1f} s, the {logs} still differed from that of {self.leader}."
-        return Ending(Sentence(text), holds_clock=False)
+        return Sentence(text)
 
     def outcome(self) -> Sentence:
         """Returns what a complete repair has changed."""
@@ -156,4 +195,5 @@ class Repair(Scene):
         """Returns entries of the leader in words: by default, all that the peers have to get."""
         if indexes is None:
             indexes = range(self.gap.agreed + 1, self.goal + 1)
-        return entries_text(self.facts.peers[self.gap.leader].log, indexes, with_terms=self.gap.looks_alike)
+        log = self.facts.peers[self.gap.leader].log
+        return entries_text(log, indexes, with_terms=self.gap.looks_alike, differs_at=self.gap.differs_at)

@@ -9,7 +9,8 @@ What always holds:
 - A scene changes only when the director passes it news. No scene changes the run or the clock.
 - Each scene has a ``deadline``, so the clock never stays slow for an event that does not come.
 - ``sentence`` is true at the moment of the call. It has no count that changes with each message: that would flicker.
-- An ``Ending`` stays in view, so it must stay true until the next fault, single write or change of the leader.
+- So is ``ending``. It stays in view for minutes, and is asked again for each frame. What it says in the past tense is
+  noted in ``finish``. What it says in the present tense is looked up in each call, and goes when it is no longer so.
 """
 
 from __future__ import annotations
@@ -26,7 +27,9 @@ STEP_WALL_SECONDS = 3.2  # A flight takes so long if it has a long sentence of i
 READING_WALL_SECONDS = 3.5  # The picture stands nearly still for so long while the viewer reads a sentence.
 READING_FLIGHTS = 0.02  # So much virtual time passes meanwhile.
 
-Kind = Literal["timers", "votes", "won", "write", "repair", "notice"]  # Pages choose their signs by it.
+Kind = Literal[
+    "timers", "votes", "won", "write", "read", "change", "repair", "notice"
+]  # Pages choose their signs by it.
 
 
 class Ending(NamedTuple):
@@ -40,6 +43,7 @@ class Scene(ABC):
     """Says how slowly a part of a run is shown, what happens in it, and when it is over."""
 
     kind: ClassVar[Kind]
+    outlasts_faults: ClassVar[bool] = False  # Otherwise any fault ends it, without an ending.
 
     def __init__(self, facts: Facts, start: float, flights: float) -> None:
         self.facts = facts
@@ -77,25 +81,30 @@ class Scene(ABC):
         """Whether the scene has nothing more to show."""
         return self.facts.now >= self.deadline
 
-    def ending(self) -> Ending | None:
-        """Returns the outcome of a scene that is over, if it has one."""
+    def finish(self) -> None:  # noqa: B027
+        """Notes what the ending has to know of this moment. It is called once, when the scene is over."""
+
+    def sequel(self) -> Scene | None:
+        """Returns the scene that follows this one at once, in place of an ending."""
         return None
 
+    def ending(self) -> Ending | None:
+        """Returns the outcome of a scene that is over, as far as it is still true."""
+        return None
 
-class Notice(Scene):
-    """One sentence about what has just happened. The clock nearly stops, so the picture fits it while it is read."""
+    def introduce(self, notice: Sentence) -> Sentence:
+        """Returns a notice that is about to cover this scene, with what the viewer would miss meanwhile."""
+        return notice
 
-    kind = "notice"
 
-    def __init__(self, facts: Facts, start: float, sentence: Sentence) -> None:
-        super().__init__(facts, start, READING_FLIGHTS)
-        self._sentence = sentence
+class CallScene(Scene):
+    """The scene of a call that can outlast it, such as a read at a leader without a majority.
 
-    def is_being_read(self) -> bool:
-        return True
+    The director goes on passing rows to it until it ``has_outcome``. Then its ending is shown, however late that is.
+    """
 
-    def sentence(self) -> Sentence:
-        return self._sentence
+    outlasts_faults = True
+    has_outcome = False
 
-    def message_words(self) -> dict[int, str]:
-        return {}
+    def is_over(self) -> bool:
+        return self.has_outcome or super().is_over()

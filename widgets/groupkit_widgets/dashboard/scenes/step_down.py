@@ -18,12 +18,18 @@ class StepDowns:
     def __init__(self, facts: Facts) -> None:
         self._facts = facts
         self._terms = {name: facts.term_of(name) for name in facts.peers if facts.claims_to_lead(name)}
+        self._successors: dict[str, str] = {}  # For each leader that hands over, the peer that is to take over.
 
     def take(self, row: Row) -> Sentence | None:
         """Follows the next row. Returns a sentence if a leader steps down in it."""
         match row:
             case (_, "state", peer, role, term, leader) if shown_role(peer, role, leader) == "leader":
                 self._terms[peer] = term or 0
+                self._successors.pop(peer, None)
+            case (_, "transfer", peer, target, reason) if not reason:
+                self._successors[peer] = target
+            case (_, "transfer", peer, _, _):
+                self._successors.pop(peer, None)
             case (time, "state", peer, role, term, _) if peer in self._terms:
                 led_term = self._terms.pop(peer)
                 if role != "down":
@@ -32,10 +38,15 @@ class StepDowns:
         return None
 
     def _how(self, peer: str, time: float, led_term: int, term: int) -> str:
+        successor = self._successors.get(peer)
         for row in self._facts.rows_since(time):
             match row:
                 case (_, "unseated", who, _, ("no_quorum", *_)) if who == peer:
                     return "heard from no majority for a whole election timeout, so it stepped down"
+                case (_, "unseated", who, _, ("removed",)) if who == peer:
+                    return "committed its own removal from the voters, so it stepped down"
+                case (_, "vote", who, candidate, _, False, True, _) if who == peer and candidate == successor:
+                    return f"stepped down as planned, and voted for {named(candidate)}"
 
         if term <= led_term:
             return "stepped down"

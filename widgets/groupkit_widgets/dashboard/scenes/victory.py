@@ -1,14 +1,18 @@
-"""The scene ``Victory``. It begins when a peer becomes leader, and is over when its first messages have arrived."""
+"""The scene ``Victory``. It begins when a peer becomes leader, and is over when its first messages have arrived.
+
+If the winner has added an empty entry, the clock then nearly stands for one more sentence, which says why.
+"""
 
 from __future__ import annotations
 
-from groupkit.timeline.analysis.majority import voter_sets
 from groupkit.timeline.protocols import kind_of
 from groupkit.timeline.sentences import counted
+from groupkit_widgets.dashboard.scenes.comeback import Comeback
 from groupkit_widgets.dashboard.scenes.facts import Facts
 from groupkit_widgets.dashboard.scenes.log_gap import gap_out_of_reach
-from groupkit_widgets.dashboard.scenes.scene import Ending, Scene
-from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, named
+from groupkit_widgets.dashboard.scenes.raft_repair import begin_repair
+from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, Ending, Scene
+from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, is_empty_entry, named, term_at
 
 VICTORY_FLIGHTS = 1.1
 
@@ -21,24 +25,50 @@ class Victory(Scene):
     def __init__(self, facts: Facts, start: float, winner: str) -> None:
         super().__init__(facts, start, VICTORY_FLIGHTS)
         self._winner = winner
+        self._term = facts.term_of(winner)
+
+        log = facts.peers[winner].log
+        has_added_entry = is_empty_entry(log, log.last) and term_at(log, log.last) == self._term
+        self._has_entry_to_explain = has_added_entry and facts.knows_reasons and not facts.has_random_faults
+        self._is_explaining = False
+
+    def update(self) -> None:
+        if self._has_entry_to_explain and not self._is_explaining and self.facts.now >= self.deadline:
+            self._is_explaining = True
+            self.deadline = self.facts.now + READING_FLIGHTS * self.facts.flight
+
+    def is_being_read(self) -> bool:
+        return self._is_explaining
+
+    def is_over(self) -> bool:
+        return super().is_over() or not self.facts.leads(self._winner, self._term)
 
     def sentence(self) -> Sentence:
         facts, winner = self.facts, self._winner
+        if self.is_being_read():
+            rule = "A leader commits entries of earlier terms only together with one of its own term"
+            return Sentence(f"{named(winner)} has added an empty entry. {rule}.")
+
         kinds = {kind_of(mail.content) for mail in facts.mail(self.start) if mail.src == winner}
         first = "heartbeats" if "heartbeat" in kinds else "messages"
         sends = f", and sends its first {first}" if kinds else ""
         text = f"{named(winner)} has won the election{sends}."
-        if not facts.knows_reasons or len(voter_sets(facts.state, winner, facts.meta)) > 1:
+        if not facts.knows_reasons or facts.is_in_joint_change(winner):
             return Sentence(text)
 
         voters = facts.reach(winner).voters
         votes = f"{voters // 2 + 1} of {counted(voters, 'vote')}"
         return Sentence(f"{text} A majority is {votes}.", {winner: "has a majority"})
 
-    def ending(self) -> Ending | None:
-        return self.about_former_leader() or self._about_entries_out_of_reach()
+    def sequel(self) -> Scene | None:
+        if self._about_former_leader() is not None:
+            return None
+        return begin_repair(self.facts, Comeback("The election is over."), since=self.start, only_committed=True)
 
-    def about_former_leader(self) -> Ending | None:
+    def ending(self) -> Ending | None:
+        return self._about_former_leader() or self._about_entries_out_of_reach()
+
+    def _about_former_leader(self) -> Ending | None:
         """Says that there are two leaders, if the one before the winner has not stepped down."""
         facts = self.facts
         term = facts.term_of(self._winner)

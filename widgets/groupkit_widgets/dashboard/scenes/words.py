@@ -6,10 +6,10 @@ A page sets the names of peers apart, or the peer "a" would read as an article. 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from groupkit.plain import BLANK
+from groupkit.plain import BLANK, cut, short_repr
 from groupkit.timeline.analysis.majority import Quorum
 from groupkit.timeline.analysis.state import PeerLog
 from groupkit.timeline.sentences import counted
@@ -66,17 +66,30 @@ def majority_of(reach: Quorum) -> str:
     return f"a majority, {reach.voters // 2 + 1} of {reach.voters}"
 
 
-def short_command(command: object) -> str:
-    """Returns a command as the logs show it, such as "+3", but no longer than a sentence has room for."""
+def majorities_of(voter_sets: Sequence[Sequence[str]]) -> str:
+    """Returns "a majority of a, b and c", and during a joint change "and one of c, d and e" after it."""
+    return "a majority of " + ", and one of ".join(named(*voters) for voters in reversed(voter_sets))
+
+
+def short_command(command: object, differs_at: int = 0) -> str:
+    """Returns a command as the logs show it, such as "+3", but no longer than a sentence has room for.
+
+    The letter at ``differs_at`` is kept: there the text differs from that of another command.
+    """
     text = command_text(command).replace(_MARK, "")
-    if len(text) > LONGEST_COMMAND:
-        return f"{text[: LONGEST_COMMAND - 1]}…"
-    return text
+    if len(text) > LONGEST_COMMAND and differs_at >= LONGEST_COMMAND - 1:
+        text = f"…{text[differs_at - LONGEST_COMMAND // 2 :]}"
+    return cut(text, LONGEST_COMMAND)
 
 
-def entries_text(log: PeerLog, indexes: range, *, with_terms: bool = False) -> str:
+def short_answer(answer: object) -> str:
+    """Returns the answer to a query, no longer than a sentence has room for."""
+    return cut(short_repr(answer).replace(_MARK, ""), LONGEST_COMMAND)
+
+
+def entries_text(log: PeerLog, indexes: range, *, with_terms: bool = False, differs_at: int = 0) -> str:
     """Returns "+2 and +5" or "7 entries". ``with_terms`` adds "of term 2", or "of terms 2 to 4"."""
-    text = _commands_text(log, indexes)
+    text = _commands_text(log, indexes, differs_at)
     if not with_terms or not indexes:
         return text
 
@@ -88,6 +101,14 @@ def entries_text(log: PeerLog, indexes: range, *, with_terms: bool = False) -> s
     return f"{text} of terms {int(first)} to {int(last)}"
 
 
+def is_empty_entry(log: PeerLog, index: int) -> bool:
+    """Whether the log has an entry without a command at ``index``."""
+    match log.entry(index):
+        case (_, command, _):
+            return command is BLANK
+    return False
+
+
 def term_at(log: PeerLog, index: int) -> int | None:
     """Returns the term of an entry, or None if the log lacks it or has it only in a snapshot."""
     entry: tuple[int, object, object] | None = log.entry(index)
@@ -97,7 +118,7 @@ def term_at(log: PeerLog, index: int) -> int | None:
     return term
 
 
-def _commands_text(log: PeerLog, indexes: range) -> str:
+def _commands_text(log: PeerLog, indexes: range, differs_at: int) -> str:
     count = counted(len(indexes), "entry")
     if len(indexes) > MOST_COMMANDS:
         return count
@@ -106,6 +127,6 @@ def _commands_text(log: PeerLog, indexes: range) -> str:
     if not all(entries):
         return count
 
-    texts = [EMPTY_ENTRY if command is BLANK else short_command(command) for _, command, _ in entries]
+    texts = [EMPTY_ENTRY if command is BLANK else short_command(command, differs_at) for _, command, _ in entries]
     text = " and ".join(texts)
     return text if len(text) <= LONGEST_COMMAND else count

@@ -1,20 +1,29 @@
 """The scene ``Write``. It begins when a single command is submitted, and is over when the followers have its commit.
 
 At a leader without a majority it opens with that cause, and is over after one round trip. Its ending then says why
-there is no commit.
+there is no commit. If the leader is lost, the scene lasts until its messages have arrived, and its ending says who has
+the entry.
 """
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import NamedTuple
 
 from groupkit.raft.messages import Append, AppendReply, Commit, Forward
 from groupkit.sim.recorder import Row
-from groupkit.timeline.analysis.majority import Quorum, voter_sets
 from groupkit.timeline.short_texts import command_text
 from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
 from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, Ending, Scene
-from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majority_of, named, short_command, term_at
+from groupkit_widgets.dashboard.scenes.words import (
+    Sentence,
+    by_number,
+    majorities_of,
+    majority_of,
+    named,
+    short_command,
+    term_at,
+)
 
 WRITE_FLIGHTS = 4  # A write has so long to reach the leader's log, and so long again to be committed.
 STUCK_FLIGHTS = 2  # By then, a leader without a majority has all the answers that it will get.
@@ -37,26 +46,37 @@ def why_stuck(facts: Facts, peer: str, command: object) -> Sentence | None:
 
     text = short_command(command)
     if facts.claims_to_lead(peer):
-        reach = facts.reach(peer)
-        if not reach.is_majority:
-            return Sentence(f"{_cannot_commit(peer, text, reach)} can confirm it.")
-    elif not facts.hears_leader(peer):
-        return Sentence(f"{named(peer)} received {text}, but is in touch with no leader that could take it.")
+        if not facts.reach(peer).is_majority:
+            return Sentence(_cannot_commit(facts, peer, text))
+    elif facts.leader_for(peer) is None and not facts.hears_leader(peer):
+        return Sentence(f"{named(peer)} received {text}, but hears from no leader that could take it.")
     return None
 
 
-def _cannot_commit(leader: str, command: str, reach: Quorum) -> str:
-    return f"{named(leader)} cannot commit {command}. That needs {majority_of(reach)}, and only {reach.connected}"
+def _cannot_commit(facts: Facts, leader: str, command: str, holders: Collection[str] = ()) -> str:
+    """Returns what a leader without a majority lacks. ``holders`` are the peers that have the entry."""
+    cannot = f"{named(leader)} cannot commit {command}"
+    if facts.is_in_joint_change(leader):
+        return f"{cannot}. While the voters change, it needs {majorities_of(facts.voter_sets(leader))}."
+
+    reach = facts.reach(leader)
+    (voters,) = facts.voter_sets(leader)
+    needs = f"{cannot}. That needs {majority_of(reach)}, and only {reach.connected}"
+    if holders and len(holders) == reach.connected and set(holders).issubset(voters):
+        return f"{needs} {by_number(holders, 'has', 'have')} it."
+    return f"{needs} can confirm it."  # Answers get lost, or a peer without a vote has the entry.
 
 
 class Write(Scene):
     """A command gets into the log of a leader, and from there into the others."""
 
     kind = "write"
+    outlasts_faults = True
 
     def __init__(self, facts: Facts, start: float, peer: str, command: object) -> None:
         super().__init__(facts, start, WRITE_FLIGHTS)
         self.entry: WrittenEntry | None = None  # It is set once a leader has the command in its log.
+        self._led_term = 0  # The term of that leader. The entries of a user's protocol need not have it.
         self._peer = peer
         self._command = command
         self._text = short_command(command)
@@ -75,6 +95,7 @@ class Write(Scene):
 
     def _note_entry(self, entry: WrittenEntry) -> None:
         self.entry = entry
+        self._led_term = self.facts.term_of(entry.leader)
         flights = WRITE_FLIGHTS if self.facts.reach(entry.leader).is_majority else STUCK_FLIGHTS
         self.deadline = entry.time + flights * self.facts.flight
 
@@ -91,8 +112,12 @@ class Write(Scene):
                 f"The leader {named(self._peer)} can reach no majority. A client asks it to write {command}."
             )
         if entry is None:
-            but = ", but is not the leader" if facts.hears_leader(self._peer) else ""
+            follows = facts.leader_for(self._peer) not in (None, self._peer) or facts.hears_leader(self._peer)
+            but = ", but is not the leader" if follows and not facts.claims_to_lead(self._peer) else ""
             return Sentence(f"{named(self._peer)} has received {command}{but}.")
+
+        if not self._still_leads(entry):
+            return Sentence(f"{self._about_lost_leader(entry)} Its last messages are still on the way.")
 
         leader = named(entry.leader)
         if self._has_committed(entry.leader, entry):
@@ -102,7 +127,7 @@ class Write(Scene):
 
         holders = self._holders(entry)
         if self._is_majority(holders, entry):
-            if facts.knows_reasons and facts.claims_to_lead(entry.leader):
+            if facts.knows_reasons:
                 return Sentence(f"A majority of the logs has {command}. {leader} waits for the answers.")
             return Sentence(f"A majority of the logs has {command}, but {leader} has not committed it yet.")
         if holders and facts.now > entry.time + facts.flight:
@@ -146,25 +171,62 @@ class Write(Scene):
                 return "commit"
         return ""
 
+    def is_over(self) -> bool:
+        entry = self.entry
+        if entry is None or self._still_leads(entry):
+            return super().is_over()
+        return super().is_over() or not self._is_on_the_way(entry)
+
+    def _is_on_the_way(self, entry: WrittenEntry) -> bool:
+        """Whether a message of the leader is still travelling to a peer that lacks the entry."""
+        flying = self.facts.on_the_way(entry.time)
+        return any(mail.src == entry.leader and not self._holds(mail.dst, entry) for mail in flying)
+
     def ending(self) -> Ending | None:
         facts, entry = self.facts, self.entry
-        if entry is None or entry.leader not in facts.leaders() or self._has_committed(entry.leader, entry):
+        if entry is None:
+            return None
+        if not self._still_leads(entry):
+            return self._ending_without_leader(entry)
+        if self._has_committed(entry.leader, entry) or facts.reach(entry.leader).is_majority:
+            return None  # With a majority, the commit is only late.
+
+        holders = self._holders(entry)
+        if facts.knows_reasons:
+            text = _cannot_commit(facts, entry.leader, self._text, holders)
+        else:
+            logs = f"{len(holders)} of {len(facts.peers)} logs"
+            text = f"{self._text} got into {logs}, and {named(entry.leader)} did not commit it."
+        return Ending(Sentence(text, dict.fromkeys(holders, f"has {self._text}")), holds_clock=True)
+
+    def _ending_without_leader(self, entry: WrittenEntry) -> Ending | None:
+        holders = self._holders(entry)
+        if not holders:
             return None
 
-        reach, holders = facts.reach(entry.leader), self._holders(entry)
-        if reach.is_majority:
-            return None  # The commit is only late.
+        text = f"{self._about_lost_leader(entry)} {named(*holders)} {by_number(holders, 'has', 'have')} the entry."
+        if self.facts.knows_reasons and not self._is_committed_anywhere(entry):
+            text += " It survives only if the next leader has it."
+        return Ending(Sentence(text, dict.fromkeys(holders, f"has {self._text}")), holds_clock=True)
 
-        leader = named(entry.leader)
-        labels = dict.fromkeys(holders, f"has {self._text}")
-        if not facts.knows_reasons:
-            text = f"{self._text} got into {len(holders)} of {len(facts.peers)} logs, and {leader} did not commit it."
-        elif len(holders) == reach.connected:
-            have = by_number(holders, "has", "have")
-            text = f"{_cannot_commit(entry.leader, self._text, reach)} {have} it. So the client gets no result."
-        else:  # Answers get lost, or a peer without a vote has the entry.
-            text = f"{_cannot_commit(entry.leader, self._text, reach)} can confirm it."
-        return Ending(Sentence(text, labels), holds_clock=True)
+    def _about_lost_leader(self, entry: WrittenEntry) -> str:
+        peer = self.facts.peers[entry.leader]
+        if peer.role == "down":
+            fate = "is down"
+        elif "freeze" in peer.faults:
+            fate = "is frozen"
+        else:
+            fate = f"no longer leads term {self._led_term}"
+
+        if self._is_committed_anywhere(entry):
+            return f"{named(entry.leader)} {fate}, but {self._text} is committed."
+        return f"{named(entry.leader)} {fate}, and {self._text} is not committed."
+
+    def _is_committed_anywhere(self, entry: WrittenEntry) -> bool:
+        return any(self.facts.peers[name].reached >= entry.log_index for name in self._holders(entry))
+
+    def _still_leads(self, entry: WrittenEntry) -> bool:
+        return self.facts.leads(entry.leader, self._led_term)
 
     def _holders(self, entry: WrittenEntry) -> list[str]:
         return [name for name in self.facts.peers if self._holds(name, entry)]
@@ -177,5 +239,5 @@ class Write(Scene):
         return self._holds(name, entry) and self.facts.peers[name].committed >= entry.log_index
 
     def _is_majority(self, holders: list[str], entry: WrittenEntry) -> bool:
-        sets = voter_sets(self.facts.state, entry.leader, self.facts.meta)
+        sets = self.facts.voter_sets(entry.leader)
         return all(2 * len(set(holders).intersection(voters)) > len(voters) for voters in sets)

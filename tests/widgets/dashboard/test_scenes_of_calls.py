@@ -1,0 +1,386 @@
+"""The scenes of reads, of planned changes, and of writes that lose their leader. ``Audience`` checks each sentence."""
+
+import asyncio
+import math
+from types import SimpleNamespace
+
+import pytest
+
+from groupkit import Counter, KeyValue, Register, Rules, StateMachine
+from groupkit_widgets import Topology
+from groupkit_widgets.dashboard.scenes import director
+from groupkit_widgets.dashboard.scenes.budget import ElectionBudget
+from groupkit_widgets.dashboard.slow_motion import slow_motion_of
+from tests.fake_time import in_wall_time
+from tests.page import Page
+from tests.widgets.dashboard.audience import RAFT, Audience, followers
+from tests.widgets.dashboard.test_scenes import (
+    TWO_LEADERS,
+    add,
+    audience_of,
+    ignore_outcome,
+    restart,
+    to_the_end,
+    write_all,
+)
+
+UNCONFIRMED = {**RAFT, "rules": Rules().without("check_quorum", "read_index")}
+
+
+def read(cluster, at, consistency="strong"):
+    ignore_outcome(cluster[at].group.query(Counter.Value(), consistency))
+
+
+async def depose(cluster):
+    """Cuts off d and e. The others commit +8."""
+    cluster.partition({"d", "e"})
+    await cluster.clock.advance(5)
+    await write_all(cluster, 8)
+    await cluster.clock.advance(5)
+
+
+def reading(at, consistency="strong", after=None):
+    async def act(cluster):
+        if after:
+            await after(cluster)
+        read(cluster, at, consistency)
+
+    return act
+
+
+def changing(method, *peers, **named):
+    async def act(cluster):
+        ignore_outcome(getattr(cluster["d"].group, method)(*peers, **named))
+
+    return act
+
+
+async def isolate_a(cluster):
+    cluster.isolate("a")
+    await write_all(cluster, 8)
+
+
+async def heal_after_read(cluster):
+    await depose(cluster)
+    read(cluster, "d")
+    await cluster.clock.advance(1)
+    cluster.heal()
+
+
+async def kill_after_read(cluster):
+    await depose(cluster)
+    read(cluster, "d")
+    await cluster.clock.advance(1)
+    cluster.kill("d")
+
+
+async def miss_an_entry(cluster):
+    cluster.cut("d", "a", one_way=True)
+    add(cluster, 8)
+    await cluster.clock.advance(0.05)
+    cluster.heal()
+    await cluster.clock.advance(0.001)
+    cluster.set_loss(0)  # Any fault ends the scene of the repair, which a read does not interrupt.
+
+
+async def lose_leader_during_write(cluster, seconds=0.016):
+    add(cluster, 3)
+    await cluster.clock.advance(seconds)
+    cluster.kill("d")
+
+
+async def elect_with_uncommitted_entry(cluster):
+    await lose_leader_during_write(cluster)
+    await cluster.clock.advance(0.1)
+    cluster.timeout_now("a")
+    while cluster.leader() != "a":
+        await cluster.clock.advance(0.001)
+
+
+async def transfer_to_frozen_peer(cluster):
+    cluster.freeze("a")
+    await changing("transfer_leadership", "a")(cluster)
+
+
+async def add_voter(cluster, is_down=False):
+    newcomer = cluster.add_peer()
+    await cluster.clock.advance(1)
+    if is_down:
+        cluster.kill(newcomer)
+    await changing("add_voter", newcomer)(cluster)
+
+
+async def write_in_stuck_joint_change(cluster):
+    await changing("change_voters", remove=["a", "b"])(cluster)
+    while len(cluster["d"].node.log) < 2:
+        await cluster.clock.advance(0.001)
+    cluster.kill("c", "e")
+    add(cluster, 3)
+
+
+async def write_over_one_way_link(cluster):
+    cluster.cut("d", "a", one_way=True)
+    add(cluster, 3, "a")
+
+
+async def thaw_with_waiting_entry(cluster):
+    cluster.freeze("a")
+    add(cluster, 2)
+    await cluster.clock.advance(6)
+    await write_all(cluster, 5)
+    cluster.thaw("a")
+
+
+async def write_at_old_leader(cluster):
+    await depose(cluster)
+    add(cluster, 3, "d")
+
+
+async def longer_log_of_older_term(cluster):
+    cluster.partition({"d", "e"})
+    await write_all(cluster, 2, 3)
+    await cluster.clock.advance(5)
+    await write_all(cluster, 8)
+    cluster.kill("d", cluster.leader())
+    cluster.heal()
+    await cluster.clock.advance(0.7)
+    cluster.timeout_now("e")
+    await cluster.clock.advance(0.1)
+    cluster.timeout_now("e")
+
+
+STORIES = {  # the options, the act, and a part of each sentence from the first one on. At first d leads, and has +1.
+    "strong at the leader": (RAFT, reading("d"), "been replaced|still your leader|3 of 5|d answered 1. That was up"),
+    "weak": (RAFT, reading("a", "weak"), "answered 1 at once. That was up to date, but a could not know it"),
+    "weak and stale": (TWO_LEADERS, reading("d", "weak", depose), "answered 1 at once. That was stale"),
+    "strong at a follower": (RAFT, reading("a"), "be behind|a asks d|heartbeats|counts|d tells a|a answered 1"),
+    "strong at a peer that lags": (
+        RAFT,
+        reading("a", after=miss_an_entry),
+        "be behind|a asks d|heartbeats|counts|d tells a|up to entry 2. a has not applied",
+    ),
+    "strong without a leader": (RAFT, reading("a", after=isolate_a), "be behind|reaches no leader"),
+    "strong at a new leader": (
+        RAFT,
+        reading("a", after=elect_with_uncommitted_entry),
+        "been replaced|waits for its empty entry",
+    ),
+    "strong at an old leader": (
+        TWO_LEADERS,
+        reading("d", after=depose),
+        "been replaced|heartbeats|counts|so the read waits. d would answer 1, but a already has 9",
+    ),
+    "late failure": (TWO_LEADERS, kill_after_read, "The read at d failed"),
+    "without read_index": (UNCONFIRMED, reading("d", after=depose), "d answered 1. That was stale"),
+    "transfer": (RAFT, changing("transfer_leadership", "a"), "hands over to a|d tells a|need not wait for its timer"),
+    "failed transfer": (RAFT, transfer_to_frozen_peer, "hands over|d tells a|whole log|not taken over|gave up"),
+    "new voter": (RAFT, add_voter, "add f to the voters|count at once|It made 6 peers the voters"),
+    "refused voter": (RAFT, lambda cluster: add_voter(cluster, is_down=True), "add f|d refused the change"),
+    "joint change": (
+        RAFT,
+        changing("change_voters", remove=["a", "b"]),
+        "remove a and b|majority of 5 peers, and one of c, d and e|A second one|It made c, d and e the voters",
+    ),
+    "leader removes itself": (
+        RAFT,
+        changing("remove_voter", "d"),
+        "remove itself|has no vote on it|its own removal|to stand for election at once|need not wait",
+    ),
+    "empty entry": (RAFT, elect_with_uncommitted_entry, "a has won|a has added an empty entry"),
+    "leader dies in a write": (RAFT, lose_leader_during_write, "+3 is not committed. 5 peers have the entry|timers"),
+    "leader dies before its entry arrives": (
+        RAFT,
+        lambda cluster: lose_leader_during_write(cluster, 0.001),
+        "still on the way|5 peers have the entry",
+    ),
+    "write in a joint change": (
+        RAFT,
+        write_in_stuck_joint_change,
+        "no majority|added +3|and one of",
+    ),
+    "write over a one-way link": (RAFT, write_over_one_way_link, "a has received +3|added +3|majority|is committed"),
+    "write at an old leader": (TWO_LEADERS, write_at_old_leader, "no majority|added +3|Only d and e|only 2 have it"),
+    "thaw": (RAFT, thaw_with_waiting_entry, "a lacks +5|checks|ends at entry 2|the rest from d: +5|a got +5"),
+    "last terms": (RAFT, longer_log_of_older_term, "You told e|are no|e had last term 1 and length 3, but"),
+}
+
+
+@pytest.mark.in_ci
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize("name", STORIES)
+def test_a_call_has_its_steps_and_its_ending(name):
+    options, act, story = STORIES[name]
+
+    async def main(_):
+        sentences, _ = await (await audience_of(act, options)).watch(19)
+        parts = story.split("|")
+        assert [part for part, sentence in zip(parts, sentences) if part in sentence] == parts, sentences
+
+    in_wall_time(main)
+
+
+def test_the_late_answer_of_a_read_and_the_end_of_the_repair_are_both_read():
+    async def main(_):
+        audience = await audience_of(heal_after_read, TWO_LEADERS)
+        sentences = await to_the_end(audience)
+        assert any("got +8, and caught up" in sentence for sentence in sentences), sentences
+        assert any(sentence.startswith("The waiting read at d returned 9") for sentence in sentences), sentences
+
+    in_wall_time(main)
+
+
+def test_the_leader_counts_its_confirmations_and_the_answer_stands_at_the_peer():
+    async def main(_):
+        cluster, labels = (await audience_of(reading("a"))).cluster, []
+        for _ in range(400):
+            await asyncio.sleep(0.05)
+            labels += [label for label in slow_motion_of(cluster).sentence().labels.items() if label not in labels]
+        assert labels == [("d", "1 confirmed, needs 3"), ("d", "2 confirmed, needs 3"), ("a", "answered 1")]
+
+    in_wall_time(main)
+
+
+@pytest.mark.parametrize(("key", "verdict"), [("x", "would have answered 2"), ("y", "did not change this answer")])
+def test_an_answer_is_stale_only_if_its_own_key_has_changed(key, verdict):
+    async def main(_):
+        cluster = await Audience(3, pace=math.inf, machine=KeyValue).begin()
+        behind = followers(cluster)[0]
+        cluster.isolate(behind)
+        await cluster[cluster.leader()].group.execute(KeyValue.Put("x", 2))
+        cluster[behind].group.query(KeyValue.Get(key), "weak")
+        assert verdict in slow_motion_of(cluster).sentence().text
+        await cluster.close()
+
+    in_wall_time(main)
+
+
+class Asked(StateMachine):
+    queries = []
+
+    def apply(self, command, ctx):
+        pass
+
+    def query(self, query):
+        Asked.queries.append(query)
+
+
+def test_slow_motion_asks_no_machine_of_a_user():
+    async def main(_):
+        cluster = await Audience(3, pace=math.inf, machine=Asked).begin()
+        behind = followers(cluster)[0]
+        cluster.isolate(behind)
+        await cluster[cluster.leader()].group.execute("write")
+        cluster[behind].group.query("once", "weak")
+        assert "may be stale" in slow_motion_of(cluster).sentence().text and Asked.queries == ["once"]
+        await cluster.close()
+
+    in_wall_time(main)
+
+
+def test_only_the_first_read_of_a_series_is_slowed_and_no_read_of_a_client(monkeypatch):
+    shell = SimpleNamespace(execution_count=1)
+    monkeypatch.setattr(director, "jupyter_shell", lambda: shell)
+
+    async def main(loop):
+        cluster, slowed = await Audience(3).begin(), []
+        for is_new_cell in (True, True, False, False):
+            shell.execution_count += is_new_cell
+            began = loop.time()
+            await cluster[cluster.leader()].group.query(Counter.Value())
+            slowed.append(loop.time() - began > 1)
+        assert slowed == [True, True, False, False]
+
+        await cluster.clock.advance(6)
+        cluster.client(every=0.2, reads=0.9)
+        before = cluster.clock.now
+        await asyncio.sleep(2)
+        assert cluster.clock.now - before > 1.7
+        await cluster.close()
+
+    in_wall_time(main)
+
+
+def test_the_counter_goes_from_an_ending_when_it_has_changed():
+    async def main(_):
+        audience = await audience_of(restart)
+        assert (await to_the_end(audience))[-1].endswith("The counter reached 8.")
+        audience.cluster.client(every=0.2)
+        assert (await audience.watch(2))[0][-1].endswith("applied its whole committed log.")
+        await audience.cluster.close()
+
+    in_wall_time(main)
+
+
+@pytest.mark.slow
+def test_a_split_vote_of_four_peers_needs_three_votes():
+    async def main(_):
+        audience = Audience(4, seed=7)
+        cluster = await audience.begin()
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(0.1)
+        cluster.align_timers()
+        sentences, _ = await audience.watch(24)
+        assert any("Nobody got 3 votes" in sentence for sentence in sentences), sentences
+
+    in_wall_time(main)
+
+
+def test_only_a_victory_in_a_calm_group_refills_the_budget():
+    budget = ElectionBudget()
+    budget.note_victory(1, election_timeout=2)
+    budget.exhaust()
+    budget.note_victory(10, election_timeout=2)
+    assert budget.is_exhausted
+    budget.note_victory(20, election_timeout=2)
+    assert not budget.is_exhausted
+
+
+@pytest.mark.slow
+def test_two_long_commands_are_not_cut_before_they_differ():
+    async def main(_):
+        cluster = await Audience(seed=7, **{**TWO_LEADERS, "machine": KeyValue}).begin()
+        cluster.partition({"d", "e"})
+        ignore_outcome(cluster["d"].group.execute(KeyValue.Put("balance of the account", 100)))
+        await cluster.clock.advance(5)
+        cluster[cluster.leader()].group.execute(KeyValue.Put("balance of the account", 250))
+        await cluster.clock.advance(1)
+        cluster.heal()
+        text = slow_motion_of(cluster).sentence().text
+        assert "have …account=100 where" in text and text.endswith("has …account=250."), text
+        await cluster.close()
+
+    in_wall_time(main)
+
+
+@pytest.mark.sampled(1)
+@pytest.mark.in_ci
+@pytest.mark.parametrize(
+    ("machine", "query"),
+    [(KeyValue, "KeyValue.Get('z')"), (Counter, "Counter.Value()"), (Register, "Register.Read()")],
+)
+def test_a_clicked_read_has_its_line_and_its_answer_stands_at_the_peer_without_slow_motion(machine, query):
+    async def main(_):
+        audience = Audience(3, machine=machine)
+        cluster = await audience.begin(slow=False)
+        peer = str(followers(cluster)[0])
+        for _ in range(2):
+            audience.click("write", peer=None)
+        await asyncio.sleep(0.2)
+
+        def words():
+            return [line["text"] for line in Page(Topology(cluster)._writer.full(cluster)).words.get(peer, [])]
+
+        audience.click("read", peer=peer, consistency="weak")
+        assert words() == ["answered 2"]
+        audience.click("read", peer=peer, consistency="strong")
+        assert words() == []
+        await asyncio.sleep(0.2)
+        assert words() == ["answered 2"]
+        await cluster.clock.advance(10)
+        assert words() == []
+
+        lines = [text.splitlines()[-1] for text in audience.widget._selection.actions.script.lines[-2:]]
+        assert lines == [f"cluster[{peer!r}].group.query({query}{more})" for more in (", 'weak'", "")]
+        await cluster.close()
+
+    in_wall_time(main)

@@ -1,0 +1,94 @@
+"""A viewer clicks at any moment, also within a scene. ``Audience`` compares each sentence with the cluster."""
+
+import random
+
+import pytest
+
+from groupkit import Counter
+from groupkit_widgets.dashboard.slow_motion import slow_motion_of
+from tests.fake_time import in_wall_time
+from tests.seeds import seeds
+from tests.widgets.dashboard.audience import NODE, RAFT, Audience
+from tests.widgets.dashboard.test_scenes import PLAIN, SNAPSHOTS, TWO_LEADERS, add, ignore_outcome, write_all
+from tests.widgets.dashboard.test_scenes_of_calls import UNCONFIRMED
+
+OPTIONS = [RAFT, TWO_LEADERS, SNAPSHOTS, NODE, PLAIN, UNCONFIRMED, RAFT]
+FAULTS = ["kill", "kill leader", "freeze", "partition", "one way", "recover", "recover", "recover", "timeout"]
+CALLS = ["write", "write", "write"]
+CALLS_OF_RAFT = ["weak", "strong", "strong", "strong", "transfer", "voter", "voters"]
+
+
+class Viewer:
+    """Does something to a cluster by chance. Each of its writes adds another number."""
+
+    def __init__(self, cluster, luck, is_raft):
+        self.cluster, self.luck = cluster, luck
+        self.acts = FAULTS + CALLS + CALLS_OF_RAFT * is_raft
+        self.number = 10
+
+    def act(self):
+        cluster, luck = self.cluster, self.luck
+        alive = [peer.id for peer in cluster if peer.alive]
+        if len(alive) < 2:
+            return cluster.recover()
+
+        one, other = luck.sample(alive, 2)
+        leader = cluster.leader() or one
+        at = luck.choice([one, leader])
+        slow_motion_of(cluster).end_series()
+        match luck.choice(self.acts):
+            case "kill":
+                cluster.kill(one)
+            case "kill leader":
+                cluster.kill(leader)
+            case "freeze":
+                cluster.freeze(at)
+            case "partition":
+                cluster.partition({at, other} if len(alive) > 3 else {at})
+            case "one way":
+                cluster.cut(*luck.sample([leader, other if one == leader else one], 2), one_way=True)
+            case "recover":
+                cluster.recover()
+            case "timeout" if "weak" in self.acts:
+                cluster.timeout_now(one)
+            case "write":
+                self.number += 1
+                add(cluster, self.number, at)
+            case "weak" | "strong" as consistency:
+                ignore_outcome(cluster[at].group.query(Counter.Value(), consistency))
+            case "transfer" | "voter" | "voters" as change:
+                ignore_outcome(self._change(change, cluster[leader].group, one, other))
+
+    def _change(self, change, group, *peers):
+        if change == "transfer":
+            return group.transfer_leadership(peers[0])
+        peers = peers[: 1 if change == "voter" else 2]
+        voters = group.voters()
+        added, removed = [name for name in peers if name not in voters], [name for name in peers if name in voters]
+        return group.change_voters(add=added, remove=removed)
+
+
+def watch_a_viewer(seed):
+    """Returns how many sentences were checked."""
+    luck, options, counts = random.Random(seed), OPTIONS[seed % len(OPTIONS)], []
+
+    async def main(_):
+        latency = luck.choice([(0.01, 0.015), 0.005, (0.002, 0.02)])
+        audience = Audience(luck.choice([3, 4, 4, 5, 5, 6]), seed, latency=latency, **options)
+        cluster = await audience.begin()
+        await write_all(cluster, *range(1, luck.randrange(4)))
+        viewer = Viewer(cluster, luck, is_raft=options is not NODE)
+        for _ in range(10):
+            viewer.act()
+            await audience.watch(luck.choice([0.5, 2, 4, 6, 12, 20]))
+        counts.append(audience.checked)
+        await cluster.close()
+
+    in_wall_time(main)
+    return counts[0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(14))
+def test_each_sentence_is_true_while_it_is_shown(seed):
+    assert watch_a_viewer(seed) > 20

@@ -1,0 +1,69 @@
+"""*Read here* in the menu of a peer: what it asks, and the answer that then stands beside that peer."""
+
+from __future__ import annotations
+
+from asyncio import Future
+from typing import Any, NamedTuple
+from weakref import WeakKeyDictionary, ref
+
+from groupkit import KeyValue, Network
+from groupkit.machines import example_query
+from groupkit.plain import opened
+from groupkit_widgets.dashboard.machines import MACHINES, has_example_query
+from groupkit_widgets.dashboard.scenes.words import short_answer
+
+SHOWN_SECONDS = 10.0  # An answer stands at its peer for so many virtual seconds.
+
+
+class _Answer(NamedTuple):
+    label: str
+    time: float
+
+
+_answers: WeakKeyDictionary[Network, dict[str, _Answer]] = WeakKeyDictionary()  # The last answer of each peer.
+
+
+def query_to_click(network: Network) -> object:
+    """Returns the query of *Read here*. For a ``KeyValue``, it asks for the key that was written last."""
+    name = network.recorder.meta["machine"]
+    if not has_example_query(network):
+        raise TypeError(f"the dashboard has no example query for {name}: call group.query(query)")
+
+    machine = MACHINES[name]
+    command = _last_command_with_key(network) if machine is KeyValue else None
+    return example_query(machine, command, 0)
+
+
+def _last_command_with_key(network: Network) -> object | None:
+    for row in reversed(network.recorder.rows):
+        match row:
+            case (_, "command", _, _, "submitted", (_, (*_, packed))):
+                command = opened(packed)
+                if isinstance(command, KeyValue.commands):
+                    return command
+    return None
+
+
+def show_answer(network: Network, peer: str, read: Future[Any]) -> None:
+    """Lets the outcome of a ``read`` stand beside its peer, once it has one."""
+    answers = _answers.setdefault(network, {})
+    answers.pop(peer, None)
+    network_ref = ref(network)  # A read can wait for ever, and must not keep its network alive.
+
+    def note(_: object = None) -> None:
+        running = network_ref()
+        if running is None or read.cancelled():
+            return
+        label = "read failed" if read.exception() else f"answered {short_answer(read.result().result)}"
+        answers[peer] = _Answer(label, running.clock.now)
+
+    if read.done():
+        note()
+    else:
+        read.add_done_callback(note)
+
+
+def answer_labels(network: Network) -> dict[str, str]:
+    """Returns the recent outcomes of clicked reads by peer, such as ``{"a": "answered 3"}``."""
+    answers = _answers.get(network, {})
+    return {peer: answer.label for peer, answer in answers.items() if network.clock.now < answer.time + SHOWN_SECONDS}

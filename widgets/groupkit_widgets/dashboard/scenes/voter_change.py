@@ -1,0 +1,121 @@
+"""The scene ``VoterChange``: a leader changes whose votes count (chapter 4 of Ongaro's dissertation).
+
+New voters first get the log; that passes at full speed. Then the leader appends an entry with the new voters, which
+count from that moment on. The change is over when the entry is committed. A change of several voters has two entries:
+the *joint* one needs a majority of the old voters and one of the new voters, and the second names only the new ones.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+
+from groupkit.raft.messages import Append, AppendReply
+from groupkit.sim.recorder import Row
+from groupkit.timeline.sentences import reason_text
+from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
+from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, STEP_WALL_SECONDS, CallScene, Ending
+from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majorities_of, named
+
+ENTRY_FLIGHTS = 3  # An entry has so long to be committed. It usually takes two.
+
+
+class VoterChange(CallScene):
+    """The entries of one change of the voters are committed."""
+
+    kind = "change"
+
+    def __init__(self, facts: Facts, start: float, leader: str, added: Sequence[str], removed: Sequence[str]) -> None:
+        super().__init__(facts, start, ENTRY_FLIGHTS)
+        self.deadline += facts.election_timeout  # New voters have so long to answer.
+        self._leader = leader
+        self._term = facts.term_of(leader)
+        self._added = tuple(added)
+        self._removed = tuple(removed)
+        self._indexes: list[int] = []  # Those of its entries in the leader's log.
+        self._outcome: Sentence | None = None
+
+    def take(self, row: Row) -> None:
+        match row:
+            case (time, "voters", self._leader, voters, _) if self._is_result(voters):
+                self._indexes.append(self.facts.peers[self._leader].log.last)
+                self.deadline = time + ENTRY_FLIGHTS * self.facts.flight
+            case (_, "changed", _, voters, old_voters) if self._is_result(voters) and not old_voters:
+                self._note_outcome(
+                    f"The entry was committed, so the change is over. It made {named(*voters)} the voters."
+                )
+            case (_, "change", self._leader, self._added, self._removed, reason) if reason:
+                self._note_outcome(f"{named(self._leader)} refused the change: {reason_text(reason)}.")
+
+    def _is_result(self, voters: Sequence[str]) -> bool:
+        """Whether these are the voters after this change, and not after an earlier one that was still under way."""
+        return set(voters).issuperset(self._added) and set(voters).isdisjoint(self._removed)
+
+    def _note_outcome(self, text: str) -> None:
+        self._outcome = Sentence(text)
+        self.has_outcome = True
+
+    def is_being_read(self) -> bool:
+        return self.facts.now < self.start + READING_FLIGHTS * self.facts.flight
+
+    def pace(self) -> float:
+        if self.is_being_read():
+            return super().pace()
+        if not self._indexes:
+            return math.inf
+        return self.facts.flight / STEP_WALL_SECONDS
+
+    def is_over(self) -> bool:
+        return super().is_over() or not self.facts.leads(self._leader, self._term)
+
+    def sentence(self) -> Sentence:
+        if self.is_being_read() or not self._indexes:
+            return Sentence(self._about_request())
+
+        facts, leader = self.facts, named(self._leader)
+        needs = majorities_of(facts.voter_sets(self._leader))
+        if facts.is_in_joint_change(self._leader):
+            return Sentence(f"Several voters change, so {leader} first adds a joint entry. That needs {needs}.")
+        if len(self._indexes) > 1:
+            return Sentence(f"The joint entry is committed. A second one has only the new voters. That needs {needs}.")
+        if self._leader in self._removed:
+            return Sentence(f"{leader} leads until that entry is committed, but has no vote on it. That needs {needs}.")
+        return Sentence(f"The new voters count at once. So this entry already needs {needs}.")
+
+    def _about_request(self) -> str:
+        wishes = []
+        if self._added:
+            wishes.append(f"add {named(*self._added)} to the voters")
+        if self._removed:
+            who = "itself" if self._removed == (self._leader,) else named(*self._removed)
+            wishes.append(f"remove {who}" if self._added else f"remove {who} from the voters")
+
+        text = (
+            f"The leader {named(self._leader)} is asked to {', and to '.join(wishes)}. A change is an entry in the log."
+        )
+        if self._added:
+            text += f" First the {by_number(self._added, 'new voter', 'new voters')} must have that log."
+        return text
+
+    def message_words(self) -> dict[int, str]:
+        if self.is_being_read() or not self._indexes:
+            return {}
+        return {mail.number: self._word_of(mail, self._indexes[-1]) for mail in self.facts.mail(self.start)}
+
+    def _word_of(self, mail: Mail, index: int) -> str:
+        match mail.content:
+            case Append(prev_index=before, entries=entries) if before < index <= before + len(entries):
+                return "voters" if mail.src == self._leader else ""
+            case AppendReply(ok=True, index=matched) if matched >= index and mail.dst == self._leader:
+                return "ok"
+        return ""
+
+    def ending(self) -> Ending | None:
+        if self._outcome is not None:
+            return Ending(self._outcome, holds_clock=False)
+        if not self._indexes or not self.facts.leads(self._leader, self._term):
+            return None
+
+        needs = majorities_of(self.facts.voter_sets(self._leader))
+        text = f"The change is not over, since its entry is not committed. That needs {needs}."
+        return Ending(Sentence(text), holds_clock=True)
