@@ -177,7 +177,8 @@ async def test_02_writes_with_and_without_a_leader(pause):
         reader.press_write()
         await cluster.clock.advance(10)
         assert reader.last_command()["outcome"] == "committed"
-        assert await reader.run("follower = next(")
+        await reader.run("follower = next(")
+        assert reader.printed.startswith("committed as entry")
 
 
 @each_pause
@@ -226,6 +227,7 @@ async def test_02_two_crowns(pause):
         assert len({cluster[name].group.term() for name in leaders(cluster)}) == 2
         await reader.run("cluster.freeze(")
         assert "was leader and is follower" in reader.printed
+        assert reader["strong"].result == reader["weak"].result + 10
 
 
 @each_pause
