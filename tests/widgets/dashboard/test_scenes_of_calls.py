@@ -196,7 +196,7 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
     "write in a joint change": (
         RAFT,
         write_in_stuck_joint_change,
-        "no majority|added +3|and one of",
+        "no majority|added +3|+3|and one of",
     ),
     "write over a one-way link": (RAFT, write_over_one_way_link, "a has received +3|added +3|majority|is committed"),
     "write at an old leader": (TWO_LEADERS, write_at_old_leader, "no majority|added +3|Only d and e|only 2 have it"),

@@ -10,6 +10,7 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
+from groupkit.plain import Reason
 from groupkit.raft.messages import Append, AppendReply
 from groupkit.sim.recorder import Row
 from groupkit.timeline.sentences import reason_text
@@ -45,7 +46,7 @@ class VoterChange(CallScene):
                     f"The entry was committed, so the change is over. It made {named(*voters)} the voters."
                 )
             case (_, "change", self._leader, self._added, self._removed, reason) if reason:
-                self._note_outcome(f"{named(self._leader)} refused the change: {reason_text(reason)}.")
+                self._note_outcome(f"{named(self._leader)} refused the change: {_why_refused(reason)}.")
 
     def _is_result(self, voters: Sequence[str]) -> bool:
         """Whether these are the voters after this change, and not after an earlier one that was still under way."""
@@ -119,3 +120,10 @@ class VoterChange(CallScene):
         needs = majorities_of(self.facts.voter_sets(self._leader))
         text = f"The change is not over, since its entry is not committed. That needs {needs}."
         return Ending(Sentence(text), holds_clock=True)
+
+
+def _why_refused(reason: Reason) -> str:
+    match reason:
+        case ("no_answer_from", peer):  # The text of the error also has advice, for which a sentence has no room.
+            return f"{named(peer)} did not answer within an election timeout"
+    return reason_text(reason)
