@@ -90,7 +90,7 @@ class Read(CallScene):
             return f" That was up to date, but {who} could not know it."
         if witness is None:
             return f" {who} had not applied all committed entries, so that may be stale."
-        if witness.answer == answer:
+        if witness.agrees_with(answer):
             return f" {who} was behind, but the entries that it had not applied did not change this answer."
         return f" That was stale: {named(witness.peer)} would have answered {short_answer(witness.answer)}."
 
@@ -124,7 +124,7 @@ class Read(CallScene):
     def _about_own_answer(self) -> str:
         """Returns what the wait is good for, if the peer's own answer would be stale."""
         own, newest = ask(self.facts, self._peer, self._query), Newest.of(self.facts, self._query).witness
-        if own is None or newest is None or own.answer == newest.answer:
+        if own is None or newest is None or own.agrees_with(newest.answer):
             return ""
         stale = f"{named(own.peer)} would answer {short_answer(own.answer)}"
         return f" {stale}, but {named(newest.peer)} already has {short_answer(newest.answer)}."

@@ -10,7 +10,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import NamedTuple
 
-from groupkit.plain import copied
+from groupkit.plain import copied, stable_repr
 from groupkit_widgets.dashboard.machines import MACHINES
 from groupkit_widgets.dashboard.scenes.facts import Facts
 
@@ -20,6 +20,10 @@ class Witness(NamedTuple):
 
     peer: str
     answer: object
+
+    def agrees_with(self, answer: object) -> bool:
+        """Whether another answer is the same. Their texts are compared, since ``==`` fails for arrays and NaN."""
+        return stable_repr(self.answer) == stable_repr(answer)
 
 
 class Newest(NamedTuple):
@@ -46,9 +50,9 @@ def applied_index(facts: Facts, name: str) -> int:
 
 
 def ask(facts: Facts, name: str, query: object) -> Witness | None:
-    """Returns what the machine of a live peer would answer, or None if it is a user's machine or refuses the query."""
-    machine = facts.live_hosts()[name].replica.machine
-    if type(machine) in MACHINES.values():
+    """Returns what the machine of a peer would answer, or None if it is down, is a user's, or refuses the query."""
+    host = facts.live_hosts().get(name)
+    if host is not None and type(host.replica.machine) in MACHINES.values():
         with suppress(TypeError):  # The caller of the read gets that error.
-            return Witness(name, copied(machine.query(query)))
+            return Witness(name, copied(host.replica.machine.query(query)))
     return None
