@@ -61,8 +61,7 @@ class Violation(BrokenProperty):
         """What did not hold, as a sentence."""
         match self.reason:
             case ("machines_differ", peer, index, other, machine, place, ours, theirs, *_):
-                if self._closer_look:
-                    place, ours, theirs = self._closer_look
+                place, ours, theirs = vars(self).get("_closer_look", (place, ours, theirs))
                 difference = f"{place} is {ours} on {peer}, but {theirs} on {other}"
                 if ours == theirs:
                     difference = f"{place} differs between {peer} and {other}"
@@ -169,8 +168,8 @@ class Violation(BrokenProperty):
 
     def __reduce__(self) -> tuple[Any, ...]:
         """Pickles the violation without its recorder."""
-        arguments = [getattr(self, attribute.name) for attribute in fields(BrokenProperty) if not attribute.kw_only]
-        return Violation, tuple(arguments), {"_closer_look": self._closer_look}
+        arguments = [getattr(self, attribute.name) for attribute in fields(BrokenProperty)]
+        return Violation, tuple(arguments), {name: value for name, value in vars(self).items() if name != "recorder"}
 
     def __repr__(self) -> str:
         return f"<{self.property} violated at {self.time:.3f} s{self._where()}>"

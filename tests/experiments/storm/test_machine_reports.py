@@ -4,6 +4,7 @@ import json
 import pickle
 import threading
 import time
+from dataclasses import fields
 from functools import partial
 
 import pytest
@@ -80,6 +81,7 @@ def test_a_violation_shows_what_is_inside_of_objects_and_its_row_stays():
     assert "[Ticket(owner='bob')] on" in pickle.loads(pickle.dumps(live)).text
     assert recorded == live and "Ticket object>" in recorded.reason[-1]
     assert "Holder.names differs between" in recorded.text
+    assert [one.name for one in fields(live)] == ["property", "peers", "index", "term", "time", "reason", "recorder"]
 
 
 def test_a_violation_shows_long_texts_where_they_differ():
