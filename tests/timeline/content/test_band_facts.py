@@ -11,7 +11,7 @@ from groupkit.timeline.content.bands import bands_of, newest_bands
 from groupkit.timeline.content.chart import content_of
 from groupkit.timeline.content.headline import headline_of
 from groupkit.timeline.content.role_rows import rows_of
-from groupkit.timeline.content.roles import roles_of
+from groupkit.timeline.content.roles import RoleNews, roles_of
 from groupkit_widgets.dashboard.updates import FrameWriter
 from tests.helpers import virtual
 from tests.page import Page
@@ -71,6 +71,31 @@ def test_a_wait_that_shows_late_is_not_lost_behind_the_settled_bands():
     story = call(led(latency=(1, 1)).at(10), 1, client=1)  # With such links, a call may take 8 s.
     assert len(bands_of(out(story, 11, 12).at(17).timeline)) == 1
     assert [band.start for band in bands_of(story.at(30).timeline)] == [10, 11]
+
+
+def test_an_outage_that_is_dated_back_into_an_old_one_corrects_all_that_was_shown():
+    story = led().at(10).fault("isolate", "a").at(11).state("b", "follower", 1).state("c", "follower", 1)
+    story.at(12).fault("heal").at(15).state("a", "leader", 2, "a").at(20)
+    news = RoleNews()
+    news.take(story.recorder)
+    assert [(band.start, band.end) for band in bands_of(story.timeline)] == [(10, 12)]
+
+    timeline = story.state("a", "follower", 2).at(21).timeline  # Only now does it show that nobody heard from a.
+    assert [(band.start, band.end) for band in bands_of(timeline)] == [(10, 21)]
+    assert [change[:2] for change in news.take(story.recorder)["a"]] == [
+        [12, "believes"],
+        [15, "believes"],
+        [20, "waits"],
+    ]
+    assert [bar.end for bar in content_of(timeline, 0, 21).leaders if bar.style == "leads"] == [10]
+
+
+@pytest.mark.parametrize(("repaired_at", "next_peer"), [(11, "a"), (15.9, "")])
+def test_a_move_has_ended_a_wait_only_if_no_repair_may_have(repaired_at, next_peer):
+    story = call(led().at(10).fault("isolate", "b"), 1, client=1).at(repaired_at).fault("heal")
+    call(story.at(15.95), 2, client=1, peer="a")
+    [wait] = bands_of(answer(story.at(16), 2, peer="a").at(20).timeline)
+    assert (wait.next_peer, wait.finds_leader) == (next_peer, bool(next_peer))
 
 
 @pytest.mark.parametrize("has_other_writer", [False, True])
