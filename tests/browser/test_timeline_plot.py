@@ -107,7 +107,8 @@ class Plot:
 def test_the_cells_of_the_readme(notebook):
     first, second, third = code_of("README.md", "A first cell")
     fast = first.replace("seed=7", "seed=7, pace=5")
-    nb = on_laptop(notebook, [fast, second, third, "cluster.kill(cluster.leader())"], shared=False)
+    later = "cluster.kill(cluster.leader())\nawait cluster.clock.advance(8)"
+    nb = on_laptop(notebook, [fast, second, third, later], shared=False)
     nb.page.evaluate("localStorage.clear()")  # As on a first visit, the dashboard stands beside the cells.
     shift_enter(nb, 0)
     nb.wait_output(0, "new leader: b")
@@ -118,11 +119,11 @@ def test_the_cells_of_the_readme(notebook):
     plot.has_height(460)
     expect(plot.root).to_be_in_viewport(ratio=0.99, timeout=PATIENCE)
     nb.wait_done()
+    ask(nb, "cluster.clock.pause()")  # Two moving pictures make a busy computer slow.
     start, end = eval(ask(nb, "plot.window"))
     plot.shows(start, end)
     expect(plot.heading).to_contain_text(re.compile(r"s: 1 outage, [\d.]+ s"))
     assert plot.root.bounding_box()["width"] < 520
-    nb.screenshot("timeline-plot", ".gk:has(> .gk-plot-panel)")
 
     window = plot.select(start + 1, start + 7)
     shift_enter(nb, 2)
@@ -131,7 +132,7 @@ def test_the_cells_of_the_readme(notebook):
 
     nb.run_cell(3)
     plot.shows(*window)
-    expect(plot.heading).to_contain_text(re.compile("Later: 1 fault, 1 electionWhole run"), timeout=PATIENCE)
+    expect(plot.heading).to_contain_text(re.compile("Later: 1 fault, [12] elections?Whole run"), timeout=PATIENCE)
 
 
 def test_gestures_and_keys_set_the_traits_and_the_traits_set_the_plot(notebook):

@@ -27,7 +27,7 @@ export class PlotFrame {
     root.prepend(this.title, this.ruler);
     home.classList.add("gk-plot-home");
     panel.downloadButton.addEventListener("click", () => this.download());
-    panel.roomForChart = () => this.ruler.offsetHeight - (root.offsetHeight - panel.box.offsetHeight);
+    panel.roomForChart = () => this.roomForChart();
 
     // The chart takes the room that is left when the layout changes, or a line above it.
     this.layoutObserver = new MutationObserver(requestDraw);
@@ -43,6 +43,13 @@ export class PlotFrame {
 
     const { height } = this.home.style;
     this.ruler.style.height = ABSOLUTE_LENGTH.test(height) ? height : `${USUAL_HEIGHT}px`;
+  }
+
+  // The legend and an error stand below the plot for a while, and take nothing from it.
+  roomForChart() {
+    const { element, box } = this.panel;
+    const bottom = element.offsetTop + element.offsetHeight + parseFloat(getComputedStyle(this.root).paddingBottom);
+    return this.ruler.offsetHeight - (bottom - box.offsetHeight);
   }
 
   download() {
