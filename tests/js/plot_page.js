@@ -11,8 +11,9 @@ import { findingsIn, laterText } from "../../groupkit/pictures/js/tall/window_wo
 const stores = [];
 const sent = [];
 
-function newStore() {
+function newStore(number) {
   const store = new Store({ on() {}, send: (content) => sent.push(content) });
+  store.page = `page ${number}`;
   store.view = new SharedView(store);
   return store;
 }
@@ -25,7 +26,7 @@ function wordsOf(store, [low, high]) {
 
 createInterface({ input: process.stdin }).on("line", (line) => {
   const { number, message, select, rewind, reset, words, indexes } = JSON.parse(line);
-  const store = (stores[number] ??= newStore());
+  const store = (stores[number] ??= newStore(number));
   const { view } = store;
 
   if (message) store.receive(message);

@@ -37,7 +37,7 @@ class PlotPage:
 
     def __init__(self, plot):
         self.plot, self.number = plot, next(NUMBERS)
-        self.inbox, self.outbox = deque(), deque([{"do": "open", "page": f"new {self.number}"}])
+        self.inbox, self.outbox = deque(), deque([{"do": "open", "page": f"page {self.number}"}])
         self.shown = {}
 
     def do(self, **step):
@@ -207,6 +207,19 @@ def test_the_heading_counts_the_outages_of_the_window_and_the_notice_what_came_l
             later = {noun: int(count) for count, noun in re.findall(r"(\d+) (fault|election)", words["later"])}
             assert later.get("fault", 0) == sum(time > high for time in kills)
             assert later.get("election", 0) == (elections > high).sum()
+
+    asyncio.run(main())
+
+
+def test_a_leader_that_regains_its_majority_is_no_later_election():
+    async def main():
+        cluster = await busy_cluster(6, size=3)
+        cluster.isolate(cluster.leader())
+        await cluster.clock.advance(0.3)
+        cluster.heal()
+        await cluster.clock.advance(3)
+        (page,) = open_pages(TimelinePlot(cluster))
+        assert page.do(words=[4, 5])["words"]["later"] == "Later: 1 fault"
 
     asyncio.run(main())
 

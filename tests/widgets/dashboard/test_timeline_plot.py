@@ -16,7 +16,7 @@ from traitlets import TraitError
 from groupkit import Cluster, Counter, Timeline, run
 from groupkit.textbook import Raft
 from groupkit_widgets import CommitPlot, Controls, Dashboard, Feed, Leadership, Logs, TimelinePlot, Topology
-from groupkit_widgets.dashboard import live_widget
+from groupkit_widgets.dashboard import live_widget, timeline_plot
 
 OTHERS = [Dashboard, Topology, CommitPlot, Leadership, Logs, Feed, Controls]
 
@@ -181,6 +181,19 @@ def test_the_still_does_not_cut_a_long_run_again_and_again(monkeypatch):
         texts = still_texts(plot)
         assert "Whole run:" in texts and min(ticks_in(texts)) >= 5 and len(cuts) == 3
 
+    asyncio.run(main())
+
+
+def test_the_still_follows_the_traits_once_they_rest(monkeypatch):
+    async def main():
+        plot, stills = TimelinePlot(await failover(3)), asyncio.Queue()
+        plot._drawn, plot._replace_still = {}, stills.put_nowait  # as in a notebook
+        for title in "first", "second", "last":
+            plot.title = title
+        still = await asyncio.wait_for(stills.get(), timeout=10)
+        assert still["text/plain"].startswith("last\n") and stills.empty()
+
+    monkeypatch.setattr(timeline_plot, "SETTLED", 0)
     asyncio.run(main())
 
 
