@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Protocol
 
 from groupkit.sim.disks import with_cause
-from groupkit.sim.recorder import BrokenProperty
+from groupkit.sim.recorder import CLOSER_LOOK, BrokenProperty
 
 if TYPE_CHECKING:
     from groupkit.plain import Reason
@@ -61,7 +61,10 @@ class Violations:
 
         host.record("violation", property, reason, peers, index, int(term))
         if self._report is not None:
-            self._report(BrokenProperty(property, peers, index, term, host.world.now, reason, _closer_look=closer_look))
+            broken = BrokenProperty(property, peers, index, term, host.world.now, reason)
+            if closer_look:
+                vars(broken)[CLOSER_LOOK] = closer_look
+            self._report(broken)
 
     def close(self) -> None:
         """Stop reporting."""

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from groupkit.internal.colours import ALARM
 from groupkit.internal.formulas import without_formulas
 from groupkit.sim.disks import AFTER_LOST_WRITES
-from groupkit.sim.recorder import BrokenProperty, Recorder, Row
+from groupkit.sim.recorder import CLOSER_LOOK, BrokenProperty, Recorder, Row
 from groupkit.timeline.analysis.causes import rows_leading_to
 from groupkit.timeline.schema import KIND, PEER, SENT_AT, TIME, event_rows, rows_of_kind
 from groupkit.timeline.sentences import (
@@ -61,7 +61,7 @@ class Violation(BrokenProperty):
         """What did not hold, as a sentence."""
         match self.reason:
             case ("machines_differ", peer, index, other, machine, place, ours, theirs, *_):
-                place, ours, theirs = vars(self).get("_closer_look", (place, ours, theirs))
+                place, ours, theirs = vars(self).get(CLOSER_LOOK, (place, ours, theirs))
                 difference = f"{place} is {ours} on {peer}, but {theirs} on {other}"
                 if ours == theirs:
                     difference = f"{place} differs between {peer} and {other}"
@@ -96,7 +96,10 @@ class Violation(BrokenProperty):
     @classmethod
     def of(cls, broken: BrokenProperty, recorder: Recorder | None) -> Violation:
         """Returns a broken property as a ``Violation`` that refers to the recorder of its run."""
-        return cls(**vars(broken), recorder=recorder)
+        arguments = {attribute.name: getattr(broken, attribute.name) for attribute in fields(broken)}
+        violation = cls(**arguments, recorder=recorder)
+        vars(violation).update(vars(broken))  # It may have a ``CLOSER_LOOK``.
+        return violation
 
     @property
     def events(self) -> tuple[Event, ...]:

@@ -25,10 +25,14 @@ class MissingNames:
     Only an instance has it. Without Jedi, IPython completes no call of an object whose class shows a ``__getattr__``.
     """
 
-    def __get__(self, timeline: object, owner: type | None = None) -> Callable[[str], object]:
+    def __set_name__(self, owner: type, name: str) -> None:
+        self._owner = owner
+
+    def __get__(self, timeline: object, owner: type | None = None) -> Callable[[str], object] | None:
         if timeline is None:
-            raise AttributeError("__getattr__")
-        return partial(_refuse, timeline)
+            return None
+        of_later_base = getattr(super(self._owner, timeline), "__getattr__", None)  # in a user's subclass
+        return of_later_base or partial(_refuse, timeline)
 
 
 def _refuse(timeline: object, name: str) -> object:

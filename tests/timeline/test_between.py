@@ -128,6 +128,18 @@ def test_a_name_that_a_timeline_lacks_gets_the_frames():
     assert pickle.loads(pickle.dumps(whole)).end == SECONDS
 
 
+def test_a_subclass_keeps_the_attributes_of_its_other_base():
+    class Shortcuts:
+        def __getattr__(self, name):
+            return self.meta[name]
+
+    class Mine(Timeline, Shortcuts):
+        pass
+
+    assert Mine(whole_run("members").recorder).seed == 0
+    assert len([getattr(Timeline, name) for name in dir(Timeline)]) > len(FRAMES)
+
+
 @virtual
 async def test_the_latency_of_a_bond_is_that_of_its_link():
     cluster, leader = await led()
