@@ -224,6 +224,31 @@ def test_a_leader_that_regains_its_majority_is_no_later_election():
     asyncio.run(main())
 
 
+@pytest.mark.further
+@pytest.mark.parametrize(("count", "text"), [(1, "a client was stuck"), (2, "clients were stuck")])
+def test_the_heading_says_if_several_clients_were_stuck(count, text):
+    async def main():
+        cluster = await busy_cluster(4)
+        cut_off = [peer.id for peer in cluster if peer.id != cluster.leader()][:count]
+        cluster.partition(cut_off)
+        for name in cut_off:
+            cluster.client(every=0.5, peer=name)
+            await cluster.clock.advance(1)
+        await cluster.clock.advance(5)
+        for client in cluster.clients[:-1]:
+            client.stop()
+        await cluster.clock.advance(3)
+        cluster.heal()
+        await cluster.clock.advance(4)
+
+        (page,) = open_pages(TimelinePlot(cluster))
+        assert page.do(words=[6, 9])["words"]["findings"][0]["text"] == text
+        with pytest.raises(TypeError, match=r"use timeline.plot\(\) or Replay\(timeline\)"):
+            TimelinePlot(cluster.timeline)
+
+    asyncio.run(main())
+
+
 def test_the_heading_puts_lost_writes_first_but_only_in_their_window():
     async def main():
         cluster = await busy_cluster(6, size=3)

@@ -77,9 +77,16 @@ function outageFinding(outages, stretch) {
 
 /** @type {(waits: Band[], stretch: Stretch) => Finding} */
 function waitFinding(waits, stretch) {
-  const { noun, word, start, end, open, why } = longestOf(waits, stretch);
-  const text = `a ${noun} ${open && end <= stretch.high ? "is" : "was"} ${word}`;
-  return { text, isRed: false, detail: `${capitalised(text)} from ${formatTime(start)}: ${why}.` };
+  const longest = longestOf(waits, stretch);
+  const { noun, word, start, end, open, why } = longest;
+  const lasts = open && end <= stretch.high;
+  const ofOne = `a ${noun} ${lasts ? "is" : "was"} ${word}`;
+
+  // The waits of one client never overlap.
+  const others = waits.filter((wait) => wait !== longest && wait.start < end && start < wait.end);
+  const areSeveral = others.some((wait) => wait.noun === noun && wait.word === word && (wait.open || !lasts));
+  const text = areSeveral ? `${noun}s ${lasts ? "are" : "were"} ${word}` : ofOne;
+  return { text, isRed: false, detail: `${capitalised(ofOne)} from ${formatTime(start)}: ${why}.` };
 }
 
 /** @type {(bands: Band[], stretch: Stretch) => Band} */
