@@ -93,7 +93,7 @@ def _of_read(truth, place):
     newest = max((index for _, index in commits), default=0)
     right = counter_after(truth.committed_log[:newest])  # The counter never falls, so an answer below this is stale.
     outcomes = {row[1]: row[4] for row in rows[place:] if row[1] in ("answer", "unanswered") and row[3] == number}
-    answer, waits = str(outcomes.get("answer")), not outcomes
+    answer, waits = str(outcomes.get("answer", -1)), not outcomes
     was_behind = peers[at]["committed"] < newest
     checks = "read_index" not in truth.cluster.recorder.meta["rules"]
 

@@ -55,7 +55,8 @@ class Countdown(Scene):
 
         followed = {facts.peers[name].leader for name in running}
         for name, peer in facts.peers.items():
-            if name in followed and name not in running and peer.role:
+            is_lost_leader = peer.role == "down" or facts.claims_to_lead(name)  # Not one that restarted, and froze.
+            if name in followed and is_lost_leader:
                 return Sentence(f"{self._fate_of_leader(name)}. No heartbeats come, so the election timers run down.")
         return Sentence("Nobody leads, so the election timers run down. Whoever runs out first tries to get elected.")
 
