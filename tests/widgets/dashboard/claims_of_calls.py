@@ -170,7 +170,7 @@ def of_changes(truth):
     peers = truth.peers
     transfers, changes = truth.rows("transfer"), truth.rows("change")
     asked = [change for change in changes if not change[3]]
-    leader, added, removed, _ = asked[-1] if asked else (None, (), (), ())
+    leader = asked[-1][0] if asked else None
 
     def hands_over(one, target):
         return one in truth.leaders and transfers[-1] == (one, target, ())
@@ -181,9 +181,11 @@ def of_changes(truth):
         return leader in truth.leaders and any(text.startswith("voters") for _, text in uncommitted)
 
     def is_asked(adds, removes):
-        removes = leader if removes == "itself" else removes
-        pairs = ((adds, added), (removes, removed))
-        return leader in truth.leaders and all(truth.exactly(who, names) if who else not names for who, names in pairs)
+        """A peer may repeat an older request in the same moment, so each of the last two counts."""
+        texts = (adds, leader if removes == "itself" else removes)
+        requests = [zip(texts, change[1:3]) for change in asked[-2:] if change[0] == leader]
+        fits = (all(truth.exactly(who, names) if who else not names for who, names in pairs) for pairs in requests)
+        return leader in truth.leaders and any(fits)
 
     def needs(*sets):
         return is_open() and truth.are_voters(leader, *sets)
@@ -201,7 +203,7 @@ def of_changes(truth):
         ),
         f"The leader {leader} is asked to add @ to the voters(?:, and to remove (.+))?": is_asked,
         f"The leader {leader} is asked to remove (.+) from the voters": lambda who: is_asked(None, who),
-        "First the new voters? must have that log": lambda: added,
+        "First the new voters? must have that log": lambda: any(added for _, added, _, _ in asked[-2:]),
         f"Several voters change, so {leader} first adds a joint entry": lambda: len(truth.voters[leader]) == 2,
         "The joint entry is committed": lambda: any(old for _, _, old in truth.rows("changed")),
         "A second one has only the new voters": lambda: len(truth.voters[leader]) == 1,

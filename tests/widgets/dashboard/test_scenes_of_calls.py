@@ -131,6 +131,12 @@ async def thaw_with_waiting_entry(cluster):
     cluster.thaw("a")
 
 
+async def freeze_restarted_leader(cluster):
+    cluster.kill("d")
+    cluster.restart("d")
+    cluster.freeze("d")
+
+
 async def write_at_old_leader(cluster):
     await depose(cluster)
     add(cluster, 3, "d")
@@ -200,6 +206,7 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
     ),
     "write over a one-way link": (RAFT, write_over_one_way_link, "a has received +3|added +3|majority|is committed"),
     "write at an old leader": (TWO_LEADERS, write_at_old_leader, "no majority|added +3|Only d and e|only 2 have it"),
+    "restarted leader freezes": (RAFT, freeze_restarted_leader, "Nobody leads"),
     "thaw": (RAFT, thaw_with_waiting_entry, "a lacks +5|checks|ends at entry 2|the rest from d: +5|a got +5"),
     "last terms": (RAFT, longer_log_of_older_term, "You told e|are no|e had last term 1 and length 3, but"),
 }
