@@ -8,6 +8,7 @@
   run, and the sentence below its chart.
 - ``findings/`` finds what went wrong, ``ranking.py`` chooses the worst, and ``headline/`` words that.
 - ``health.py``: the health line. ``settings.py``: the line about the quorum and the rules.
+- ``handover.py``: whether the group lacks a leader only because of a planned handover.
 - ``roles.py``: the role of each peer over time. ``role_rows.py``: which peers share a row.
 - ``feed.py``: the sentences beside a picture. ``clients.py``: what each client does.
 - ``one_line.py``: a run in one line. ``names.py``, ``times.py``: names and times in labels.

@@ -23,6 +23,7 @@ from groupkit.timeline.analysis.state import LEADING, RunState, shown_role
 from groupkit.timeline.content.band import Band
 from groupkit.timeline.content.bars.bar import OUTAGE
 from groupkit.timeline.content.bars.fault_bars import split_text
+from groupkit.timeline.content.handover import HANDOVER_KINDS, Handover, handover_after
 from groupkit.timeline.content.names import short_name
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.schema import KIND
@@ -30,7 +31,7 @@ from groupkit.timeline.sentences import counted, lost_text
 from groupkit.timeline.verbs import labels_of
 
 # The levels of health, with their colours.
-STARTING: Final = "starting"  # grey: the first election is under way
+STARTING: Final = "starting"  # grey: the first election is under way, or a leader hands over
 WELL: Final = "well"  # green
 HURT: Final = "hurt"  # amber: something is broken, and the group works
 STOPPED: Final = "stopped"  # red: an outage, a split brain, lost writes, or a violated safety property
@@ -89,12 +90,14 @@ class HealthReader:
         self.state = RunState(
             sorted(map(str, meta.get("peers", ()))), Latencies.of_run(meta), added_peers(recorder.rows)
         )
-        self.kinds = {*PAST_KINDS, "fault", "voters", "leave", "loss"}  # of the rows that can change the verdict
+        # Of the rows that can change the verdict.
+        self.kinds = {*PAST_KINDS, *HANDOVER_KINDS, "fault", "voters", "leave", "loss"}
         self._bonded = meta.get("quorum") == "bonded"  # only connected peers count, so each side of a split may elect
         if self._bonded:
             self.kinds.add("bond")
         self._names_leaders = "leader" in attributes_of(recorder)
         self._past = Past.at_start(recorder)
+        self._handover: Handover | None = None
         self._lost = 0  # acknowledged commands
 
     def take(self, row: Row) -> None:
@@ -102,6 +105,7 @@ class HealthReader:
         if row[KIND] in self.kinds:
             self.state.take(row)
             self._past = self._past.after(row)
+            self._handover = handover_after(self._handover, row)
             if row[KIND] == "loss":
                 _, _, _, loss = row
                 self._lost = loss.total
@@ -218,6 +222,8 @@ class HealthReader:
         """Returns the level and the head of the line."""
         if blocked:
             return STOPPED, "No majority"
+        if self._handover is not None and set(believers) <= {self._handover.leader}:
+            return STARTING, f"{short_name(self._handover.leader)} hands over"
         if believers:
             return STOPPED, f"{short_name(believers[0])} has no majority"
         if not self._past.had_leader:

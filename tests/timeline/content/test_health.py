@@ -332,3 +332,27 @@ def test_a_group_without_a_majority_says_how_many_it_needs(size):
         assert text == f"it takes {needed} of the {size} voters to elect or commit"
 
     run(main, seed=size)
+
+
+@pytest.mark.parametrize("method", ["transfer_leadership", "remove_voter"])
+@pytest.mark.parametrize("goes_wrong", [False, True])
+def test_a_handover_is_red_only_if_it_goes_wrong(method, goes_wrong):
+    async def main():
+        cluster = Cluster(5, seed=7)
+        await cluster.clock.advance(5)
+        change = getattr(cluster["d"].group, method)("a" if method == "transfer_leadership" else "d")
+        change.add_done_callback(lambda done: done.cancelled() or done.exception())
+
+        seen = {}
+        for _ in range(100):
+            await cluster.clock.advance(0.001)
+            candidates = [peer.id for peer in cluster if peer.alive and peer.group.status().role == "candidate"]
+            if goes_wrong and candidates:
+                cluster.kill(candidates[0])
+            health = health_of(cluster.timeline)
+            seen[health.head] = health.level
+        return seen
+
+    seen = run(main)
+    assert ("stopped" in seen.values()) == goes_wrong
+    assert goes_wrong or (seen["d hands over"], list(seen.values())[-1]) == ("starting", "well")

@@ -308,7 +308,7 @@ class Truth:
             "The others are out of its reach": lambda: self.reach(it) < set(peers),
             "Too few peers can answer @": lambda one: not self.reaches_majority(one),
             "@ cannot win": lambda one: not self.reaches_majority(one),
-            "While the voters change, it needs a majority of @(?:, and one of @)?": (
+            "While the voters change, it needs a majority of @(?:, and a majority of @)?": (
                 lambda *sets: self.are_voters(it, *sets)
             ),
             r"It needs a majority, (\d+) of (\d+), and can get only (\d+) votes?, including its own": (

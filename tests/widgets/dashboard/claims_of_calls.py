@@ -7,7 +7,7 @@ import re
 
 from groupkit.timeline.short_texts import command_text
 
-MAJORITIES = "a majority of @(?:, and one of @)?"
+MAJORITIES = "a majority of @(?:, and a majority of @)?"
 
 
 def of_writes(truth):
@@ -194,6 +194,7 @@ def of_changes(truth):
         "The leader @ hands over to @": hands_over,
         "Meanwhile it takes no new commands": lambda: hands_over(*transfers[-1][:2]),
         "For that, @ needs its whole log": lambda target: transfers[-1][1] == target,
+        "But @ is down or frozen": lambda target: truth.role[target] == "down" or peers[target]["frozen"],
         "@ tells @ to stand for election at once": lambda one, other: truth.flying("timeout_now", one, other),
         "So the group does not have to wait for an election timeout": lambda: True,
         "@ has not taken over yet": lambda target: truth.role[target] != "leader",

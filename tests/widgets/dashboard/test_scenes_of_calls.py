@@ -179,13 +179,13 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
     "late failure": (TWO_LEADERS, kill_after_read, "The read at d failed"),
     "without read_index": (UNCONFIRMED, reading("d", after=depose), "d answered 1. That was stale"),
     "transfer": (RAFT, changing("transfer_leadership", "a"), "hands over to a|d tells a|need not wait for its timer"),
-    "failed transfer": (RAFT, transfer_to_frozen_peer, "hands over|d tells a|whole log|not taken over|gave up"),
+    "failed transfer": (RAFT, transfer_to_frozen_peer, "hands over|d tells a|down or frozen|not taken over|gave up"),
     "new voter": (RAFT, add_voter, "add f to the voters|count at once|It made 6 peers the voters"),
     "refused voter": (RAFT, lambda cluster: add_voter(cluster, is_down=True), "add f|d refused the change"),
     "joint change": (
         RAFT,
         changing("change_voters", remove=["a", "b"]),
-        "remove a and b|majority of 5 peers, and one of c, d and e|A second one|It made c, d and e the voters",
+        "remove a and b|majority of 5 peers, and a majority of c, d and e|A second one|It made c, d and e the voters",
     ),
     "leader removes itself": (
         RAFT,
@@ -202,7 +202,7 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
     "write in a joint change": (
         RAFT,
         write_in_stuck_joint_change,
-        "no majority|added +3|+3|and one of",
+        "no majority|added +3|+3|and a majority of",
     ),
     "write over a one-way link": (RAFT, write_over_one_way_link, "a has received +3|added +3|majority|is committed"),
     "write at an old leader": (TWO_LEADERS, write_at_old_leader, "no majority|added +3|Only d and e|only 2 have it"),
@@ -256,6 +256,38 @@ def test_an_answer_is_stale_only_if_its_own_key_has_changed(key, verdict):
         await cluster[cluster.leader()].group.execute(KeyValue.Put("x", 2))
         cluster[behind].group.query(KeyValue.Get(key), "weak")
         assert verdict in slow_motion_of(cluster).sentence().text
+        await cluster.close()
+
+    in_wall_time(main)
+
+
+def test_a_read_names_its_key_and_shows_no_two_equal_answers():
+    async def main(_):
+        cluster = await Audience(3, pace=math.inf, machine=KeyValue).begin()
+        behind, leader = followers(cluster)[0], cluster[cluster.leader()].group
+        await leader.execute_many([KeyValue.Put("alice", 100), KeyValue.Put("bob", 100)])
+        await cluster.when().converged()
+        cluster.isolate(behind)
+        await leader.execute(KeyValue.Put("bob", 250))
+
+        for query, words in (KeyValue.Get("bob"), "answered bob = 100"), (KeyValue.Items(), "given another answer"):
+            await cluster.clock.advance(6)
+            cluster[behind].group.query(query, "weak")
+            assert words in slow_motion_of(cluster).sentence().text
+        await cluster.close()
+
+    in_wall_time(main)
+
+
+def test_the_ending_of_a_change_goes_with_the_next_change():
+    async def main(_):
+        cluster = await Audience(5, pace=math.inf).begin()
+        first, second, *_ = followers(cluster)
+        group = cluster[cluster.leader()].group
+        await group.remove_voter(first)
+        assert "It made" in slow_motion_of(cluster).sentence().text
+        await group.remove_voter(second)
+        assert slow_motion_of(cluster).sentence() is None
         await cluster.close()
 
     in_wall_time(main)
@@ -378,11 +410,11 @@ def test_a_clicked_read_has_its_line_and_its_answer_stands_at_the_peer_without_s
             return [line["text"] for line in Page(Topology(cluster)._writer.full(cluster)).words.get(peer, [])]
 
         audience.click("read", peer=peer, consistency="weak")
-        assert words() == ["answered 2"]
+        assert words() == ["answered z = 2" if machine is KeyValue else "answered 2"]
         audience.click("read", peer=peer, consistency="strong")
         assert words() == []
         await asyncio.sleep(0.2)
-        assert words() == ["answered 2"]
+        assert words() == ["answered z = 2" if machine is KeyValue else "answered 2"]
         await cluster.clock.advance(10)
         assert words() == []
 

@@ -229,6 +229,8 @@ def test_a_leader_that_regains_its_majority_is_no_later_election():
 def test_the_heading_says_if_several_clients_were_stuck(count, text):
     async def main():
         cluster = await busy_cluster(4)
+        cluster.clients[0].stop()
+        await cluster.clock.advance(0.5)  # Its last write ends.
         cut_off = [peer.id for peer in cluster if peer.id != cluster.leader()][:count]
         cluster.partition(cut_off)
         for name in cut_off:

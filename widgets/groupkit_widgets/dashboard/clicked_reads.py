@@ -10,7 +10,7 @@ from groupkit import KeyValue, Network
 from groupkit.machines import example_query
 from groupkit.plain import opened
 from groupkit_widgets.dashboard.machines import MACHINES, has_example_query
-from groupkit_widgets.dashboard.scenes.words import short_answer
+from groupkit_widgets.dashboard.scenes.words import answer_to
 
 SHOWN_SECONDS = 10.0  # An answer stands at its peer for so many virtual seconds.
 
@@ -44,7 +44,7 @@ def _last_command_with_key(network: Network) -> object | None:
     return None
 
 
-def show_answer(network: Network, peer: str, read: Future[Any]) -> None:
+def show_answer(network: Network, peer: str, query: object, read: Future[Any]) -> None:
     """Lets the outcome of a ``read`` stand beside its peer, once it has one."""
     answers = _answers.setdefault(network, {})
     answers.pop(peer, None)
@@ -54,7 +54,7 @@ def show_answer(network: Network, peer: str, read: Future[Any]) -> None:
         running = network_ref()
         if running is None or read.cancelled():
             return
-        label = "read failed" if read.exception() else f"answered {short_answer(read.result().result)}"
+        label = "read failed" if read.exception() else f"answered {answer_to(query, read.result().result)}"
         answers[peer] = _Answer(label, running.clock.now)
 
     if read.done():

@@ -81,9 +81,10 @@ class GroupActions:
 
 def _read(target: _Target, peer: str, consistency: str) -> str:
     """Makes an example query at ``peer``. Its answer will stand beside that peer."""
-    arguments = peer, query_to_click(target.network), consistency
+    query = query_to_click(target.network)
+    arguments = peer, query, consistency
     _show_next_call(target.network)
-    show_answer(target.network, peer, do(target.network, "query", *arguments))
+    show_answer(target.network, peer, query, do(target.network, "query", *arguments))
     return as_python("query", *arguments, cluster=target.variable)
 
 

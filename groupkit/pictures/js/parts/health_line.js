@@ -4,8 +4,9 @@
 // The first line has the verdict's `present` in bold, and as many of its `phrases` as fit. The second one has the others,
 // the warnings, and how the group differs from plain Raft. `head` and `rests` are the same as one line of text.
 //
-// The `level` of a verdict is "starting" (the first election), "well", "hurt" (the group works despite a fault) or
-// "stopped" (an outage, a split brain, lost writes or a violation). Its `leaders` are names of peers.
+// The `level` of a verdict is "starting" (the first election, or a handover), "well", "hurt" (the group works
+// despite a fault) or "stopped" (an outage, a split brain, lost writes or a violation).
+// Its `leaders` are names of peers.
 
 import { deepColour, h, setAttribute, setData, setText } from "../base/drawing.js";
 import { isFocused } from "../run/story.js";

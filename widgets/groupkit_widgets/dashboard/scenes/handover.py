@@ -65,6 +65,8 @@ class Handover(CallScene):
         target = named(self._target)
         if self.is_being_read():
             return Sentence(f"The leader {leader} hands over to {target}. Meanwhile it takes no new commands.")
+        if self._target not in self.facts.running():
+            return Sentence(f"The leader {leader} hands over to {target}. But {target} is down or frozen.")
         return Sentence(f"The leader {leader} hands over to {target}. For that, {target} needs its whole log.")
 
     def message_words(self) -> dict[int, str]:

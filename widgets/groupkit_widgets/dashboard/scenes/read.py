@@ -20,7 +20,7 @@ from groupkit.timeline.sentences import reason_text
 from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
 from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, STEP_WALL_SECONDS, CallScene, Ending
 from groupkit_widgets.dashboard.scenes.staleness import Newest, applied_index, ask
-from groupkit_widgets.dashboard.scenes.words import Sentence, majorities_of, majority_of, named, short_answer
+from groupkit_widgets.dashboard.scenes.words import Sentence, answer_to, majorities_of, majority_of, named, short_answer
 
 READ_FLIGHTS = 6  # A read is shown for at most so long. One at a follower usually takes four.
 ROUND_TRIP_FLIGHTS = 2
@@ -65,7 +65,7 @@ class Read(CallScene):
         return Sentence(text, {self._peer: "read failed"})
 
     def _about_answer(self, answer: object, *, is_late: bool) -> Ending:
-        facts, who, value = self.facts, named(self._peer), short_answer(answer)
+        facts, who, value = self.facts, named(self._peer), answer_to(self._query, answer)
         is_confirmed = facts.confirms_reads and not self._is_weak
         if self._is_weak:
             text = (
@@ -92,6 +92,8 @@ class Read(CallScene):
             return f" {who} had not applied all committed entries, so that may be stale."
         if witness.agrees_with(answer):
             return f" {who} was behind, but the entries that it had not applied did not change this answer."
+        if short_answer(witness.answer) == short_answer(answer):  # They differ in the part that is cut off.
+            return f" That was stale: {named(witness.peer)} would have given another answer."
         return f" That was stale: {named(witness.peer)} would have answered {short_answer(witness.answer)}."
 
     def _confirmed_leader(self) -> str:
@@ -126,7 +128,9 @@ class Read(CallScene):
         own, newest = ask(self.facts, self._peer, self._query), Newest.of(self.facts, self._query).witness
         if own is None or newest is None or own.agrees_with(newest.answer):
             return ""
-        stale = f"{named(own.peer)} would answer {short_answer(own.answer)}"
+        if short_answer(own.answer) == short_answer(newest.answer):
+            return f" The answer of {named(own.peer)} alone would be stale."
+        stale = f"{named(own.peer)} would answer {answer_to(self._query, own.answer)}"
         return f" {stale}, but {named(newest.peer)} already has {short_answer(newest.answer)}."
 
     # -- the steps

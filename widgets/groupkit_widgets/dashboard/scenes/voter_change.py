@@ -35,6 +35,7 @@ class VoterChange(CallScene):
         self._removed = tuple(removed)
         self._indexes: list[int] = []  # Those of its entries in the leader's log.
         self._outcome: Sentence | None = None
+        self._result: set[str] | None = None  # The voters, once the change is committed.
 
     def take(self, row: Row) -> None:
         match row:
@@ -42,6 +43,7 @@ class VoterChange(CallScene):
                 self._indexes.append(self.facts.peers[self._leader].log.last)
                 self.deadline = time + ENTRY_FLIGHTS * self.facts.flight
             case (_, "changed", _, voters, old_voters) if self._is_result(voters) and not old_voters:
+                self._result = set(voters)
                 self._note_outcome(
                     f"The entry was committed, so the change is over. It made {named(*voters)} the voters."
                 )
@@ -111,7 +113,15 @@ class VoterChange(CallScene):
                 return "ok"
         return ""
 
+    def _is_outdated(self) -> bool:
+        """Whether a later change has begun. One of a series has no scene that would replace this ending."""
+        if self._result is None:
+            return False
+        return any(set(self.facts.voter_sets(leader)[0]) != self._result for leader in self.facts.leaders()[:1])
+
     def ending(self) -> Ending | None:
+        if self._is_outdated():
+            return None
         if self._outcome is not None:
             return Ending(self._outcome, holds_clock=False)
         if not self._indexes or not self.facts.leads(self._leader, self._term):

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from groupkit.machines import KeyValue
 from groupkit.plain import BLANK, cut, short_repr
 from groupkit.timeline.analysis.majority import Quorum
 from groupkit.timeline.analysis.state import PeerLog
@@ -18,6 +19,7 @@ from groupkit.timeline.short_texts import command_text
 MOST_NAMES = 4  # More peers than this are counted.
 MOST_COMMANDS = 2  # More entries than this are counted.
 LONGEST_COMMAND = 16  # letters
+LONGEST_KEY = 10
 EMPTY_ENTRY = "an empty entry"
 
 _MARK = "\0"
@@ -67,8 +69,8 @@ def majority_of(reach: Quorum) -> str:
 
 
 def majorities_of(voter_sets: Sequence[Sequence[str]]) -> str:
-    """Returns "a majority of a, b and c", and during a joint change "and one of c, d and e" after it."""
-    return "a majority of " + ", and one of ".join(named(*voters) for voters in reversed(voter_sets))
+    """Returns "a majority of a, b and c", and during a joint change "and a majority of c, d and e" after it."""
+    return ", and ".join(f"a majority of {named(*voters)}" for voters in reversed(voter_sets))
 
 
 def short_command(command: object, differs_at: int = 0) -> str:
@@ -85,6 +87,14 @@ def short_command(command: object, differs_at: int = 0) -> str:
 def short_answer(answer: object) -> str:
     """Returns the answer to a query, no longer than a sentence has room for."""
     return cut(short_repr(answer).replace(_MARK, ""), LONGEST_COMMAND)
+
+
+def answer_to(query: object, answer: object) -> str:
+    """Returns a short answer. For a key of a ``KeyValue`` it has that key, as in "x = 3"."""
+    if isinstance(query, KeyValue.Get):
+        key = query.key if isinstance(query.key, str) else short_repr(query.key)
+        return f"{cut(key.replace(_MARK, ''), LONGEST_KEY)} = {short_answer(answer)}"
+    return short_answer(answer)
 
 
 def entries_text(log: PeerLog, indexes: range, *, with_terms: bool = False, differs_at: int = 0) -> str:
