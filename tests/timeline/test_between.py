@@ -81,6 +81,7 @@ def test_a_window_is_clipped_to_the_run(window, expected):
     part = whole_run("members").between(*window)
     assert (part.start, part.end) == expected
     assert part.committed(every=1).index.tolist() == list(range(expected[0], expected[1] + 1))
+    assert part.committed().iloc[-1].equals(whole_run("members").until(expected[1]).committed().iloc[-1])
 
 
 def test_a_window_of_a_window_is_clipped_to_it():

@@ -356,3 +356,13 @@ def test_a_handover_is_red_only_if_it_goes_wrong(method, goes_wrong):
     seen = run(main)
     assert ("stopped" in seen.values()) == goes_wrong
     assert goes_wrong or (seen["d hands over"], list(seen.values())[-1]) == ("starting", "well")
+
+
+@pytest.mark.parametrize(
+    "trouble", [("transfer", "a", "b", ("not_elected", "b")), ("state", "c", "candidate", 2, None)], ids=str
+)
+def test_a_handover_is_over_when_it_has_failed_or_has_a_rival(trouble):
+    story = Story("abc", voters=list("abc")).everybody(1, "a").at(1).row("transfer", "a", "b", ())
+    story.state("b", "candidate", 2).state("a", "follower", 2)
+    assert health_of(story.timeline).head == "a hands over"
+    assert health_of(story.row(*trouble).timeline).head == "No leader"
