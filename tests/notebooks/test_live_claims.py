@@ -336,7 +336,7 @@ async def test_03_the_quick_shop_confirms_an_order_that_is_lost(pause):
         await reader.run(fragment)
     for _ in TWICE:
         for _ in TWICE:
-            await reader.run("cluster.isolate(")
+            await reader.run('cluster.isolate("c")')
             cluster = reader["cluster"]
             assert reader.printed == "tea: confirmed\n" and cluster.clock.paused
             a, b, c = (peer.group.status() for peer in cluster)
@@ -348,7 +348,7 @@ async def test_03_the_quick_shop_confirms_an_order_that_is_lost(pause):
     assert tea["outcome"].tolist() == ["discarded"] and tea["discarded_by"].tolist() == ["c"]
 
     reader.names.update(my_shop=definitions(3)["safe_shop"], verdict="Right")
-    await reader.run("cluster.isolate(")
+    await reader.run('cluster.isolate("c")')
     assert reader.printed == "tea: unknown\n"
 
     reader.reads("Not yet. It applies an entry only when a later message")
@@ -359,6 +359,12 @@ async def test_03_the_quick_shop_confirms_an_order_that_is_lost(pause):
             f"log: {index}, committed: {index - 1}, milk: {before}",
             f"log: {index}, committed: {index}, milk: {after}",
         ]
+
+    reader.reads("waits until that follower knows another leader", "it commits nothing without a majority")
+    for _ in TWICE:
+        await reader.run("leader_changed()")
+        assert reader.printed == f"{reader['cluster'].leader()} took over; the index of {reader['old'].id} rose by 0\n"
+        assert len(reader["cluster"].timeline.between(reader["now"], reader["now"] + 12).outages()) == 1
 
 
 @each_pause
