@@ -289,6 +289,7 @@ def test_an_old_window_of_a_long_run_has_every_commit_while_the_page_drops_its_r
         assert page.shown["rows"] <= 20_000 < cluster.recorder.count
 
         # A long advance brings one full frame after another. The page does not load the old rows after each.
+        plot._tick = lambda: None  # Its own frames would come by wall time.
         await cluster.clock.advance(60)
         plot._send_frame(plot._writer.delta(cluster))
         assert page.inbox[0]["k"] == "full"
