@@ -37,3 +37,24 @@ def check(program: str) -> None:
 @pytest.mark.slow
 def test_lessons_show_replays_in_place_of_widgets() -> None:
     check(REPLAYS)
+
+
+@pytest.mark.slow
+def test_the_live_group_of_the_first_page_starts_without_the_libraries_of_jupyter():
+    """The page has only stand-ins for them, so a new name that a widget imports needs one, too."""
+    program = """
+import asyncio, json, runpy, sys, types
+
+async def main():
+    sent = []
+    sys.modules["page"] = types.SimpleNamespace(post=sent.append)
+    names = runpy.run_path("docs/site/static/playground.py")
+    names["receive"](json.dumps({"do": "open", "page": "one"}))
+    await names["cluster"].clock.advance(3)
+    print(json.loads(sent[0])["k"])
+    await names["cluster"].close()
+
+asyncio.run(main())
+"""
+    done = subprocess.run([sys.executable, "-c", program], cwd=tree.ROOT, capture_output=True, text=True, timeout=120)
+    assert done.stdout == "full\n", done.stderr

@@ -31,12 +31,16 @@ class Trait:
     def tag(self, **options):
         return None
 
+    def __call__(self, method):
+        return method  # as the decorator ``observe``
+
 
 anywidget, traitlets = ModuleType("anywidget"), ModuleType("traitlets")
 anywidget.AnyWidget = AnyWidget
 traitlets.__getattr__ = lambda name: Trait  # whatever kind of trait a widget declares
 ipywidgets = ModuleType("ipywidgets")
 ipywidgets.Widget = AnyWidget
+ipywidgets.Layout = dict  # only for annotations
 sys.modules.update(anywidget=anywidget, ipywidgets=ipywidgets, traitlets=traitlets)
 
 from groupkit import Cluster, ConsensusConfig, Counter

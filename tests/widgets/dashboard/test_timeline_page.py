@@ -278,9 +278,10 @@ def test_an_old_window_of_a_long_run_has_every_commit_while_the_page_drops_its_r
         times = [10 + step / 50 + 0.001 for step in range(50)]
         wanted = [int(cluster.timeline.until(time).committed().iloc[-1].max()) for time in times]
 
-        while page.do(indexes=times)["indexes"] != wanted:
-            await asyncio.wait_for(next_piece(page), timeout=30)
-            settle([page])
+        async with asyncio.timeout(60):
+            while page.do(indexes=times)["indexes"] != wanted:
+                await asyncio.sleep(0.01)  # The kernel sends the old rows in pieces, between its turns.
+                settle([page])
 
         for _ in range(30):  # in short steps, so that the page gets deltas
             await cluster.clock.advance(5)
@@ -295,9 +296,5 @@ def test_an_old_window_of_a_long_run_has_every_commit_while_the_page_drops_its_r
         assert page.inbox[0]["k"] == "full"
         page.read_one()
         assert [request["do"] for request in page.outbox] == ["ack"]
-
-    async def next_piece(page):
-        while not page.inbox:
-            await asyncio.sleep(0.01)
 
     asyncio.run(main())
