@@ -278,7 +278,7 @@ def test_the_repair_of_a_crowd_follows_one_peer(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", seeds(10))
+@pytest.mark.parametrize("seed", sorted({*seeds(10), 47}))  # in 47, one peer is ahead after a snapshot
 def test_generated_faults_are_told_truly_to_their_end(seed):
     luck = random.Random(seed)
     size, options = luck.choice([3, 5, 5, 7]), [RAFT, TWO_LEADERS, SNAPSHOTS, NODE, PLAIN][seed % 5]

@@ -129,8 +129,10 @@ class RaftRepair(Repair):
                 kept = f"entries 1 to {self._steps.snapshot_index}, only their result: a snapshot"
                 return f"{leader} no longer has {kept}. So it sends that to {who}."
             case Step.INSTALLED:
-                rest = f"Still missing: {self._after_snapshot() or 'newer entries'}"
-                return f"{who} took the state from the snapshot.{self._about_counter(peers)} {rest}."
+                took = f"{who} took the state from the snapshot.{self._about_counter(peers)}"
+                if any(self.facts.peers[name].log.last > self._steps.snapshot_index for name in peers):
+                    return took  # One of them has already got more.
+                return f"{took} Still missing: {self._after_snapshot() or 'newer entries'}."
 
     def _question(self) -> str:
         for mail in self.exchange.values():
