@@ -50,6 +50,7 @@ import hashlib
 import importlib.metadata
 import io
 import json
+import logging
 import os
 import zlib
 from array import array
@@ -69,6 +70,7 @@ from groupkit.timeline.compare import digest, in_pieces
 from groupkit.timeline.file_lines import json_line, message_lines, row_lines
 from groupkit.timeline.old_versions import note_failed_reads, translate
 from groupkit.timeline.protocols import recorded
+from groupkit.timeline.recording import WINDOW
 from groupkit.timeline.verbs import LINK_SETTINGS
 
 FORMAT = "groupkit timeline"
@@ -78,6 +80,8 @@ GZIP = b"\x1f"  # the first byte of a packed file
 LARGEST, DENSEST = 1 << 30, 100  # a text of more bytes, and of more times the size of the file, is refused
 LONGEST_HEADER, LONGEST_LINE = 1 << 24, 1 << 28  # bytes
 WRONG_VALUE_ERRORS = (KeyError, TypeError, ValueError, IndexError, AttributeError, OverflowError, RecursionError)
+
+_log = logging.getLogger("groupkit")
 
 
 # Saving
@@ -104,7 +108,12 @@ def _lines(recorder: Recorder) -> Iterator[str]:
         "dropped_rows": recorder.dropped_rows,
         "dropped_messages": recorder.dropped_messages,
     }
-    yield json_line(header)
+    line = json_line(header)
+    if len(line) > LONGEST_HEADER and WINDOW in recorder.meta:
+        # Such a file could not be loaded. Without this item, the loaded excerpt finds its outages from its own rows.
+        _log.info("the excerpt has too many outages and waits to save them; save the whole run to keep them exact")
+        line = json_line({**header, "meta": {key: value for key, value in recorder.meta.items() if key != WINDOW}})
+    yield line
     for events, time, verb, *arguments in recorder.inputs:
         yield json_line(["input", events, time, verb, encode(tuple(arguments))])
     for events, time, verb, values in recorder.upcoming:

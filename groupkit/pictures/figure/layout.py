@@ -146,7 +146,7 @@ class Layout:
             yield Area(corners, "band", BAND_OPACITY * (2 if is_easily_missed else 1))
         if self._outages_row < TEXT + 2:
             return
-        outages = [bar.without_causes() for chain in bands for bar in chain]
+        outages = [bar.without_causes().seen_between(self.time.low, self.time.high) for chain in bands for bar in chain]
         if len(outages) > MOST_LABELLED_OUTAGES:
             longest = max(outages, key=lambda bar: bar.end - bar.start)
             title = f"longest {longest.labels[0]}"

@@ -213,7 +213,7 @@ def worded(fault: Bar) -> Bar:
 def merged_waits(stuck: Iterable[Bar], time: Scale) -> list[Bar]:
     """Returns the bars of stuck clients. Three or more waits in close succession become one bar that counts them."""
     # The longer wordings of a cause only repeat what the lane of the faults shows.
-    waits = [bar.with_shortest_cause() for bar in shown(stuck, time)]
+    waits = [bar.with_shortest_cause().seen_between(time.low, time.high) for bar in shown(stuck, time)]
     if len(waits) <= MOST_HIDDEN_HICCUPS and all(_is_hiccup(wait, time) for wait in waits):
         return []
 

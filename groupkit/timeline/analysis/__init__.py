@@ -25,5 +25,6 @@ Start with ``state.py``.
 - ``causes.py``: the rows that led to a violation.
 - ``incremental.py``: keeps readers up to date with a growing run. ``present.py`` is such a reader, for still pictures.
 - ``past.py``: what the state no longer shows: a violation, an earlier leader, a removed voter.
-- ``excerpts.py``: a part of a run, for ``Timeline.until`` and ``Timeline.last``.
+- ``excerpts.py``: a part of a run, for ``Timeline.until``, ``last`` and ``between``.
+- ``stored_outages.py``: the outages that such a part takes from the whole run.
 """

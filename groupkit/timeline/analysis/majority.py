@@ -18,7 +18,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from groupkit.sim.places import Latencies
+from groupkit.timeline.analysis.past import Past
 from groupkit.timeline.analysis.state import PeerState, RunState, shown_role
+from groupkit.timeline.recording import restated_rows
 from groupkit.timeline.schema import KIND
 from groupkit.timeline.sentences import sentence, with_majority
 
@@ -128,6 +130,8 @@ def majority_changes(run: Recording) -> Iterator[MajorityChange]:
     if not run.meta.get("voters"):
         return
     had_majority: bool | None = None  # None until the first majority, which is not reported as a return
+    if restated_rows(run) and Past.at_start(run.recorder).had_leader:
+        had_majority = False  # The first majority lies before this excerpt.
     for position, state in _after_each_cause(run.recorder.rows, RunState(run.peers, Latencies.of_run(run.meta))):
         best = best_quorum(state, run.meta)
         if had_majority is not None and best.is_majority != had_majority:

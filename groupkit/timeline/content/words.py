@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from groupkit.timeline.content.bars.bar import DURATION, POINTED_END_MARGIN, REVERTED, VIOLATION, Bar
+from groupkit.timeline.content.bars.bar import REVERTED, VIOLATION, Bar
 from groupkit.timeline.content.bars.bursts import discards_among, with_bursts, without_discards
 from groupkit.timeline.content.bars.reverts import lost_labels
 from groupkit.timeline.content.chart import LANES, content_of
@@ -68,8 +68,7 @@ def _most_important(bars: Sequence[Bar]) -> list[Bar]:
 
 def _sentence(bar: Bar, start: float, end: float) -> str:
     first, last = _time(max(bar.start, start)), _time(min(bar.end, end))
-    if bar.start < start - 2 * POINTED_END_MARGIN or bar.end > end:  # its duration counts more than is shown
-        bar = bar._replace(labels=[label.replace(DURATION, f"{DURATION} in all") for label in bar.labels])
+    bar = bar.seen_between(start, end)
     label = f"writes {bar.texts()[0]}" if bar.style == REVERTED else bar.texts()[0]
     return f"At {first} s: {label}" if first == last else f"From {first} to {last} s: {label}"
 

@@ -109,6 +109,12 @@ class Bar(NamedTuple):
             return untimed(self.labels)
         return filled(self.labels, duration_text(self.duration))
 
+    def seen_between(self, start: float, end: float) -> Bar:
+        """Returns this bar for a figure of that interval. If the interval cuts the bar, its labels say "in all"."""
+        if start - 2 * POINTED_END_MARGIN <= self.start and self.end <= end:
+            return self
+        return self._replace(labels=filled(self.labels, f"{DURATION} in all"))
+
     def without_causes(self) -> Bar:
         """Returns this bar without the labels that name a cause."""
         return self._replace(labels=self.labels[len(self.causes) :], causes=())

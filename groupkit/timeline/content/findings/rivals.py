@@ -13,6 +13,7 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from groupkit.timeline.analysis.periods import periods_of
+from groupkit.timeline.analysis.stored_outages import whole_run_end
 from groupkit.timeline.analysis.timers import election_time
 from groupkit.timeline.content.bars.bar import FAULT, FROZEN, LEADS, Bar
 from groupkit.timeline.content.bars.run_bars import bars_between
@@ -30,6 +31,7 @@ class Rivalry(NamedTuple):
     start: float
     end: float
     lasts: bool
+    is_partial: bool = False  # The recording lacks its beginning or its end, so its true length is unknown.
     faults: Sequence[Bar] = ()  # All that overlap it. ``tally.py`` adds them, only for the worst rivalry.
 
     @property
@@ -115,7 +117,9 @@ def _shared_times(run: Recording, new: _Leadership, rivals: list[_Leadership]) -
         leaders.append(rival.leader)
         end = min(new.end, rival.end)
         if end - new.start > _tolerated_seconds(run, new):
-            yield Rivalry(tuple(leaders), new.start, end, lasts=end >= run.end)
+            lasts = end >= whole_run_end(run)
+            is_partial = 0 < run.start == new.start or (end >= run.end and not lasts)
+            yield Rivalry(tuple(leaders), new.start, end, lasts, is_partial)
 
 
 def _tolerated_seconds(run: Recording, new: _Leadership) -> float:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from groupkit.sim.world import SAME
 from groupkit.timeline.analysis.outages import Outage
+from groupkit.timeline.analysis.stored_outages import stored_window, whole_run_end
 from groupkit.timeline.recording import Recording
 
 
@@ -45,13 +46,14 @@ class Window(NamedTuple):
 
     @property
     def inner_start(self) -> float:
-        """A moment after ``start``, which leaves out what ends exactly there. The run's own start is not moved."""
-        return self.start if self.reaches_start else self.start + SAME
+        """A moment after ``start``, which leaves out what ends exactly there. The whole run's start is not moved."""
+        is_cut = not self.reaches_start or (self.start > 0 and stored_window(self.run) is not None)
+        return self.start + SAME if is_cut else self.start
 
     @property
     def inner_end(self) -> float:
-        """A moment before ``end``, which leaves out what begins exactly there. The run's own end is not moved."""
-        return self.end if self.reaches_end else self.end - SAME
+        """A moment before ``end``, which leaves out what begins exactly there. The whole run's end is not moved."""
+        return self.end if self.end >= whole_run_end(self.run) else self.end - SAME
 
 
 def duration_of(outage: Outage) -> float:

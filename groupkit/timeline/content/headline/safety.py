@@ -49,6 +49,8 @@ def rivalry(found: Rivalry, title: str, is_live: bool) -> Headline:
     together = "both" if len(found.leaders) == 2 else "all"
     verb = f"have {together} been" if found.lasts else f"were {together}"
     length = elapsed_text(found.end - found.start, lasts=found.lasts, is_live=is_live)
+    if found.is_partial:
+        length = f"at least {length}"
 
     text = f"{SPLIT_BRAIN}: {named_peers(found.leaders)} {verb} {title} for {length}"
     cause = coincidence_text(found.faults)

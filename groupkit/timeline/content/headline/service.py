@@ -327,6 +327,8 @@ def _window_suffix(window: Window, is_live: bool) -> str:
         return f" since {moment_text(window.start)}" if window.start else " so far"
     if window.start == 0 and window.reaches_end:
         return ""
+    if window.start == window.end:
+        return f" at {moment_text(window.end)}"
     return f" from {edge_text(window.start, window)} to {edge_text(window.end, window)}"
 
 
