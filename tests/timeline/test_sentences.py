@@ -174,7 +174,7 @@ def test_a_command_in_pictures(command: Any, text: str) -> None:
 
 def test_the_documentation_names_every_kind_of_row() -> None:
     text = (Path(__file__).parents[2] / "docs" / "contributing" / "file-format.md").read_text(encoding="utf-8")
-    table = text[text.index("| kind of row |") : text.index("## Inputs")]
+    table = text[text.index("| Kind of row |") : text.index("## Inputs")]
     documented = {name for line in table.splitlines() for name in re.findall(r"`(\w+)`", line.partition(" | ")[0])}
     assert set(ROWS) | set(NODE_ROWS) <= documented
 
