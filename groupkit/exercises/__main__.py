@@ -248,7 +248,8 @@ def notebook(entry: Entry) -> dict[str, Any]:
         ("code", "check", f"result = {variable}.check({classes})\nresult"),
     ]
     if exercise._has_runs:
-        cells.append(("markdown", "look", "`result.parts[0].plot()` draws the run of the first part."))
+        hint = "To see the messages that were sent in a test of the first part, call `result.parts[0].plot()`."
+        cells.append(("markdown", "look", hint))
     code: dict[str, Any] = {"execution_count": None, "outputs": []}
     return {
         "cells": [

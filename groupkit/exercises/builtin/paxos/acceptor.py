@@ -208,16 +208,22 @@ acceptor = Exercise(
     """
     # Paxos acceptor
 
-    Write the acceptor of Paxos. A ballot is a whole number from 1 on, and has only one value, which is never None.
-    Messages may arrive in any order, and twice. An acceptor that refuses sends nothing. Answer at once: no timer
-    runs out here. Begin with `from groupkit import Node`.
+    Implement a Paxos acceptor. A ballot (proposal number) is an integer, starting at 1. Only one value is proposed
+    in each ballot, and that value is never None. Messages may arrive in any order, and may arrive twice.
 
-    - `on_prepare(self, sender, ballot)`: to promise, call `self.send(sender, "promise", ballot=ballot, accepted=...)`.
-      `accepted` is the pair `(ballot, value)` with the highest ballot that you have accepted, or None.
-    - `on_accept(self, sender, ballot, value)`: to accept, call `self.send(sender, "accepted", ballot=ballot)`.
-    - `durable`: name the attributes that must survive a crash.
+    Start with `from groupkit import Node`, and write the following:
 
-    To read: Leslie Lamport, "Paxos Made Simple", section 2.
+    - `on_prepare(self, sender, ballot)` handles a prepare request. To make a promise, call
+      `self.send(sender, "promise", ballot=ballot, accepted=...)`. For `accepted`, pass the `(ballot, value)` pair
+      with the highest ballot that you have accepted, or None if you have not accepted any.
+    - `on_accept(self, sender, ballot, value)` handles an accept request. To accept it, call
+      `self.send(sender, "accepted", ballot=ballot)`.
+    - `durable` lists the names of the attributes that must survive a crash.
+
+    To refuse a request, send nothing. Send each reply directly from its handler, because timers never expire in
+    this exercise.
+
+    Reading: Leslie Lamport, "Paxos Made Simple", section 2.
     """,
     """
     class Mine(Node):

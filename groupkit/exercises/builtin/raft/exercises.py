@@ -84,17 +84,21 @@ vote = Exercise(
     """
     # Vote
 
-    A candidate asks this server for its vote. Write `grants_vote`, which returns True if the candidate gets it, else
-    False. All other parts of Raft are there: they call your method, and store your vote in `self.vote`.
+    A candidate asks this server for its vote. Write the method `grants_vote`, which returns True if the server
+    should vote for the candidate, and False otherwise. The rest of Raft is provided: it calls your method, and
+    records the vote in `self.vote`.
 
-    - `candidate` is the name of the server that asks, and `term` the term in which it wants to lead.
-    - `last_index` and `last_term` are the index and the term of the last entry in its log; both are 0 if it is
-      empty.
-    - `self.term` is the current term of this server, and `self.vote` whom it voted for in this term, or None.
-    - `len(self.log)` is the index of the last entry in the log of this server, and `self.term_at(index)` the term
-      of an entry.
+    You can use these arguments and attributes:
 
-    To read: sections 5.2 and 5.4.1 of the Raft paper.
+    - `candidate` is the name of the candidate, and `term` is the term in which it wants to become the leader.
+    - `last_index` and `last_term` are the index and term of the last entry in the candidate's log. Both are 0 if
+      that log is empty.
+    - `self.term` is this server's current term. `self.vote` is the server that it has voted for in this term, or
+      None if it has not voted yet.
+    - `len(self.log)` is the index of the last entry in this server's log, and `self.term_at(index)` returns the
+      term of the entry at `index`.
+
+    Reading: sections 5.2 and 5.4.1 of the Raft paper.
     """,
     """
     class Mine(exercises.vote.Start):
@@ -131,16 +135,19 @@ timeout = Exercise(
     """
     # Election timeout
 
-    How long does a server wait for a message of the leader before it starts an election? Write `election_timeout`,
-    which returns two times in seconds, `(low, high)`. Each time a server waits, it draws a random time between the
-    two.
+    How long should a server wait to hear from the leader before it starts an election? Write the method
+    `election_timeout`, which returns a range of times in seconds, as a pair `(low, high)`. Each time the server
+    starts waiting, it picks a random timeout from this range.
 
-    - `self.latency` is `(low, high)`: how many seconds a message takes in this network.
-    - `self.heartbeat` is how many seconds a leader waits between two messages to the same server: 0.05.
+    You can use these attributes:
 
-    Your method is tried on three networks: messages take 1 to 2, 20 to 30, and 200 to 300 milliseconds.
+    - `self.latency` is also a pair: the shortest and the longest time, in seconds, that a message takes in this
+      network.
+    - `self.heartbeat` is the interval between the leader's heartbeats, which is 0.05 seconds.
 
-    To read: sections 5.2 and 5.6 of the Raft paper.
+    Your method is tested on three networks, in which messages take 1 to 2, 20 to 30, and 200 to 300 milliseconds.
+
+    Reading: sections 5.2 and 5.6 of the Raft paper.
     """,
     """
     class Mine(exercises.timeout.Start):
@@ -166,18 +173,18 @@ append = Exercise(
     """
     # Append entries
 
-    The leader sends entries, and this server adds them to its log. Write two methods:
+    The leader sends new entries, which this server has to add to its log. Write two methods:
 
-    - `fits` returns True if the new entries can follow what is in this log, else False. `prev_index` and
-      `prev_term` are the index and the term of the entry before the new ones in the log of the leader; both are 0
-      if there is none.
-    - `take` adds the new `entries`, which follow `prev_index`. It is only called if they fit. The same entries may
-      arrive twice, and an old message may arrive after a newer one.
+    - `fits` returns True if this server's log can accept the new entries, and False otherwise. `prev_index` and
+      `prev_term` are the index and term of the entry that comes just before the new ones in the leader's log. Both
+      are 0 if there is no such entry.
+    - `take` adds the new `entries` to the log, starting just after `prev_index`. It is called only if `fits`
+      returned True. The same entries may arrive twice, and an old message may arrive after a newer one.
 
-    `self.log` is a list of `(term, command)`. Indexes begin at 1, so the entry at `index` is
-    `self.log[index - 1]`. `self.term_at(index)` is its term; it is 0 for index 0.
+    `self.log` is a list of `(term, command)` pairs. Log indexes start at 1, so the entry at `index` is
+    `self.log[index - 1]`. `self.term_at(index)` returns the term of that entry, or 0 if `index` is 0.
 
-    To read: section 5.3 of the Raft paper, and "AppendEntries RPC" in figure 2.
+    Reading: section 5.3 of the Raft paper, and "AppendEntries RPC" in figure 2.
     """,
     """
     class Mine(exercises.append.Start):
@@ -224,15 +231,18 @@ commit = Exercise(
     """
     # Commit
 
-    When is an entry committed, so that no crash can remove it? Write `can_commit`, which the leader calls. It
-    returns True if the entry at `index`, and with it all entries before, can be committed now.
+    When is it safe to commit an entry, so that no crash can remove it? Write the method `can_commit`, which is
+    called on the leader. It returns True if the entry at `index` can be committed now, along with all earlier
+    entries.
 
-    - `self.peers` are the names of all servers, the leader included.
-    - `self.match[server]` is the index up to which that server has the same log as the leader. It has an item for the
-      leader, too.
-    - `self.term` is the current term, and `self.term_at(index)` the term of an entry.
+    You can use these attributes:
 
-    To read: sections 5.3 and 5.4.2 of the Raft paper.
+    - `self.peers` contains the names of all servers, including the leader.
+    - `self.match[server]` is the index up to which that server's log is known to match the leader's. `self.match`
+      includes the leader itself.
+    - `self.term` is the current term, and `self.term_at(index)` returns the term of the entry at `index`.
+
+    Reading: sections 5.3 and 5.4.2 of the Raft paper.
     """,
     """
     class Mine(exercises.commit.Start):
@@ -267,13 +277,14 @@ disk = Exercise(
     """
     # What is on the disk
 
-    A server that crashes forgets everything but what is on its disk. Which attributes must be there? Name them in
-    `durable`. They are saved before any message leaves. Name as few as possible: some must not survive a crash.
+    When a server crashes, it forgets everything that is not on its disk. Which attributes does Raft need to store
+    there? List their names in `durable`, and they will be saved before the server sends any message. List as few as
+    possible, because some attributes must not survive a crash.
 
-    These are the attributes: `term`, `vote`, `log`, `role`, `leader`, `committed`, `applied`, `votes`, `next`,
-    `match`, `requests`.
+    Choose from these attributes: `term`, `vote`, `log`, `role`, `leader`, `committed`, `applied`, `votes`, `next`,
+    `match` and `requests`.
 
-    To read: "State" in figure 2 of the Raft paper.
+    Reading: "State" in figure 2 of the Raft paper.
     """,
     """
     class Mine(exercises.disk.Start):
@@ -304,20 +315,24 @@ raft = Exercise(
     """
     # Raft
 
-    Write the whole protocol: elections, the log, and what is on the disk. Leave out snapshots and changes of the
-    members. Begin with `from groupkit import Node`; `help(Node)` shows how to send messages and set timers.
+    Implement the whole Raft protocol: leader election, log replication, and the state that is stored on disk. Leave
+    out snapshots and membership changes. Start with `from groupkit import Node`, and see `help(Node)` for how to
+    send messages and set timers.
 
-    - `on_client_request(self, request, command)`: a client sends a command, a whole number. The leader answers
-      with its index in the log, `self.answer(request, index)`, once it is committed. Any other server refuses with
-      the name of the leader, or None: `self.refuse(request, self.leader)`.
-    - `self.role`: "follower", "candidate" or "leader". `self.term`: the current term. `self.leader`: the name of
-      the leader that this server follows, or None.
-    - `self.log`: a list of `(term, command)`. The first entry has index 1. `self.committed`: the index up to which
-      it is committed.
-    - Messages take 10 to 15 milliseconds, unless they get lost, arrive twice or overtake each other. A majority
-      must elect a leader and commit a command within 20 seconds.
+    Your class must provide this method and these attributes:
 
-    To read: section 5 of the Raft paper, and figure 2.
+    - `on_client_request(self, request, command)` is called when a client sends a command, which is an integer. Once
+      the command is committed, the leader responds with its log index by calling `self.answer(request, index)`. Any
+      other server refuses the request by calling `self.refuse(request, self.leader)`.
+    - `self.role` is "follower", "candidate" or "leader", and `self.term` is the current term.
+    - `self.leader` is the name of the leader that this server follows, or None.
+    - `self.log` is a list of `(term, command)` pairs. The first entry has index 1.
+    - `self.committed` is the index up to which the log is committed.
+
+    Messages normally take 10 to 15 milliseconds, but they can be lost, delayed, duplicated or reordered. A majority
+    of the servers must be able to elect a leader and commit a command within 20 seconds of simulated time.
+
+    Reading: section 5 and figure 2 of the Raft paper.
     """,
     """
     class Mine(Node):

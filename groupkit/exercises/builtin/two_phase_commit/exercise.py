@@ -13,22 +13,24 @@ two_phase_commit = Exercise(
     """
     # Two-phase commit
 
-    One coordinator and three workers are a group. They commit a transaction together, or abort it together. Write
-    a class for the coordinator and a class for the workers. Begin with `from groupkit import Node`; `help(Node)`
-    shows how to send messages and set timers.
+    A coordinator and three workers must either all commit a transaction or all abort it. Write one class for the
+    coordinator and one for the workers. Start with `from groupkit import Node`, and see `help(Node)` for how to
+    send messages and set timers.
 
-    - A client asks the coordinator: `on_client_request(self, request, value)`. `value` is a list with the names of
-      the workers that must vote no. It is often empty. There is one request in a run.
-    - The transaction is committed if all workers vote yes. Otherwise it is aborted. A worker may be down.
-    - The coordinator answers the client with "commit" or "abort": `self.answer(request, "commit")`.
-    - Everybody keeps `self.decision`: None, "commit" or "abort". Nobody may ever decide differently from the
-      others, also if peers crash and restart, or are cut off. A worker that never heard of an aborted transaction
-      keeps None. A decision must survive a crash, also "abort".
-    - A worker that has voted yes waits for the decision, for ever if need be. So the coordinator sends it the
-      decision, also after a timeout. You need not repeat messages that were lost.
-    - A message may arrive twice, also much later.
+    - A client starts the transaction by sending a request to the coordinator, which receives it in
+      `on_client_request(self, request, value)`. `value` is a list of the names of the workers that must vote no,
+      and is often empty. There is one request in each run.
+    - The transaction is committed if all workers vote yes, and aborted otherwise. A worker may be down.
+    - The coordinator responds to the client with "commit" or "abort", as in `self.answer(request, "commit")`.
+    - The coordinator and each worker store their decision in `self.decision`, which is None, "commit" or "abort".
+      No two of them may ever decide differently, even if they crash and restart, or are cut off from the network. A
+      decision must survive a crash, even if it is "abort". If a worker never hears about an aborted transaction,
+      its decision stays None.
+    - A worker that has voted yes must wait for the decision, indefinitely if necessary. The coordinator must
+      therefore send it the decision, even after a timeout. You do not need to resend lost messages.
+    - A message may arrive twice, and the second copy may arrive much later.
 
-    To read: Jim Gray and Leslie Lamport, "Consensus on Transaction Commit", section 3.
+    Reading: Jim Gray and Leslie Lamport, "Consensus on Transaction Commit", section 3.
     """,
     """
     class Coordinator(Node):
