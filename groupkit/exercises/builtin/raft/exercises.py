@@ -322,8 +322,9 @@ raft = Exercise(
     Your class must provide this method and these attributes:
 
     - `on_client_request(self, request, command)` is called when a client sends a command, which is an integer. Once
-      the command is committed, the leader responds with its log index by calling `self.answer(request, index)`. Any
-      other server refuses the request by calling `self.refuse(request, self.leader)`.
+      the command is committed, the leader responds with the command's log index by calling
+      `self.answer(request, index)`. Any other server refuses the request by calling
+      `self.refuse(request, self.leader)`.
     - `self.role` is "follower", "candidate" or "leader", and `self.term` is the current term.
     - `self.leader` is the name of the leader that this server follows, or None.
     - `self.log` is a list of `(term, command)` pairs. The first entry has index 1.
