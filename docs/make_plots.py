@@ -1,11 +1,12 @@
-"""Draw docs/plots/: each figure of the manual, for a light page and for a dark one.
+"""Draw the manual's figures into docs/plots/, in a light and a dark version.
 
-    python docs/make_plots.py            draws the pictures that are stale
-    python docs/make_plots.py --all      draws all, for example after a change of sizes or margins
-    python docs/make_plots.py --check    names the stale pictures, and fails if there is one
+    python docs/make_plots.py            redraws the figures that are stale
+    python docs/make_plots.py --all      redraws every figure, for example after a change to sizes or margins
+    python docs/make_plots.py --check    lists the stale figures, and fails if there are any
 
-A picture is the figure of the last cell above it. It is stale if that figure now has other texts, colours or data than
-``plots/contents.json`` says. Pixels are not compared, since they depend on the fonts and on the processor.
+Each image on a page shows the figure drawn by the last code cell above it. An image is stale if the hash of that
+figure's text, colours and data differs from the hash in ``plots/contents.json``. Pixels are not compared, because they
+depend on the fonts and the processor.
 """
 
 import argparse
@@ -39,19 +40,19 @@ PLOTS = DOCS / "plots"
 CONTENTS = PLOTS / "contents.json"
 PAGES = [DOCS.parent / "README.md", *sorted(set(DOCS.glob("*.md")) - {DOCS / "gallery.md"})]
 CELL_OR_PICTURE = re.compile(r"```python\n(.*?)```|plots/([\w-]+)-light\.png", re.DOTALL)
-COLOURS = 256  # of a picture: enough for these, and the files stay small
+COLOURS = 256  # per image, which is enough for plots and keeps the files small
 THEMES = {"light": ["default"], "dark": ["default", "dark_background"]}
 
 
 def beside_etcd() -> None:
-    """Draws the results of ``dev.py bench --only etcd --json docs/plots/etcd.json``. This picture has no cell."""
+    """Draws the results of ``dev.py bench --only etcd --json docs/plots/etcd.json``. No cell draws this figure."""
     measured = json.loads((PLOTS / "etcd.json").read_text(encoding="utf-8"))
     rows = [(system, one) for system, seconds in next(iter(measured["etcd"].values())).items() for one in seconds]
     plot.cdf(pd.DataFrame(rows, columns=["system", "seconds"]), "seconds", by="system")
 
 
 async def run_page(page: Path, wanted: Collection[str], use: Callable[[str, Figure], None]) -> None:
-    """Runs the cells of a page up to its last wanted picture, and calls ``use(name, figure)`` for each of these."""
+    """Runs a page's cells up to the last ``wanted`` figure, and calls ``use(name, figure)`` for each wanted one."""
     variables: dict[str, object] = {"__name__": "__main__", "display": lambda *widgets: None}
     cells = []
     for code, name in CELL_OR_PICTURE.findall(page.read_text(encoding="utf-8")):
@@ -69,7 +70,7 @@ async def run_page(page: Path, wanted: Collection[str], use: Callable[[str, Figu
 
 
 def draw(wanted: Collection[str], theme: str, use: Callable[[str, Figure], None]) -> None:
-    """Draws the wanted pictures of all pages. Files that the cells write go into a temporary folder."""
+    """Draws the ``wanted`` figures of all pages. Files that the cells write go into a temporary folder."""
     with tempfile.TemporaryDirectory() as folder, chdir(folder), plt.style.context(THEMES[theme]):
         for page in PAGES:
             run(run_page, page, wanted, use)
@@ -125,12 +126,12 @@ def content(figure: Figure) -> str:
 
 
 def short_sweep(scenario: Callable[..., object], over: object, seeds: int) -> pd.DataFrame:
-    """Sweeps a twentieth of the seeds, which keeps the check quick. It misses a change of only the other runs."""
+    """Sweeps a twentieth of the seeds to keep the check quick. Changes that affect only the other seeds are missed."""
     return sweep(scenario, over, max(2, seeds // 20), progress=False)
 
 
 def present_contents() -> dict[str, str]:
-    """Returns the ``content`` that each picture of the manual would have if it were drawn now."""
+    """Returns the ``content`` hash that each figure would have if it were drawn now."""
     names = {name for page in PAGES for _, name in CELL_OR_PICTURE.findall(page.read_text(encoding="utf-8")) if name}
     contents: dict[str, str] = {}
     with letters_of_one_size(), patch("groupkit.sweep", short_sweep):
@@ -139,7 +140,7 @@ def present_contents() -> dict[str, str]:
 
 
 def save(theme: str, name: str, figure: Figure) -> None:
-    """Writes one picture into docs/plots/."""
+    """Saves one figure in docs/plots/."""
     path = PLOTS / f"{name}-{theme}.png"
     figure.savefig(path, dpi=144, bbox_inches=None if figure.get_layout_engine() else "tight")
     Image.open(path).convert("RGB").quantize(COLOURS, dither=Image.Dither.NONE).save(path, optimize=True)

@@ -74,7 +74,7 @@ TRY_IT = r"""````{container} try-it
 ````
 """
 LITE = """
-<a href="lite/lab/index.html?path=01_first_group.ipynb">Open the lessons in your browser</a>: nothing is installed.
+<a href="lite/lab/index.html?path=01_first_group.ipynb">Open the lessons in your browser</a>, with nothing to install.
 """
 FILM = re.compile(r"^!\[.*\.gif\)$", re.MULTILINE)
 THEMED = re.compile(r"!\[([^\]]*)\]\((\S+)-light\.png\)")

@@ -120,7 +120,7 @@ def test_the_cells_of_the_readme(notebook):
     expect(plot.root).to_be_in_viewport(ratio=0.99, timeout=PATIENCE)
     nb.wait_done()
     ask(nb, "cluster.clock.pause()")  # Two moving pictures make a busy computer slow.
-    start, end = eval(ask(nb, "plot.window"))
+    start, end = eval(ask(nb, "live_plot.window"))
     plot.shows(start, end)
     expect(plot.heading).to_contain_text(re.compile(r"s: 1 outage, [\d.]+ s"))
     assert plot.root.bounding_box()["width"] < 520
@@ -128,7 +128,7 @@ def test_the_cells_of_the_readme(notebook):
     window = plot.select(start + 1, start + 7)
     shift_enter(nb, 2)
     nb.locator("img:not([data-gk-still] img)").nth(1).wait_for()
-    assert ask(nb, "committed.index.tolist()") == repr([float(n) for n in range(999) if window[0] <= n <= window[1]])
+    assert eval(ask(nb, "committed.index[[0, -1]].tolist()")) == pytest.approx(window, abs=0.001)
 
     nb.run_cell(3)
     plot.shows(*window)

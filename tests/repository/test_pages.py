@@ -19,6 +19,7 @@ import matplotlib.pyplot as plt
 import pytest
 
 from groupkit import Cluster, Counter, run
+from groupkit_widgets import TimelinePlot
 from tests.repository.cells import check_text, run_cell
 
 pytestmark = pytest.mark.further
@@ -81,6 +82,23 @@ def test_the_examples_of_the_first_pages(page: str, monkeypatch: pytest.MonkeyPa
     monkeypatch.setitem(TEXTS, page, (ROOT / "docs" / page).read_text(encoding="utf-8"))
     monkeypatch.setattr("builtins.display", lambda *widgets: None, raising=False)  # as in IPython
     run_examples(page, 0, len(TEXTS[page]))
+
+
+def test_the_last_cell_of_the_readme_draws_a_window_shorter_than_a_second() -> None:
+    """A short drag in the live plot selects a window that may contain no whole second."""
+    cell = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(encoding="utf-8"), re.DOTALL)[-1]
+
+    async def main() -> None:
+        cluster = Cluster(5, machine=Counter, seed=7)
+        await cluster.clock.advance(5)
+        await run_cell(cell, "README.md", {"live_plot": TimelinePlot(cluster, window=(3.51, 3.54))})
+
+    try:
+        run(main)
+        spans = [line.get_xdata()[[0, -1]].tolist() for ax in plt.gcf().axes for line in ax.lines]
+        assert spans == [[3.51, 3.54]] * 5
+    finally:
+        plt.close("all")
 
 
 def test_the_readme_lists_every_page() -> None:

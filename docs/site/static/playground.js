@@ -4,11 +4,11 @@ const box = document.querySelector(".try-it");
 if (box) {
   const bar = document.createElement("progress");
   const text = document.createElement("p");
-  text.append("Loading Python, to run this group in your browser ", bar);
+  text.append("Loading Python to run this cluster in your browser ", bar);
   box.append(text);
   const worker = new Worker(new URL("worker.js", import.meta.url), { type: "module" });
   const listeners = [];
-  worker.onerror = () => (text.textContent = "The live group could not be loaded here, so this is a picture of it.");
+  worker.onerror = () => (text.textContent = "The live cluster could not be loaded, so this is a recording.");
   worker.onmessage = async ({ data }) => {
     if (data.progress) bar.value = data.progress;
     else if (data.message) for (const listener of listeners) listener(JSON.parse(data.message));
