@@ -22,10 +22,23 @@ def checked_plan(scenario: Any, over: Any, seeds: Any) -> SweepPlan:
             signature.bind(plan.seeds[0], **point)
         except TypeError as error:
             call = ", ".join(["seed", *(f"{name}={value!r}" for name, value in point.items())])
+            reason = _missing_seed_hint(signature, point) or error
             raise TypeError(
-                f"the scenario {name_of(scenario)}{signature} cannot be called with ({call}): {error}"
+                f"the scenario {name_of(scenario)}{signature} cannot be called with ({call}): {reason}"
             ) from None
     return plan
+
+
+def _missing_seed_hint(signature: inspect.Signature, point: Mapping[str, Any]) -> str:
+    """Returns a hint if the scenario has no first parameter that is free to receive the seed, and otherwise ""."""
+    try:
+        filled_by_seed = signature.bind_partial(0).arguments
+    except TypeError:  # The scenario takes no positional argument.
+        pass
+    else:
+        if filled_by_seed.keys().isdisjoint(point):
+            return ""
+    return f"its first parameter must be the seed, as in async def scenario({', '.join(['seed', *point])})"
 
 
 def checked_scenario(scenario: Any) -> Scenario:

@@ -46,6 +46,48 @@ def test_refused_at_the_door(scenario, over, seeds, error, text):
         quiet(scenario, over, seeds)
 
 
+async def no_seed(peers): ...
+
+
+async def seed_last(peers, seed): ...
+
+
+async def seed_by_keyword(*, seed, peers): ...
+
+
+async def no_parameters(): ...
+
+
+@pytest.mark.parametrize(
+    ("scenario", "over", "parameters"),
+    [
+        (no_seed, {"peers": [3]}, "seed, peers"),
+        (seed_last, {"peers": [3]}, "seed, peers"),
+        (seed_by_keyword, {"peers": [3]}, "seed, peers"),
+        (no_parameters, {}, "seed"),
+    ],
+)
+def test_the_first_parameter_of_a_scenario_must_be_the_seed(scenario, over, parameters):
+    with pytest.raises(TypeError) as refused:
+        quiet(scenario, over, 1)
+    assert str(refused.value).endswith(
+        f": its first parameter must be the seed, as in async def scenario({parameters})"
+    )
+
+
+def test_the_seed_may_have_any_name_and_is_not_blamed_for_other_errors():
+    async def renamed(number, peers):
+        return {"got": number}
+
+    async def variadic(*arguments, peers):
+        return {"got": arguments[0]}
+
+    for scenario in (renamed, variadic):
+        assert quiet(scenario, {"peers": [3]}, 2)["got"].tolist() == [0, 1]
+        with pytest.raises(TypeError, match=r"missing a required .*argument: 'peers'$"):
+            quiet(scenario, {}, 1)
+
+
 def test_a_coroutine_in_place_of_its_function():
     with pytest.raises(TypeError, match="leave out the brackets"):
         quiet(drawn(1), {}, 1)
