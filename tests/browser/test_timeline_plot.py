@@ -193,9 +193,9 @@ def test_gestures_and_keys_set_the_traits_and_the_traits_set_the_plot(notebook):
 def test_a_slider_and_a_table_follow_while_a_cell_awaits_in_two_views_and_after_a_reload(notebook):
     (watch,) = code_of("docs/widgets.md", "Watch a run")
     (slider,) = code_of("docs/widgets.md", "Link it to other widgets")
-    waits = "import asyncio\nprint('waiting')\nwhile plot.window[0] < 12: await asyncio.sleep(0.05)"
+    waits = "import asyncio\nprint('waiting')\nwhile live_plot.window[0] < 12: await asyncio.sleep(0.05)"
     advance = "cluster.clock.pause()\nawait cluster.clock.advance(15)"
-    nb = on_laptop(notebook, [watch, advance, slider, waits, "plot"], shared=False)
+    nb = on_laptop(notebook, [watch, advance, slider, waits, "live_plot"], shared=False)
     for index in range(3):
         nb.run_cell(index)
     plot = Plot(nb)
@@ -215,13 +215,13 @@ def test_a_slider_and_a_table_follow_while_a_cell_awaits_in_two_views_and_after_
     plot.mouse.up()
     nb.wait_done()
     nb.wait_text(".widget-readout", r"^1[34]\.")
-    window = eval(ask(nb, "plot.window"))
+    window = eval(ask(nb, "live_plot.window"))
     plot.shows(*window)
 
     nb.run_cell(4)
     twin = Plot(nb, 1)
     twin.shows(*window)
-    ask(nb, "setattr(plot, 'window', (2, 18)), setattr(plot, 'time', 7)")
+    ask(nb, "setattr(live_plot, 'window', (2, 18)), setattr(live_plot, 'time', 7)")
     twin.shows(2, 18)
     window = twin.select(4, 12)
     plot.shows(*window)
@@ -230,7 +230,7 @@ def test_a_slider_and_a_table_follow_while_a_cell_awaits_in_two_views_and_after_
     plot.shows(*window)
     expect(plot.chart).to_have_attribute("aria-valuenow", "7.0")
     window = plot.select(5, 10)
-    assert ask(nb, "slider.value, plot.time") == f"({window}, 7.0)"
+    assert ask(nb, "slider.value, live_plot.time") == f"({window}, 7.0)"
 
 
 def test_two_closed_clusters_are_compared_and_a_picture_is_saved(notebook):
