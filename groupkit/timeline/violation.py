@@ -172,7 +172,9 @@ class Violation(BrokenProperty):
     def __reduce__(self) -> tuple[Any, ...]:
         """Pickles the violation without its recorder."""
         arguments = [getattr(self, attribute.name) for attribute in fields(BrokenProperty)]
-        return Violation, tuple(arguments), {name: value for name, value in vars(self).items() if name != "recorder"}
+        # Other attributes are left out: a cached property of a subclass may refer to the whole run.
+        state = {name: value for name, value in vars(self).items() if name == CLOSER_LOOK}
+        return Violation, tuple(arguments), state
 
     def __repr__(self) -> str:
         return f"<{self.property} violated at {self.time:.3f} s{self._where()}>"

@@ -40,7 +40,8 @@ def _refuse(timeline: object, name: str) -> object:
     if hasattr(type(timeline), name) or name.startswith("_"):
         return object.__getattribute__(timeline, name)
 
-    closest = advice(name, dir(timeline), main=("plot()", "between(start, end)", "save(path)"))
+    names = object.__dir__(timeline)  # A subclass's own ``__dir__`` may look up a missing name, and so come here again.
+    closest = advice(name, sorted(names), main=("plot()", "between(start, end)", "save(path)"))
     frames = ", ".join(f"{frame}()" for frame in FRAMES)
     text = f"{type(timeline).__name__!r} object has no attribute {name!r}. {closest}"
     raise AttributeError(f"{text}\nThese methods return a DataFrame: {frames}", name=name)

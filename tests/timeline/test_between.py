@@ -151,3 +151,11 @@ async def test_the_latency_of_a_bond_is_that_of_its_link():
         bond.latency
     with pytest.raises(AttributeError, match=way):
         bond.latency = 0.2
+
+
+def test_a_subclass_may_look_up_a_missing_attribute_in_dir():
+    class Mine(Timeline):
+        def __dir__(self):
+            return [*super().__dir__(), *getattr(self, "extras", ())]
+
+    assert "committed" in dir(Mine(whole_run("members").recorder))

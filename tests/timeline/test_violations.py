@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import pickle
+from dataclasses import fields
+from functools import cached_property
 from typing import Any
 
 import matplotlib.pyplot as plt
@@ -197,6 +199,15 @@ def test_another_process_gets_what_it_says() -> None:
     violation = run(main)
     sent = pickle.loads(pickle.dumps(violation))
     assert sent == violation and str(sent) == str(violation) and sent.recorder is None
+
+    class Mine(Violation):
+        @cached_property
+        def whole_run(self):
+            return self.timeline
+
+    mine = Mine(**{field.name: getattr(violation, field.name) for field in fields(violation)})
+    assert mine.whole_run.end > 0
+    assert pickle.dumps(mine) == pickle.dumps(violation)
 
 
 def test_a_commit_beyond_the_log_is_a_violation_and_not_a_crash_of_the_watch() -> None:

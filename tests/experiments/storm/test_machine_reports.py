@@ -115,6 +115,8 @@ def test_the_search_for_the_cause_writes_to_no_service(is_plain_data):
     result = storm(2, machine=partial(Unequal, sent if is_plain_data else Service()), peers=2, **SMALL)
     searched = len(sent)
     assert not result and ("without a restart" in result.harm) == is_plain_data
+    if not is_plain_data:
+        assert "search for a bug in the state machine was skipped" in result.harm and EQUAL_SNAPSHOTS not in result.harm
 
     sent.clear()  # With a lambda, no further machine is ever made.
     assert not storm(2, machine=lambda: Unequal(Service()), peers=2, **SMALL)
