@@ -2,8 +2,7 @@
 
 import { bandUntil, contentOf } from "../../groupkit/pictures/js/chart/chart.js";
 import { roleTexts } from "../../groupkit/pictures/js/run/peer_roles.js";
-import { commitChart } from "../../groupkit/pictures/js/tall/commit_chart.js";
-import { leadershipChart } from "../../groupkit/pictures/js/tall/leadership_chart.js";
+import { commitChart, leadershipChart } from "../../groupkit/pictures/js/tall/roomy_charts.js";
 import { nothingSeen } from "../../groupkit/pictures/js/tall/tall_chart.js";
 import { commitSummary, leadershipSummary, timelineSummary } from "../../groupkit/pictures/js/tall/tall_summary.js";
 import { timelineChart } from "../../groupkit/pictures/js/tall/timeline_chart.js";

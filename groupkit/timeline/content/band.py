@@ -44,6 +44,7 @@ class Band:
     # Of a wait.
     noun: str = ""  # "client" or "call".
     word: str = ""  # "stuck" or "failing".
+    is_failing: bool = False  # The calls fail immediately, instead of waiting.
     grade: Grade = "marked"
     parts: Sequence[StartAndEnd] = ()  # The times in which the group worked.
     standstill: StartAndEnd | None = None  # The group worked, but committed nothing. The end is inf if that lasts.
@@ -90,6 +91,7 @@ class Band:
             data |= {
                 "noun": self.noun,
                 "word": self.word,
+                "is_failing": self.is_failing,
                 "grade": self.grade,
                 "standstill": _period_as_json(self.standstill),
                 "peers": self.peers,

@@ -147,6 +147,7 @@ class _WaitFacts:
             began_earlier=wait.is_partial,
             noun=noun,
             word=word,
+            is_failing=not wait.waits,
             grade=graded.grade,
             parts=wait.parts,
             standstill=self._standstill(wait),

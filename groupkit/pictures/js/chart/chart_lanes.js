@@ -91,7 +91,7 @@ export function harmLanes(bands, time) {
     .filter(({ look }) => look === "outage")
     .map((band) => pieceOfBand(band, band.open ? TONES.lastingOutage : TONES.outage));
   const waits = bands.filter(({ look }) => look === "stuck");
-  const name = waits.every(({ word }) => word === "failing")
+  const name = waits.every((wait) => wait.is_failing)
     ? "Calls fail"
     : waits.every(({ noun }) => noun === "call")
       ? "Call stuck"

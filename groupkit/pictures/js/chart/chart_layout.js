@@ -31,6 +31,7 @@ import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../
  * @property {string[]} members
  * @property {string} leader
  * @property {number | null} [colour] the term whose colour a rival takes
+ * @property {string} [name] of a fault: what happened to whom, without a duration
  * @property {boolean} [lasts]
  * @property {boolean} [isPartlyHealed]
  * @property {string[][]} [sides] of a split
@@ -55,6 +56,7 @@ import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../
  * @property {OpenPeriod | null} [stall]
  * @property {string} [noun] A wait has this and the rest.
  * @property {string} [word]
+ * @property {boolean} [is_failing]
  * @property {OpenPeriod | null} [standstill]
  * @property {string[]} [peers]
  * @property {boolean} [is_on_smaller_side]

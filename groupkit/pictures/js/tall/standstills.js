@@ -65,9 +65,9 @@ export function standstillLabel(view, plot, { wait, start, end, index }) {
 
 /** @type {(view: TallView, wait: Band) => string[][]} the lines of each wording, the fullest first */
 function standstillTexts({ content: { leaders } }, wait) {
-  const clause = wait.word === "failing" ? "calls still fail" : `the ${wait.noun} is stuck`;
+  const clause = wait.is_failing ? "calls still fail" : `the ${wait.noun} is stuck`;
   const sentence = leaders ? `the leader is ready, but ${clause}` : clause;
-  const words = wait.word === "failing" ? ["calls", "fail"] : [`${wait.noun}`, `${wait.word}`];
+  const words = wait.is_failing ? ["calls", "fail"] : [`${wait.noun}`, `${wait.word}`];
   const short = words.join(" ");
   const withReason = [
     [sentence, "on the smaller side of the split"],

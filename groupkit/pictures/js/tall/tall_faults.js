@@ -114,13 +114,12 @@ function endWithText({ start, end, texts, lasts }, { time, measure }) {
 
 /** @type {(bars: Bar[], leaders: Bar[]) => string[]} the fullest first. Each says what happened, and to whom */
 function textsOfFault(bars, leaders) {
-  const [{ start, subject, labels, members, sides, isPartlyHealed }] = bars;
+  const [{ start, subject, name = subject, members, sides, isPartlyHealed }] = bars;
   if (bars.some((bar) => bar.isPartlyHealed !== isPartlyHealed)) {
     const who = listNames(members, 3);
     return [`${who} isolated, at times only from some peers`, `${who} fully or partly isolated`];
   }
 
-  const name = labels.find((text) => !text.includes("{duration}")) ?? subject;
   const leader = leaders.find((bar) => bar.look === "leads" && bar.start < start && start <= bar.end)?.leader;
   if (sides?.length === 2 && !isPartlyHealed) return textsOfSplit(sides, leader);
   return members.length === 1 && subject in NOUNS ? [`${NOUNS[subject]} ${name}`, name] : [name];

@@ -1,14 +1,13 @@
 // The panels of the widgets CommitPlot and Leadership. They take the headline, zooming and rewinding from chart.js,
-// and their shapes from commit_chart.js and leadership_chart.js.
+// and their shapes from roomy_charts.js.
 // Of a crowded run they show a summary (tall_summary.js), until the user picks a time.
 // Then they show a window of time, below an overview (chart_overview.js).
 
 import { ChartPanel, linkButton, timeAt } from "../chart/chart.js";
-import { commitChart } from "./commit_chart.js";
 import { overviewStart, windowSpan } from "./crowded_runs.js";
 import { formatTime, h, listNames, pointIn, setAttribute, setText } from "../base/drawing.js";
 import { roleTexts } from "../run/peer_roles.js";
-import { leadershipChart } from "./leadership_chart.js";
+import { commitChart, leadershipChart } from "./roomy_charts.js";
 import { TallChart, nothingSeen } from "./tall_chart.js";
 import { commitSummary, leadershipSummary } from "./tall_summary.js";
 

@@ -66,7 +66,7 @@ function outageFinding(outages, stretch) {
   const isCut = outages.some(({ start, end }) => start < stretch.low || end > stretch.high);
   const total = `${durationText(seconds)}${isCut ? " in this window" : outages.length > 1 ? " in all" : ""}`;
 
-  const longest = longestOf(outages, stretch);
+  const longest = longestInside(outages, stretch);
   const which = outages.length > 1 ? "The longest, from" : "From";
   return {
     text: `${plural(outages.length, "outage")}, ${total}`,
@@ -77,20 +77,22 @@ function outageFinding(outages, stretch) {
 
 /** @type {(waits: Band[], stretch: Stretch) => Finding} */
 function waitFinding(waits, stretch) {
-  const longest = longestOf(waits, stretch);
+  const longest = longestInside(waits, stretch);
   const { noun, word, start, end, open, why } = longest;
   const lasts = open && end <= stretch.high;
   const ofOne = `a ${noun} ${lasts ? "is" : "was"} ${word}`;
 
   // The waits of one client never overlap.
   const others = waits.filter((wait) => wait !== longest && wait.start < end && start < wait.end);
-  const areSeveral = others.some((wait) => wait.noun === noun && wait.word === word && (wait.open || !lasts));
+  const areSeveral = others.some(
+    (wait) => wait.noun === noun && wait.is_failing === longest.is_failing && (wait.open || !lasts),
+  );
   const text = areSeveral ? `${noun}s ${lasts ? "are" : "were"} ${word}` : ofOne;
   return { text, isRed: false, detail: `${capitalised(ofOne)} from ${formatTime(start)}: ${why}.` };
 }
 
 /** @type {(bands: Band[], stretch: Stretch) => Band} */
-const longestOf = (bands, stretch) =>
+const longestInside = (bands, stretch) =>
   bands.reduce((one, other) => (secondsInside(other, stretch) > secondsInside(one, stretch) ? other : one));
 
 /**

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from groupkit.timeline.analysis.period_log import Period, PeriodLog
-from groupkit.timeline.content.bars.bar import Bar
+from groupkit.timeline.content.bars.bar import DOWN, FAULT, Bar
 
 # Two more kinds of periods. They have the subject of their bar in place of a peer.
 BAR: Final = "bar"
@@ -60,4 +60,5 @@ def _as_period(kind: str, bar: Bar) -> Period:
     end = None if bar.lasts else bar.end
     # ``js/run/past.js`` reads the details in this order.
     details = bar.style, bar.term, bar.labels, bar.members, bar.colour, bar.leader, bar.is_partly_healed, bar.sides
-    return Period(kind, bar.subject, bar.start, end, (*details, bar.value_label, bar.name_label))
+    name = bar.name if bar.style in (DOWN, FAULT) else ""
+    return Period(kind, bar.subject, bar.start, end, (*details, bar.value_label, bar.name_label, name))

@@ -1,0 +1,140 @@
+// The three bodies that a live plot can have: the rows of the peers, the curve of the committed index, or both.
+// tall_chart.js explains the other parts of a chart. Lengths are pixels.
+
+import { outagesOnly, smallCurve, smallRows } from "./chart_overview.js";
+import { clientLanes } from "./client_lanes.js";
+import { curveShapes, curveSign, lagSign } from "./curve.js";
+import { clamp } from "../base/drawing.js";
+import { indexTitle, shortIndexTitle } from "./index_axis.js";
+import { gapsBetweenLeaders, leaderLanes, originalLanes } from "./leader_lanes.js";
+import { layOutRows, rowShapes } from "./peer_rows.js";
+import { visibleStandstills, standstillSign, waitsOnCurve } from "./standstills.js";
+import { ROOMY, laneStrip } from "./tall_chart.js";
+import { lanesOfEvents, lanesOfFaults, lanesOfOtherFaults, lossLanes } from "./tall_faults.js";
+
+/** @import {Sign} from "./chart_key.js" */
+/** @import {Lane} from "../chart/chart_lanes.js" */
+/** @import {Band, Places} from "../chart/chart_layout.js" */
+/** @import {BodyOf} from "./chart_overview.js" */
+/** @import {PeerRow} from "../run/peer_roles.js" */
+/** @import {Shape} from "../base/shapes.js" */
+/** @import {Standstill} from "./standstills.js" */
+/** @import {RowStrip} from "./tall_chart.js" */
+/** @import {TallView} from "./tall_view.js" */
+/**
+ * What stands between the labels of the outages and the lanes, and what the rest of the chart needs to know of it.
+ * @typedef {object} Body
+ * @property {number} leastHeight
+ * @property {number} usualHeight in a chart that does not have to fit a given height
+ * @property {Lane[]} lanes for what it does not show itself
+ * @property {Sign[]} signs
+ * @property {Standstill[]} standstills
+ * @property {BodyOf} inSmall for the overview of a crowded run
+ * @property {(places: Places) => {tints?: Shape[], shapes: Shape[], rowStrip?: RowStrip, lagSign?: Sign}} draw
+ */
+
+const LEAST_CURVE = 64;
+const USUAL_CURVE = 224;
+const GAP = 4; // Between the rows and the curve.
+const ROWS_SHARE = 0.35; // Of the whole height. A share of the body would move the rows whenever a lane appears.
+
+/** @type {(view: TallView, options: {rows: PeerRow[], height: number, shownTime: number}) => Body} */
+export function rowsAboveCurve(view, options) {
+  const rows = layOutRows(view, options.rows);
+  const waits = waitsOnCurve(view);
+  const standstills = visibleStandstills(view, waits);
+  const marks = view.marks.filter(({ look }) => look !== "violation"); // A violation stands on the curve.
+
+  /** @param {Places} places */
+  function draw({ ceiling, top, bottom }) {
+    const wanted = Math.min(ROWS_SHARE * (options.height - ceiling), bottom - top - GAP - LEAST_CURVE);
+    const count = Math.max(1, rows.rows.length);
+    const rowHeight = Math.floor(clamp(wanted, rows.leastHeight, rows.usualHeight) / count);
+    const rowStrip = { top, bottom: top + rowHeight * count, rows: rows.rows };
+    const curveStrip = { top: rowStrip.bottom + GAP, bottom };
+
+    const curve = curveShapes(view, curveStrip, { standstills, shownTime: options.shownTime });
+    const shapes = [...rowShapes(view, rowStrip, rows), shortIndexTitle(view.time, curveStrip.top), ...curve.shapes];
+    return { tints: curve.tints, shapes, rowStrip };
+  }
+
+  return {
+    leastHeight: rows.leastHeight + GAP + LEAST_CURVE,
+    usualHeight: rows.usualHeight + GAP + USUAL_CURVE,
+    lanes: [
+      ...originalLanes(view),
+      ...lanesOfOtherFaults(view),
+      ...clientLanes(waits, view),
+      ...lanesOfEvents(marks, view),
+    ],
+    signs: [...rows.signs, curveSign(view, "committed"), standstillSign(standstills)],
+    standstills,
+    inSmall: outagesOnly,
+    draw,
+  };
+}
+
+/** @type {(view: TallView, peerRows: PeerRow[]) => Body} */
+export function rowsAlone(view, peerRows) {
+  const rows = layOutRows(view, peerRows);
+  return {
+    leastHeight: rows.leastHeight,
+    usualHeight: rows.usualHeight,
+    lanes: lanesBelowRows(view),
+    signs: rows.signs,
+    standstills: [],
+    inSmall: smallRows,
+    draw: ({ top, bottom }) => ({
+      shapes: rowShapes(view, { top, bottom }, rows),
+      rowStrip: { top, bottom, rows: rows.rows },
+    }),
+  };
+}
+
+/** @type {(view: TallView, shownTime: number) => Body} The total is that of `shownTime`. */
+export function curveAlone(view, shownTime) {
+  const waits = waitsOnCurve(view);
+  const standstills = visibleStandstills(view, waits);
+
+  /** @param {Places} places */
+  function draw(places) {
+    const curve = curveShapes(view, places, { standstills, shownTime });
+    const title = view.content.commits ? indexTitle(view.time, places.top) : [];
+    const gaps = gapsBetweenLeaders(view, places.lanes.at(0), laneStrip(places, 0));
+    return { tints: curve.tints, shapes: [...gaps, ...title, ...curve.shapes], lagSign: lagSign(curve) };
+  }
+
+  return {
+    leastHeight: LEAST_CURVE,
+    usualHeight: view.content.commits ? USUAL_CURVE : ROOMY.lane,
+    lanes: lanesBelowCurve(view, waits),
+    signs: [curveSign(view, "committed, in the leader's colour"), standstillSign(standstills)],
+    standstills,
+    inSmall: smallCurve,
+    draw,
+  };
+}
+
+/** @type {(view: TallView) => Lane[]} */
+function lanesBelowRows(view) {
+  const marks = view.marks.filter(({ subject }) => subject !== "discard" || view.isZoomed); // It is about the logs, not the roles.
+  return [
+    ...originalLanes(view),
+    ...lanesOfOtherFaults(view),
+    ...clientLanes(view.waits, view),
+    ...lanesOfEvents(marks, view),
+    ...lossLanes(view),
+  ];
+}
+
+/** @type {(view: TallView, waits: Band[]) => Lane[]} */
+function lanesBelowCurve(view, waits) {
+  const { commits, faults } = view.content;
+  const marks = view.marks.filter(({ look }) => look !== "violation" || !commits); // A violation stands on the curve.
+  return [
+    ...leaderLanes(view),
+    ...lanesOfFaults(faults, view, "Faults"),
+    ...clientLanes(waits, view),
+    ...lanesOfEvents(marks, view),
+  ];
+}
