@@ -159,3 +159,32 @@ def test_the_output_of_a_task_that_a_button_starts_is_shown(notebook):
     nb.click("Go")
     nb.wait_output(0, "below the cell", timeout=20)
     nb.wait_text(".widget-output", "ValueError: inside the output", timeout=20)
+
+
+INTERACT_WITH_PLOT = """
+from ipywidgets import interact
+from groupkit import Cluster, Counter
+from groupkit_widgets import TimelinePlot
+cluster = Cluster(3, machine=Counter, seed=7)
+cluster.clock.pause()
+await cluster.clock.advance(9)
+
+@interact(end=(5, 8))
+def show(end=5):
+    display(TimelinePlot(cluster, window=(0, end), title=f"Up to {end} s"))
+"""
+
+
+def test_a_timeline_plot_inside_interact_is_saved_once(notebook):
+    nb = notebook([INTERACT_WITH_PLOT])
+    nb.run_all()
+    outputs = f"{PANEL}.content.model.cells.get(0).outputs.toJSON()"
+    for end in 5, 8:
+        nb.drag("end", (end - 5) / 3)
+        nb.wait_text(".gk-plot-title", f"Up to {end} s")
+        nb.page.wait_for_function(f"() => JSON.stringify({outputs}).includes('Up to {end} s')")
+
+    assert nb.locator("[data-gk-still]:visible").count() == 0
+    nb.save()
+    _, picture = nb.saved().cells[0].outputs
+    assert picture.data["text/plain"].startswith("Up to 8 s") and "image/svg+xml;base64" in picture.data["text/html"]

@@ -3,13 +3,15 @@
 import asyncio
 import base64
 import gc
+from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
 import pytest
 from IPython.core.events import EventManager, available_events
+from IPython.core.formatters import DisplayFormatter
 
 from groupkit import Cluster, Counter
-from groupkit_widgets import Dashboard, Logs, Replay, saved
+from groupkit_widgets import Dashboard, Logs, Replay, TimelinePlot, saved
 from groupkit_widgets.dashboard import saved_moment
 
 
@@ -121,20 +123,53 @@ def test_a_replay_and_names_that_are_html(shell):
     asyncio.run(main())
 
 
-@pytest.mark.parametrize("place", ["Visual Studio Code", "Colab"])
-def test_where_outputs_do_not_share_a_page_there_is_one(shell, place, monkeypatch):
-    if place == "Colab":
-        monkeypatch.setitem(saved.sys.modules, "google.colab", SimpleNamespace())
-    else:
-        shell.user_ns["__vsc_ipynb_file__"] = "a.ipynb"
+def test_in_vs_code_the_picture_is_a_second_output_that_follows_the_cluster(shell, monkeypatch):
+    shell.user_ns["__vsc_ipynb_file__"] = "a.ipynb"
+    monkeypatch.setenv("VSCODE_PID", "1")
+
+    async def main():
+        async with Cluster(3) as cluster:
+            dashboard = Dashboard(cluster)
+            dashboard._ipython_display_()
+            await cluster.clock.advance(5)
+            end_cell(shell)
+            assert "3 peers at 5.00 s" in shell.outputs[-1][0]["text/plain"]
+
+    asyncio.run(main())
+
+
+def test_a_closed_widget_is_displayed_as_text(shell):
+    plot = TimelinePlot(Cluster(3))
+    plot.close()
+    with pytest.raises(NotImplementedError):  # This tells IPython to use the other formats.
+        plot._ipython_display_()
+    assert DisplayFormatter().format(plot) == ({"text/plain": repr(plot)}, {})
+
+
+def test_the_picture_follows_cells_on_the_thread_of_the_simulation_and_no_others(shell):
+    async def main():
+        async with Cluster(3) as cluster:
+            dashboard = Dashboard(cluster)
+            dashboard._ipython_display_()
+            await cluster.clock.advance(5)
+            await asyncio.to_thread(end_cell, shell)
+            assert len(shell.outputs) == 2
+            end_cell(shell)
+            assert "3 peers at 5.00 s" in shell.outputs[-1][0]["text/plain"]
+
+    with ThreadPoolExecutor(1) as subshell:
+        subshell.submit(asyncio.run, main()).result()
+
+
+def test_in_colab_the_widget_and_its_picture_are_one_output(shell, monkeypatch):
+    monkeypatch.setitem(saved.sys.modules, "google.colab", SimpleNamespace())
 
     async def main():
         async with Cluster(3) as cluster:
             with pytest.raises(NotImplementedError):  # then IPython takes the bundle
                 Dashboard(cluster)._ipython_display_()
 
-    if place == "Colab":
-        monkeypatch.setattr("anywidget.widget.in_colab", lambda: False)
+    monkeypatch.setattr("anywidget.widget.in_colab", lambda: False)
     asyncio.run(main())
     gc.collect()
     assert not shell.outputs

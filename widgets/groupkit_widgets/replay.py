@@ -10,7 +10,7 @@ from groupkit.pictures.page import html_page
 from groupkit.timeline.analysis.periods import periods_of
 from groupkit.timeline.content import one_line
 from groupkit_widgets.bundles import bundle
-from groupkit_widgets.saved import SavedWidget
+from groupkit_widgets.saved import LayoutArgument, SavedWidget, layout_option
 
 MOST_LEADERSHIPS = 12  # in the text alternative
 
@@ -25,6 +25,8 @@ class Replay(SavedWidget):
     ----------
     timeline : Timeline
         The run, such as ``cluster.timeline`` or ``Timeline.load(path)``.
+    layout : ipywidgets.Layout or dict, optional
+        The layout of the widget, as for any other widget.
     """
 
     _esm = bundle("replay.min.js")
@@ -32,14 +34,14 @@ class Replay(SavedWidget):
 
     _run = traitlets.Unicode().tag(sync=True)  # the whole run as JSON
 
-    def __init__(self, timeline: Timeline) -> None:
+    def __init__(self, timeline: Timeline, *, layout: LayoutArgument = None) -> None:
         if not isinstance(timeline, Timeline):
             raise TypeError(
                 f"Replay takes a Timeline, such as cluster.timeline or Timeline.load(path), not {timeline!r}"
             )
         self._description = repr(timeline)
         self._picture = _text(timeline), still.still(timeline)
-        super().__init__(_run=html_page.data(timeline))
+        super().__init__(_run=html_page.data(timeline), **layout_option(layout))
 
     def __repr__(self) -> str:
         return f"<Replay of {self._description}>"

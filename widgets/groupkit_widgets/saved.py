@@ -12,18 +12,20 @@ from __future__ import annotations
 
 import base64
 import html
-import os
 import sys
 import threading
 import time
 import weakref
-from typing import Any
+from typing import Any, TypeAlias
 from uuid import uuid4
 
 import anywidget
 import traitlets
+from ipywidgets import Layout
 
 from groupkit.runtime.notebook.interrupts import jupyter_shell
+
+LayoutArgument: TypeAlias = Layout | dict[str, Any] | None
 
 # The rules of the CSS, in their order:
 # - Hide the advice to run the cell (``gk-run``) outside a notebook, as in a page that was exported to HTML.
@@ -79,8 +81,8 @@ class SavedWidget(anywidget.AnyWidget):
     def _ipython_display_(self) -> None:
         """Shows the widget, and below it the picture for the saved notebook."""
         shell = jupyter_shell()
-        if shell is None or not _can_hide_pictures(shell):
-            raise NotImplementedError  # IPython takes ``_repr_mimebundle_`` then
+        if shell is None or self.comm is None or not _can_hide_pictures():
+            raise NotImplementedError  # IPython then uses ``_repr_mimebundle_``, or ``repr`` for a closed widget.
         self._shown = time.time()
         bundle: Any = super()._repr_mimebundle_()
         data, metadata = bundle if isinstance(bundle, tuple) else (bundle, {})
@@ -112,6 +114,10 @@ class SavedWidget(anywidget.AnyWidget):
         page = PICTURE.format(uid=self._uid, alt=html.escape(text.split("\n")[0]), svg=picture)
         return {"text/plain": text, "text/html": page}
 
+    def _is_on_other_thread(self) -> bool:
+        """Whether the caller is on another thread than the simulation, which is usually on the main thread."""
+        return threading.current_thread() is not threading.main_thread()
+
     def _cell_ended(self) -> None:
         self._update_still()
 
@@ -135,17 +141,22 @@ class SavedWidget(anywidget.AnyWidget):
         super().close()
 
 
+def layout_option(layout: LayoutArgument) -> dict[str, Any]:
+    """Returns the keyword argument that passes ``layout`` on to a base class, or none if ``layout`` is None.
+
+    A user's subclass may have set its layout already, or may have another base class that takes no layout.
+    """
+    return {} if layout is None else {"layout": layout}
+
+
 def _after_cell_callback(widget_ref: weakref.ref[SavedWidget], events: Any) -> Any:
     """Returns a callback for ``post_run_cell``. It does not keep the widget alive, and unregisters itself after it."""
 
     def update(*_: Any) -> None:
-        if threading.current_thread() is not threading.main_thread():
-            return  # The cell has run on a subshell, while the simulation goes on in the main thread.
-
         widget = widget_ref()
         if widget is None or widget.comm is None:
             events.unregister("post_run_cell", update)
-        else:
+        elif not widget._is_on_other_thread():  # A cell on another subshell must not touch the simulation.
             widget._cell_ended()
 
     return update
@@ -158,10 +169,6 @@ def _is_captured(shell: Any) -> bool:
     return isinstance(shell.display_pub, CapturingDisplayPublisher)
 
 
-def _can_hide_pictures(shell: Any) -> bool:
-    """Whether the CSS of one output reaches the other outputs.
-
-    In Colab it does not, since each cell is a page of its own. For VS Code it is not known.
-    """
-    in_vs_code = "__vsc_ipynb_file__" in shell.user_ns or "VSCODE_PID" in os.environ
-    return "google.colab" not in sys.modules and not in_vs_code
+def _can_hide_pictures() -> bool:
+    """Whether the CSS of one output reaches the other outputs. In Colab it does not: each cell is a separate page."""
+    return "google.colab" not in sys.modules

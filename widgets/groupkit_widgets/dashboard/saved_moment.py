@@ -15,6 +15,7 @@ import time
 import weakref
 from typing import TYPE_CHECKING, Any, ClassVar
 
+from groupkit.cluster.network import run_of
 from groupkit_widgets.saved import SavedWidget
 
 if TYPE_CHECKING:
@@ -80,6 +81,10 @@ class SavedClusterWidget(SavedWidget):
             super()._update_still()
         if is_own_moment:
             self._own_picture = self._drawn
+
+    def _is_on_other_thread(self) -> bool:
+        network = self._network_ref()
+        return network is not None and run_of(network).pump.runs_on_other_thread()
 
     def _cell_ended(self) -> None:
         self._calls_at_click = None

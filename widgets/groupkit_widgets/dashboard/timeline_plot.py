@@ -19,9 +19,10 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 import traitlets
 
-from groupkit_widgets.dashboard.live_widget import LayoutArgument, LiveWidget
+from groupkit_widgets.dashboard.live_widget import LiveWidget
 from groupkit_widgets.dashboard.view_traits import TimeTrait, WindowTrait, time_as_json
 from groupkit_widgets.dashboard.window_still import WindowStill
+from groupkit_widgets.saved import LayoutArgument, layout_option
 
 if TYPE_CHECKING:
     from groupkit import Group, Network, Timeline
@@ -100,7 +101,7 @@ class TimelinePlot(LiveWidget):
         self._show = _halves_in(show)
         self.window, self.time, self.title = window, time, title
         self._window_still = WindowStill(self._show)
-        super().__init__(cluster, layout=layout)
+        super().__init__(cluster, **layout_option(layout))
 
     @property
     def timeline(self) -> Timeline:
@@ -136,10 +137,16 @@ class TimelinePlot(LiveWidget):
     def _view_as_json(self) -> dict[str, object]:
         return {"window": list(map(time_as_json, self.window)), "time": time_as_json(self.time), "title": self.title}
 
-    @traitlets.observe("window", "time", "title")
-    def _view_changed(self, change: Any) -> None:
-        if self.comm is None:
-            return
+    def notify_change(self, change: Any) -> None:
+        """Sends a change to the pages, and then calls the observers.
+
+        This is not an observer itself, because ``unobserve_all`` would then disconnect the plot from its pages.
+        """
+        if change["name"] in ("window", "time", "title") and self.comm is not None:
+            self._view_changed()
+        super().notify_change(change)
+
+    def _view_changed(self) -> None:
         if not self._is_taking_view:
             self.send({"k": "view", "view": self._view_as_json()})
         self._update_still_when_settled()
