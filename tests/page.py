@@ -3,7 +3,6 @@
 import atexit
 import json
 import subprocess
-from functools import cache
 from pathlib import Path
 
 from groupkit.pictures.page import html_page
@@ -26,15 +25,35 @@ def modules(page):
     return folder
 
 
-@cache
-def node():
-    """A process that reads frames, one a line, and answers with what the page knows then."""
+_processes = {}
+
+
+def node(script=READER):
+    """Returns the shared Node.js process that runs a script. If an exception has ended it, a new one is started."""
     from playwright._impl._driver import compute_driver_executable
 
-    command = [compute_driver_executable()[0], READER]
-    process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, encoding="utf-8")
-    atexit.register(process.communicate)
-    return process
+    if script not in _processes or _processes[script].poll() is not None:
+        command = [compute_driver_executable()[0], script]
+        process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, encoding="utf-8")
+        atexit.register(_end, process)
+        _processes[script] = process
+    return _processes[script]
+
+
+def _end(process):
+    if process.poll() is None:
+        process.communicate()
+
+
+def ask_node(request, script=READER):
+    """Sends one line of JSON to the process of a script, and returns its response."""
+    process = node(script)
+    print(json.dumps(request, allow_nan=False), file=process.stdin, flush=True)
+    response = process.stdout.readline()
+    if not response:
+        process.communicate()  # Wait for its end, so that the next test gets a new process.
+        raise RuntimeError(f"{script.name} ended with status {process.returncode}: see the captured stderr")
+    return json.loads(response)
 
 
 class Page:
@@ -66,11 +85,7 @@ class Page:
     def take(self, frame):
         self.sequence += 1
         frame = {**NOTHING, "since": 0.0, "meta": {**META, "peers": list(frame.get("base", ()))}, **frame}
-        process = node()
-        text = json.dumps({"number": self.number, "frame": {**frame, "n": self.sequence}}, allow_nan=False)
-        process.stdin.write(f"{text}\n")
-        process.stdin.flush()
-        vars(self).update(json.loads(process.stdout.readline()))
+        vars(self).update(ask_node({"number": self.number, "frame": {**frame, "n": self.sequence}}))
 
     def agrees_with(self, cluster):
         """Check that it shows the present of ``cluster``."""

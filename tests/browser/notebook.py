@@ -71,6 +71,8 @@ class Notebook:
             return False
         self.set_cells([FORGET])
         self.run_cell(0)
+        # A dashboard leaves the side panel a moment after it was closed. The next test must not find it there.
+        self.page.wait_for_function("() => !document.querySelector('.gk')")
         return True
 
     # ------------------------------------------------------------------------------------------------- running

@@ -1,35 +1,22 @@
 """``TimelinePlot`` together with the JavaScript of its page: both end with the same view, and its words are true."""
 
 import asyncio
-import atexit
 import itertools
-import json
 import math
 import random
 import re
-import subprocess
 from collections import deque
-from functools import cache
 from pathlib import Path
 
 import pytest
 
 from groupkit import Cluster, Counter
 from groupkit_widgets import TimelinePlot
+from tests.page import ask_node
 from tests.seeds import seeds
 
 SCRIPT = Path(__file__).parents[2] / "js" / "plot_page.js"
 NUMBERS = itertools.count()
-
-
-@cache
-def node():
-    from playwright._impl._driver import compute_driver_executable
-
-    command = [compute_driver_executable()[0], SCRIPT]
-    process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, encoding="utf-8")
-    atexit.register(process.communicate)
-    return process
 
 
 class PlotPage:
@@ -41,8 +28,7 @@ class PlotPage:
         self.shown = {}
 
     def do(self, **step):
-        print(json.dumps({"number": self.number, **step}, allow_nan=False), file=node().stdin, flush=True)
-        self.shown = json.loads(node().stdout.readline())
+        self.shown = ask_node({"number": self.number, **step}, SCRIPT)
         self.outbox += self.shown["sent"]
         return self.shown
 

@@ -1,0 +1,84 @@
+"""Quick checks of the live plot's gestures and words. Its JavaScript runs in Node.js, without a browser."""
+
+import asyncio
+import json
+import subprocess
+from math import inf
+
+import pytest
+
+from groupkit.timeline.content.bands import bands_of
+from groupkit_widgets import TimelinePlot
+from tests.helpers import others
+from tests.page import JS, ask_node, node
+from tests.pictures import test_worst_first as stories
+from tests.widgets.dashboard.test_timeline_page import busy_cluster, open_pages, settle
+
+DRAGS = """
+import { Scale } from "$JS/base/shapes.js";
+import { TimelinePanel } from "$JS/tall/timeline_panel.js";
+
+const [time, chosen] = [new Scale(0, 20, 0, 1000), []];
+const canvas = { getBoundingClientRect: () => ({ left: 0, top: 0 }) };
+for (const [from, to] of [[200, 600], [600, 200]]) {
+  const panel = { selection: { time, from, to }, canvas, view: { choose: (window) => chosen.push(window) } };
+  TimelinePanel.prototype.release.call(panel, { clientX: to, clientY: 0 });
+}
+console.log(JSON.stringify(chosen));
+"""
+
+
+def test_a_drag_selects_the_same_window_in_both_directions():
+    command = [node().args[0], "--input-type=module", "-e", DRAGS.replace("$JS", JS.as_uri())]
+    assert json.loads(subprocess.check_output(command)) == [[4, 12], [4, 12]]
+
+
+def test_a_reset_returns_to_the_whole_run_and_the_present():
+    async def main():
+        plot = TimelinePlot(await busy_cluster(10, size=3), window=(2, 8), time=5)
+        [page] = open_pages(plot)
+        page.do(reset=True)
+        settle([page])
+        assert (plot.window, plot.time, page.shown["time"]) == ((0, inf), inf, None)
+
+    asyncio.run(main())
+
+
+def test_the_heading_names_the_longest_outage_of_the_window():
+    async def main():
+        cluster = await busy_cluster(5, size=3)
+        for seconds in 3, 8, 3:
+            followers = others(cluster, cluster.leader())
+            cluster.kill(followers)
+            await cluster.clock.advance(seconds)
+            cluster.restart(followers)
+            await cluster.clock.advance(7)
+
+        outages = cluster.timeline.outages()
+        [page] = open_pages(TimelinePlot(cluster))
+        detail = page.do(words=[4, cluster.clock.now])["words"]["findings"][0]["detail"]
+        assert detail.startswith(f"The longest, from {outages.start[outages.duration.idxmax()]:.1f} s")
+
+    asyncio.run(main())
+
+
+def test_a_client_that_moves_to_a_former_leader_has_not_found_the_leader():
+    story = stories.call(stories.led().at(10).fault("isolate", "b"), 1, client=1)
+    story.at(11).state("a", "follower", 2, "c").state("c", "leader", 2, "c")
+    stories.call(story.at(15.95), 2, client=1, peer="a")
+    timeline = stories.answer(story.at(16), 2, peer="a").at(20).timeline
+
+    [wait] = [band for band in bands_of(timeline) if band.noun]
+    assert (wait.next_peer, wait.finds_leader) == ("a", False)
+
+
+def test_an_exception_in_javascript_fails_only_its_own_request(tmp_path):
+    script = tmp_path / "echo.mjs"
+    script.write_text(
+        'import { createInterface } from "node:readline";\n'
+        "for await (const line of createInterface({ input: process.stdin })) console.log(JSON.parse(line).length);\n",
+        encoding="utf-8",
+    )
+    with pytest.raises(RuntimeError, match="ended with status 1"):
+        ask_node(None, script)
+    assert ask_node([1, 2], script) == 2
