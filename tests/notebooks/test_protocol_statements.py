@@ -128,7 +128,7 @@ async def test_what_each_pair_does_when_its_link_is_cut(name, primaries):
 )
 @virtual
 async def test_a_pair_with_a_witness_needs_two_of_three_for_each_step(faults, confirming):
-    says(7, "At most one server goes on alone", "unless the one that is left had the permission before")
+    says(7, "At most one server continues alone", "unless the survivor already had permission")
 
     class Witness(Node):
         durable, chosen = ("chosen",), None
@@ -193,7 +193,7 @@ def test_b_refuses_the_first_entries_of_e_and_takes_the_next():
 
 
 def test_an_entry_that_reached_a_majority_in_its_own_term_is_safe():
-    says(10, "`1 2`, `1 2`, `1 2`, `1` and `1`", "It is safe. Each majority has one of the three peers")
+    says(10, "`1 2`, `1 2`, `1 2`, `1` and `1`", "It is safe. Every majority includes at least one")
     given = Situation(["1 2", "1 2", "1 2", "1", "1"])
     assert [*given.entries()["fate"]] == ["safe", "safe"]
     assert [*given.elections()["can win"]] == [True, True, True, False, False]
@@ -276,7 +276,7 @@ async def test_a_saved_role_gives_a_leader_without_heartbeats():
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["committed", "role", "leader", "applied", "votes", "next", "match", "requests"])
 def test_only_the_committed_index_may_be_saved_too(name):
-    says(11, "`committed` may be saved. Each other attribute costs a part")
+    says(11, "only `committed` may be saved. Saving any other attribute fails part of the check")
     grade = exercises.disk.check(variant(exercises.disk.Start, durable=(*Raft.durable, name)))
     assert bool(grade) == (name == "committed")
 

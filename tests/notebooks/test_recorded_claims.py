@@ -45,7 +45,7 @@ async def test_04_an_outage_costs_an_election_timeout():
 @virtual
 async def test_04_who_falls_behind_and_who_can_win():
     reader, run = await bad_day()
-    reader.reads("about 50 writes", "it is a follower since its restart")
+    reader.reads("about 50 writes", "it has been a follower since its restart")
     assert 45 < run.status().lag.loc[25, "a"] < 55 and run.leadership()["leader"].tolist() == ["d", "b"]
 
     reader.reads("These are `c` and `d`", "loses no write")
