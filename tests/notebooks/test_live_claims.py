@@ -381,7 +381,7 @@ async def test_13_only_a_pause_makes_a_stale_write_and_the_fence_refuses_it(paus
         await reader.run(fragment)
         return {line.get_label(): [*line.get_ydata()] for line in plt.gca().lines}
 
-    reader.reads("It prints its line once more")
+    reader.reads("Its app starts again and prints its line once more")
     await reader.run("def greet")
     for lines in (4, 5):
         follower = followers(cluster)[0]
@@ -392,7 +392,7 @@ async def test_13_only_a_pause_makes_a_stale_write_and_the_fence_refuses_it(paus
     for fragment in ("class Store", "def plot_writes"):
         await reader.run(fragment)
 
-    reader.reads("The job ended with its server", "The job was on two peers, and the line falls for one write")
+    reader.reads("The job stopped when its server crashed", "running on two peers", "drops back for one write")
     for _ in TWICE:
         (kept,) = (await experiment("after a crash")).values()
         assert kept == sorted(kept) and len(set(kept)) == 2 and re.match(r"the job is on \('.',\)", reader.printed)
@@ -401,7 +401,7 @@ async def test_13_only_a_pause_makes_a_stale_write_and_the_fence_refuses_it(paus
         assert kept[kept.index(max(kept)) :].count(min(kept)) == 1 == reader["stale"]
         assert re.match(r"the job is on \('.', '.'\)", reader.printed)
 
-    reader.reads("The old leader still tried to write: that is the red cross")
+    reader.reads("The old leader still tried to write, but the store refused. The refused write is the red cross")
     for fragment in ("class MyStore", "def check_store", "class FencedStore"):
         await reader.run(fragment)
     for refusals in (1, 2):

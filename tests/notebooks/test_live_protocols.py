@@ -186,9 +186,38 @@ async def test_14_a_new_peer_receives_the_log_and_has_no_vote_until_it_gets_one(
             assert await student.run("add_voter(new)") == f"voters: {' '.join(voters)}\n"
 
 
+@quick_or_slow
+@virtual
+async def test_14_the_dashboard_shows_the_dead_voter_and_then_its_replacement(reading):
+    says(14, "kills `b`", "`d`, has joined as an observer", "so the dashboard does not change")
+    student = Student(14, reading)
+    for _ in range(2):
+        await student.run("def damaged_cluster")
+        assert (await student.run("def check_replace")).startswith("Right")
+        shown = student.shown
+        assert [peer.id for peer in shown if not peer.alive] == ["b"] and shown.leader() == "a"
+        assert shown["d"].group.role() == "observer" and [*shown["a"].group.voters()] == [*"abc"]
+
+        await student.run("# a joint change")
+        voters = student.shown.timeline.voters().query("peer == 'a'")
+        assert [*zip(voters["before"], voters["voters"])] == [("", "a b c"), ("a b c", "a c d"), ("", "a c d")]
+
+
+@quick_or_slow
+@virtual
+async def test_14_the_dashboard_shows_a_transfer_among_five_peers(reading):
+    says(14, "transfers the leadership from `d` to `a`", "the cluster was without a leader for less than 0.1 s")
+    student = Student(14, reading)
+    for _ in range(2):
+        await student.run("five = Cluster(")
+        old, new = student.shown.timeline.leadership().itertuples()
+        assert (old.leader, new.leader) == ("d", "a") and 0 < new.start - old.end < 0.1
+        assert [peer.alive for peer in student.shown] == [True] * 5
+
+
 @virtual
 async def test_14_only_a_bonded_quorum_reverts_a_commit():
-    says(14, "all confirmed orders stay", "In Raft it never ends")
+    says(14, "no confirmed order is lost", "In standard Raft, it would wait for ever")
     student = Student(14, reading=60)
     for _ in range(2):
         assert "falls to 0\nin the end: bread rice\n" in await student.run('split_shop("bonded")')
@@ -202,7 +231,7 @@ async def test_14_only_a_bonded_quorum_reverts_a_commit():
 @quick_or_slow
 @virtual
 async def test_16_a_payment_has_three_rounds_and_blocks_at_the_worst_moment(reading):
-    says(16, "three rounds of messages", "After an hour, no worker has decided", "Here it had decided nothing")
+    says(16, "three rounds of messages", "After an hour, no worker has decided", "had not decided anything")
     student = Student(16, reading)
     for _ in range(2):
         await student.run("workers = {")
@@ -220,7 +249,7 @@ async def test_16_a_payment_has_three_rounds_and_blocks_at_the_worst_moment(read
 @quick_or_slow
 @virtual
 async def test_17_both_clients_get_the_first_value_and_only_the_proposers_learn_it(reading):
-    says(17, "`c` still shows none")
+    says(17, "`c` still shows no chosen value")
     student = Student(17, reading)
     for _ in range(2):
         assert await student.run("node=Paxos") == "x\nx\n"

@@ -27,7 +27,7 @@ async def test_check_quorum_alone_has_its_outage_after_the_repair():
 
 @virtual
 async def test_the_slow_clock_alone_causes_no_outage():
-    says(15, "the clock of `c` is five times too slow. That alone causes no outage")
+    says(15, "the clock of peer `c` at one fifth of normal speed", "The slow clock alone does not cause an outage")
     lesson = definitions(15)
     assert (await lesson["record"]("cloudflare")).faults().iloc[0][["verb", "peer"]].tolist() == ["drift", "c"]
     async with await lesson["start"]() as cluster:
@@ -46,6 +46,15 @@ async def test_nobody_wins_with_slow_disks_and_a_long_timeout_lets_the_group_com
     assert set(run.messages()["fate"]) <= {"delivered", "on its way"}
     assert run.commands().query("15 < committed < 60").empty
     assert len(cured.commands().query("15 < committed < 60")) >= 4
+
+
+@virtual
+async def test_an_election_is_listed_one_disk_write_after_its_timer_expires():
+    says(15, "The election timer of `b` expires at 5.14 s", "its election is listed as starting at 9.14 s")
+    run = await definitions(15)["record"]("etcd")
+    expired = run.timers().query("peer == 'b' and ran_out")["due"].min()
+    started = run.elections().query("peer == 'b'")["start"].min()
+    assert (round(expired, 2), round(started, 2)) == (5.14, 9.14)
 
 
 @virtual

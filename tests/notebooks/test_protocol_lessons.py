@@ -111,7 +111,7 @@ async def verdict_of_lesson_16(lesson, source):
 async def test_a_restarted_coordinator_may_ask_again_unless_it_had_decided():
     lesson = Lesson("16_two_phase_commit")
     assert (await verdict_of_lesson_16(lesson, ASKS_AGAIN)).startswith("Right")
-    assert "after its timeout had aborted" in await verdict_of_lesson_16(lesson, ASKS_ALWAYS)
+    assert "after it had timed out and aborted" in await verdict_of_lesson_16(lesson, ASKS_ALWAYS)
 
 
 @pytest.mark.parametrize(

@@ -287,7 +287,7 @@ def test_only_the_committed_index_may_be_saved_too(name):
 @pytest.mark.parametrize("removes", [True, False])
 @virtual
 async def test_a_dead_voter_that_stays_leaves_no_room_for_another_failure(removes):
-    says(14, "with four voters three are needed, and only three run")
+    says(14, "A majority of four voters is three, and only three are running")
     cluster, leader = await led()
     group, (dead, second) = cluster[leader].group, others(cluster, leader)
     cluster.kill(dead)
@@ -300,14 +300,14 @@ async def test_a_dead_voter_that_stays_leaves_no_room_for_another_failure(remove
 
 @virtual
 async def test_a_new_voter_without_the_log_would_stop_the_group_at_the_next_failure():
-    says(14, "nothing can be committed until the new one has received the whole log")
+    says(14, "nothing could be committed until the new peer had received the whole log")
     assert "commit nothing" in (await schedules.newcomers_catch_up.play()).harm
     assert not (await schedules.newcomers_catch_up.play(rule=True)).harm
 
 
 @virtual
 async def test_an_heir_that_is_updated_already_needs_fewer_transfers():
-    says(14, "Then there are fewer transfers")
+    says(14, "fewer transfers are then needed")
 
     async def transfers(heirs):
         cluster, _ = await led(5)
@@ -331,7 +331,7 @@ def test_three_pairs_of_majorities_have_no_peer_in_common():
 @pytest.mark.parametrize("rule, of_b_and_c", [(False, ("bcd", 101)), (True, ("abcd", 1))])
 @virtual
 async def test_what_each_side_has_committed_in_the_run_of_2015(rule, of_b_and_c):
-    says(14, "`b` and `c` have committed the voters `bcd` and then `+100`", "So `b` cannot remove `a`")
+    says(14, "`b` and `c` have committed the voters `bcd` and then `+100`", "is not allowed to remove `a`")
     cluster = (await schedules.own_term_before_change.play(rule=rule)).cluster
     for peer in cluster:
         value = (await peer.group.query(Counter.Value(), "weak")).result
@@ -341,7 +341,7 @@ async def test_what_each_side_has_committed_in_the_run_of_2015(rule, of_b_and_c)
 @pytest.mark.parametrize("d_has_it", [True, False])
 @virtual
 async def test_d_refuses_a_if_it_has_an_entry_of_term_2(d_has_it):
-    says(14, "If `d` gets it, `d` refuses its vote to `a`", "If not, `a` can win")
+    says(14, "If `d` receives it, `d` refuses to vote for `a`", "If `d` does not receive it, `a` can still win")
     cluster = schedules.own_term_before_change.cluster(rule=True)
 
     async def wins(name):
@@ -413,7 +413,7 @@ async def test_the_largest_part_does_not_lead_without_a_majority():
 @pytest.mark.parametrize("boss, worker", [("Coordinator", "Worker"), ("Answering", "Asking")])
 @virtual
 async def test_a_worker_that_is_down_blocks_only_itself_until_it_asks(boss, worker, moment, decision):
-    says(16, 'runs out, and it decides "abort"', "a worker that is down when this message arrives, and restarts")
+    says(16, 'expires, and it decides "abort"', "a worker that is down when this message arrives, and restarts")
     cluster = Cluster({"boss": lesson(16)[boss], **dict.fromkeys("abc", lesson(16)[worker])}, latency=0.1)
     cluster.at(moment, "kill", "a")
     cluster["boss"].request([])
@@ -427,7 +427,7 @@ async def test_a_worker_that_is_down_blocks_only_itself_until_it_asks(boss, work
 @pytest.mark.parametrize("lost, decision", [(["decided"], "commit"), (["vote", "decided"], "abort")])
 @virtual
 async def test_workers_that_all_voted_yes_cannot_know_what_the_client_was_told(lost, decision):
-    says(16, "Perhaps it waited too long for a vote", "Perhaps it got all the votes")
+    says(16, "It may have timed out while waiting for a vote", "It may have received all the votes")
     cluster = Cluster({"boss": lesson(16)["Coordinator"], **dict.fromkeys("abc", lesson(16)["Worker"])})
     cluster.drop(lambda message: message.kind in lost)
     assert await cluster["boss"].request([]) == decision
@@ -458,7 +458,7 @@ def test_an_acceptor_must_save_both_and_only_a_crash_shows_it(saved):
 @pytest.mark.parametrize("reading", [0, 60])
 @virtual
 async def test_a_proposer_that_has_missed_a_ballot_needs_a_higher_one(reading):
-    says(17, "The second client never gets an answer", "`c` uses ballot 3", "uses ballot 1", "1 + 3 = 4")
+    says(17, "The second client never gets a response", "`c` uses ballot 3", "uses ballot 1", "1 + 3 = 4")
     cluster = Cluster(3, node=lesson(17)["Paxos"], seed=1)
     cluster.isolate("a")
     await cluster["c"].request("x")

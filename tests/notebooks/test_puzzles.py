@@ -59,7 +59,7 @@ def test_puzzles(lesson):
 
 
 def test_one_round_chooses_a_value_without_the_third_peer():
-    says(17, '**Why is `"x"` chosen all the same?**', "`a` and `b` are a majority in both phases")
+    says(17, '**Why is `"x"` chosen anyway?**', "`a` and `b` are a majority in both phases")
     names = definitions(17)
     exec(next(cell.source for cell in cells(17) if "one_round" in cell.source), names)
     a, _, c = names["one_round"].nodes
@@ -68,7 +68,7 @@ def test_one_round_chooses_a_value_without_the_third_peer():
 
 @pytest.mark.parametrize("proposer, chosen", [("Lowest", "x"), ("Paxos", "z")])
 def test_the_same_moves_choose_one_value_with_the_highest_ballot(proposer, chosen):
-    says(17, 'Only `a` accepts `"x"`', 'it adopts `"x"`', "So the highest report is safe")
+    says(17, 'Only `a` accepts `"x"`', '`b` adopts `"x"`', "it is safe to adopt the value with the highest")
     names, steps = definitions(17), moves(SOLUTIONS["17_paxos"]["fourteen"])
     play = Stepping(names[proposer], requests=names["clients"])
     play.take(*steps[:9])

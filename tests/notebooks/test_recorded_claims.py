@@ -249,13 +249,13 @@ def test_12_the_storms_find_the_mistakes_that_the_text_names(machine, words):
 @virtual
 async def test_15_the_votes_and_the_cures_at_cloudflare():
     reader, record = SlowReader(15), definitions(15)["record"]
-    reader.reads("its log is too old to win", "Our group still commits between its elections")
+    reader.reads("its log is out of date", "ours still commits some writes between elections")
     run = await record("cloudflare")
     votes = run.votes().query("candidate == 'b' and voter == 'c'")
     assert not votes["granted"].any() and votes["reason"].mode().tolist() == ["log_behind"]
     assert run.commands().query("outcome == 'committed'")["term"].nunique() >= 8
 
-    reader.reads("`c` refuses, so no term rises")
+    reader.reads("`c` says no, so the term stays the same")
     cured = await record("cloudflare", pre_vote=True)
     assert cured.elections().query("not pre")["term"].tolist() == [1]
     assert set(cured.votes().query("candidate == 'b' and voter == 'c'")["granted"]) == {False}
@@ -268,7 +268,7 @@ async def test_15_the_votes_and_the_cures_at_cloudflare():
 @virtual
 async def test_15_with_slow_disks_a_crash_often_costs_a_minute():
     reader, lesson = SlowReader(15), definitions(15)
-    reader.reads("often costs more than a minute", "an election needs two slow writes", "the votes split")
+    reader.reads("often takes more than a minute", "An election needs two slow disk writes", "causes a split vote")
     costs, splits = [], 0
     for moment in range(10, 110, 5):
         async with await lesson["start"](election_timeout=5) as cluster:
