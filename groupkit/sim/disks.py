@@ -1,4 +1,4 @@
-"""Slow and unsynced disks, for all protocols: the wait for a write, and the loss of writes in a crash."""
+"""The parts of slow and unsynced disks that all protocols share: waiting for a write, and losing writes in a crash."""
 
 from __future__ import annotations
 
@@ -12,31 +12,32 @@ if TYPE_CHECKING:
     from groupkit.sim.process import Process
     from groupkit.sim.world import World
 
-AFTER_LOST_WRITES: Final = "after_lost_writes"  # in the reason of a violation, see ``with_cause``
+AFTER_LOST_WRITES: Final = "after_lost_writes"  # a marker in the reason of a violation, see ``with_cause``
 
 
 class WriteQueue:
-    """The write that one host waits for, and the events that are ``waiting`` behind it.
+    """Tracks the disk write that one host is waiting for, and the events that are queued behind it in ``waiting``.
 
-    ``written`` is called when the write has ended. Then ``resume`` is called, in an event of its own, if
-    something waits."""
+    ``written`` is called when the write finishes. If any events are waiting, ``resume`` is then called in a separate
+    event.
+    """
 
     def __init__(self, world: World, process: Process, written: Callable[[], None], resume: Callable[[], None]) -> None:
         self._world = world
         self._process = process
         self._written = written
         self._resume = resume
-        self._token = 0  # an event with another token is out of date
-        self._due: float | None = None  # when the present write ends
+        self._token = 0  # events that carry a different token are stale
+        self._due: float | None = None  # when the current write finishes
         self.waiting: deque[tuple[Callable[..., None], tuple[Any, ...]]] = deque()
 
     @property
     def writing(self) -> bool:
-        """Whether a write has begun and not ended."""
+        """Whether a write is in progress."""
         return self._due is not None
 
     def write(self) -> None:
-        """Begin a write. One that has begun ends earlier if the disk has become faster."""
+        """Start a write. If one is already in progress, only bring its end forward if the disk has become faster."""
         due = self._world.now + self._process.write_time
         if self._due is None or due < self._due:
             self._due = due
@@ -44,12 +45,12 @@ class WriteQueue:
             self._world.at(due, self._event, self._token, self._end)
 
     def resume_next(self) -> None:
-        """Plan a call of ``resume``, if something waits."""
+        """Schedule a call to ``resume``, if any events are waiting."""
         if self.waiting:
             self._world.at(self._world.now, self._event, self._token, self._resume)
 
     def clear(self) -> None:
-        """Forget the write and the events that wait, because the host has stopped."""
+        """Discard the current write and the waiting events, because the host has stopped."""
         self._stop_writing()
         self.waiting.clear()
 
@@ -65,7 +66,7 @@ class WriteQueue:
             self.resume_next()
 
     def _event(self, token: int, action: Callable[[], None]) -> None:
-        """Run ``action``, unless it is out of date. In a frozen process it waits for the thaw."""
+        """Run ``action``, unless it is stale. If the process is frozen, hold the event until it is thawed."""
         if self._process.frozen:
             self._process.held.append((self._event, (token, action)))
         elif token == self._token:
@@ -79,5 +80,5 @@ def lose_writes(world: World, peer: str, count: int) -> None:
 
 
 def with_cause(world: World, reason: Reason) -> Reason:
-    """Returns the reason of a violation, followed by the peers that have lost acknowledged writes, if any have."""
+    """Returns the reason of a violation, extended with the peers that have lost acknowledged writes, if any."""
     return (*reason, AFTER_LOST_WRITES, ", ".join(sorted(world.lost_writes))) if world.lost_writes else reason

@@ -1,6 +1,7 @@
-"""Log entries that recorded rows share.
+"""Lets the rows of a recording share log entries, to save memory.
 
-A peer that restarts records its whole log. A copy for each restart would grow with the square of the run's length.
+A peer records its whole log each time it restarts. If each restart stored a separate copy, memory use would grow
+quadratically with the length of the run.
 """
 
 from __future__ import annotations
@@ -12,11 +13,11 @@ from typing import Any, Final
 
 from groupkit.plain import stable_repr
 
-MIN_SHARED_ENTRIES: Final = 256  # fewer entries are copied
+MIN_SHARED_ENTRIES: Final = 256  # shorter sequences are simply copied
 
 
 class SharedEntries(Sequence[Any]):
-    """The first ``kept`` entries of ``earlier``, then ``added``. It compares and pickles as a tuple."""
+    """The first ``kept`` entries of ``earlier``, followed by ``added``. It compares and pickles as a tuple."""
 
     __slots__ = ("_added", "_earlier", "_kept")
 
@@ -65,16 +66,17 @@ class SharedEntries(Sequence[Any]):
 
 
 def first_of(entries: Sequence[Any], kept: int) -> Sequence[Any]:
-    """Returns ``entries[:kept]``, without a copy if they are many."""
+    """Returns ``entries[:kept]``. A long result refers to ``entries`` instead of copying them."""
     return entries[:kept] if kept < MIN_SHARED_ENTRIES else SharedEntries(entries, kept, ())
 
 
 def shared_copy(entries: Sequence[Any], earlier: Sequence[Any]) -> Sequence[Any]:
-    """Returns an immutable copy of ``entries``, which refers to the ``earlier`` copy as far as both are equal."""
+    """Returns an immutable copy of ``entries``. If it has a long prefix in common with ``earlier``, that is shared."""
     kept = min(len(entries), len(earlier))
     if kept >= MIN_SHARED_ENTRIES:
         before = tuple(earlier)
-        # Identical objects need no comparison. Others may still be equal: a disk in a file loads new objects.
+        # Identical objects need no comparison. The others may still be equal, because a file-backed disk loads new
+        # objects.
         not_identical = compress(count(), map(is_not, entries, before))  # their positions
         for position in not_identical:
             new, old = entries[position], before[position]

@@ -1,4 +1,4 @@
-"""Reads the latencies in a square ``DataFrame``, for the argument ``latency`` of ``Cluster``. It imports no pandas."""
+"""Reads latencies from a square DataFrame that was passed as ``Cluster(latency=...)``, without importing pandas."""
 
 from __future__ import annotations
 
@@ -8,15 +8,18 @@ from typing import Any, Final
 
 from groupkit.plain import short_repr
 
-BLANKS: Final = ("", "-", "–", "—")  # what people write into a cell without a value
+BLANKS: Final = ("", "-", "–", "—")  # what people type into a cell that has no value
 
 Cells = dict[tuple[str, str], Any]  # by row and column
 
 
 def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) -> Cells:
-    """Returns the latencies without the diagonal and the empty cells. ``peers`` name a table without labels."""
-    # Spreadsheets add empty rows and columns, and people write spaces beside a comma.
-    # Without ``object``, numpy would turn a timedelta into its nanoseconds.
+    """Returns the latencies by (row, column), leaving out the diagonal and empty cells.
+
+    If the DataFrame has no labels, its rows and columns are named after ``peers``.
+    """
+    # Spreadsheets add empty rows and columns, and people type spaces around commas.
+    # Without the conversion to ``object``, NumPy would turn a timedelta into a number of nanoseconds.
     frame = _without_empty_rows(_without_empty_rows(frame.astype(object)).T).T
     rows, columns = ([_name(label, {*peers, *places}) for label in labels] for labels in (frame.index, frame.columns))
     if rows == columns == list(range(len(peers))):
@@ -38,7 +41,10 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
 
 
 def _without_empty_rows(frame: Any) -> Any:
-    """Returns the frame without the rows that have no value, and the label that ``read_csv`` gives an empty cell."""
+    """Returns the DataFrame without the rows that have neither a value nor a label.
+
+    ``read_csv`` turns an empty label into NaN or "Unnamed: ...", so these count as no label.
+    """
     has_name = [not re.fullmatch(r"nan|Unnamed: \d+", str(label)) for label in frame.index]
     return frame.loc[frame.notna().any(axis=1).to_numpy(dtype=bool) | has_name] if has_name else frame
 
@@ -53,7 +59,7 @@ def _in_seconds(value: Any, a: str, b: str) -> Any:
     if not isinstance(value, str):
         return value
     try:
-        return float(value)  # one dash makes pandas read its whole column as text
+        return float(value)  # a single dash makes pandas read the whole column as strings
     except ValueError:
         way_out = 'pd.read_csv(..., decimal=",") reads a decimal comma' if "," in value else "write 40 ms as 0.04"
         raise TypeError(
@@ -62,7 +68,10 @@ def _in_seconds(value: Any, a: str, b: str) -> Any:
 
 
 def _without_half_of_zeros(cells: Cells, rows: Sequence[str]) -> Cells:
-    """Returns the one half of a triangle whose other half is filled with zeros, as by ``np.triu``; else ``cells``."""
+    """If one triangle of the table is all zeros, as after ``np.triu``, returns the other triangle.
+
+    Otherwise, returns ``cells`` unchanged.
+    """
     position = {name: number for number, name in enumerate(rows)}
     upper = {(a, b): value for (a, b), value in cells.items() if position[a] < position[b]}
     lower = {pair: value for pair, value in cells.items() if pair not in upper}
@@ -77,11 +86,11 @@ def _check_symmetry(cells: Cells, *, is_full: bool) -> None:
     if not differing:
         return
     with_zero = [(a, b) for a, b in differing if cells[b, a] == 0]
-    if with_zero:  # a mean would halve the latency
+    if with_zero:  # taking the mean would halve the latency
         way_out = "if 0 stands for an empty cell, give frame.mask(frame == 0)"
     elif is_full:
         way_out = "give (frame + frame.T) / 2"
-    else:  # the sum would be empty wherever one direction is
+    else:  # the sum would be NaN wherever one direction is missing
         way_out = "give pd.concat([frame, frame.T]).groupby(level=0).mean()"
     a, b = (with_zero or differing)[0]
     raise ValueError(

@@ -1,4 +1,8 @@
-"""Places (such as datacentres) of peers, and the latency with which each link was built."""
+"""The latency that each link is built with, and the places of the peers.
+
+A *place* is a named location, such as a datacentre, that contains some of the peers. A latency can be specified between
+two peers or between two places.
+"""
 
 from __future__ import annotations
 
@@ -15,28 +19,29 @@ from groupkit.sim.releases import release_of
 if TYPE_CHECKING:
     from groupkit.sim.world import World
 
-UNUSUAL: Final = 1.0  # seconds: no real link is so slow
+UNUSUAL: Final = 1.0  # seconds; a latency this high suggests that the user meant milliseconds
 
 Range = tuple[float, float]  # lowest and highest latency, in seconds
-Latency = float | Range | Mapping[tuple[str, str], float | Range]  # what ``Cluster`` takes
+Latency = float | Range | Mapping[tuple[str, str], float | Range]  # the type of the ``latency`` argument of ``Cluster``
 
 
 class Latencies:
-    """The latency of each link of a cluster, by its two peers or their places."""
+    """The latency of each link in a cluster, looked up by the link's two peers or by their places."""
 
     __slots__ = ("default", "named", "one_reason", "places")
 
     def __init__(
         self, default: Range, named: Mapping[tuple[str, str], Range] | None = None, places: dict[str, str] | None = None
     ) -> None:
-        self.default = default  # of the links that are not named
-        self.named = named or {}  # two places or two peers, sorted -> the latency between them, in both directions
+        self.default = default  # for links that have no entry in ``named``
+        self.named = named or {}  # sorted pair of places or of peers -> their latency, in both directions
         self.places = places or {}  # peer -> its place
-        self.one_reason = False  # in a run of 0.10.0 or earlier, a link kept only its first reason for being cut
+        # True for runs of 0.10.0 or earlier, where a link kept only the first reason why it was cut.
+        self.one_reason = False
 
     @classmethod
     def of_run(cls, meta: Mapping[str, Any]) -> Latencies:
-        """Returns the latencies of a recorded run. It is the reverse of ``as_meta``."""
+        """Returns the latencies of a recorded run. This is the inverse of ``as_meta``."""
         low, high = meta.get("latency") or USUAL
         named = {(a, b): (low, high) for a, b, low, high in meta.get("latencies", ())}
         places = {str(peer): place for place, peers in meta.get("places", {}).items() for peer in peers}
@@ -61,7 +66,7 @@ class Latencies:
         return peers_in
 
     def check_newcomer(self, peer: str, place: Any) -> None:
-        """Raises ``ValueError`` if a new peer names an unknown place, or has the name of a place."""
+        """Raises ``ValueError`` if a new peer's place is unknown, or if the peer has the same name as a place."""
         if place is not None and place not in self.places.values():
             names = ", ".join(self.groups())
             way_out = f"the places are {names}" if names else "see places="
@@ -70,7 +75,7 @@ class Latencies:
             raise ValueError(f"{peer!r} is the name of a place: give the peer another name")
 
     def between(self, a: str, b: str) -> Range:
-        """Returns the latency from one peer to another: what was given for the two peers, or else for their places."""
+        """Returns the latency specified for these two peers, or else for their places, or else the default."""
         if not self.named:
             return self.default
         latency = self.named.get(_pair(a, b))
@@ -79,7 +84,7 @@ class Latencies:
         return latency or self.default
 
     def as_arguments(self, peers: Sequence[str]) -> dict[str, Any]:
-        """Returns the arguments ``latency`` and ``places`` that give a ``Cluster`` of ``peers`` the same links."""
+        """Returns the ``latency`` and ``places`` arguments that recreate these links in a ``Cluster`` of ``peers``."""
         arguments: dict[str, Any] = {"latency": dict(self.named) or self.default}
         if self.places:
             groups = self.groups().items()
@@ -92,13 +97,13 @@ class Latencies:
         return {pair: latency for pair in pairs if (latency := self.between(*pair)) != self.default}
 
     def extremes(self) -> Range:
-        """Returns the lowest and the highest latency of all links."""
+        """Returns the lowest and the highest value among the default latency and those in ``named``."""
         ranges = [self.default, *self.named.values()]
         return min(low for low, _ in ranges), max(high for _, high in ranges)
 
 
 def latencies_text(world: World) -> str:
-    """Returns the latencies that the links have now, for the explanation of a wait."""
+    """Describes the current latencies of the links, for a message that explains why a wait has not finished."""
     links = [world.peek_link(a, b) for a, b in permutations(world.processes, 2)]
     low, high = min(link.low for link in links), max(link.low + link.span for link in links)
     text = f"links have a latency of {low:g} s" if low == high else f"links have latencies of {low:g} to {high:g} s"
@@ -106,7 +111,10 @@ def latencies_text(world: World) -> str:
 
 
 def unusual_latencies(world: World) -> str:
-    """Returns "; links have latencies of ..." if a link is so slow that milliseconds may be meant, or else ""."""
+    """Returns "; links have latencies of ..." if a link is so slow that the user may have meant milliseconds.
+
+    Otherwise, returns an empty string.
+    """
     is_unusual = any(link.low + link.span >= UNUSUAL for link in world.links.values() if link.src != link.dst)
     return f"; {latencies_text(world)}" if is_unusual else ""
 
@@ -116,9 +124,11 @@ def _pair(a: str, b: str) -> tuple[str, str]:
 
 
 def checked_latencies(latency: Any, places: Any, peers: Sequence[str]) -> Latencies:
-    """Checks the arguments ``latency`` and ``places`` of a ``Cluster`` with these ``peers``, and combines them.
+    """Checks the ``latency`` and ``places`` arguments of a ``Cluster`` with these ``peers``, and combines them.
 
-    ``peers`` are in the order in which the user gave them, which is that of a table without labels."""
+    ``peers`` must be in the order in which the user listed them. If ``latency`` is a DataFrame without labels, its rows
+    and columns are taken to be in that order.
+    """
     place_of = _checked_places(places, peers)
     if hasattr(latency, "columns"):  # a DataFrame, without importing pandas
         latency = pairs_of_frame(latency, peers, set(place_of.values()))
@@ -141,7 +151,7 @@ def checked_latencies(latency: Any, places: Any, peers: Sequence[str]) -> Latenc
 
 
 def _checked_places(places: Any, peers: Sequence[str]) -> dict[str, str]:
-    """Checks the argument ``places``. Returns the place of each peer that it names."""
+    """Checks the ``places`` argument, and returns the place of each peer that it lists."""
     if places is None:
         return {}
     if not isinstance(places, Mapping):

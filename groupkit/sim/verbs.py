@@ -1,4 +1,8 @@
-"""Describes the fault verbs of every protocol as data, for files, menus and labels. ``faults.py`` has what they do."""
+"""Describes the faults that work with every protocol as data, for use in files, menus and labels.
+
+A *verb* is the name of a fault or of a repair, such as "kill" or "restart". ``faults.py`` implements the verbs. A verb
+that takes effect is recorded as a *row*: ``(time, "fault", peer, verb, arguments)``.
+"""
 
 from __future__ import annotations
 
@@ -7,37 +11,39 @@ from itertools import combinations
 from typing import Any, Final, NamedTuple
 
 Pair = tuple[str, str]  # one direction of a link: source, destination
-EACH_OTHER_PEER: Final = None  # in place of one end of a direction that a ``Cutter`` returns
-# Returns the directions that a fault cuts, from the peer and the arguments of its row. It does not get the names of all
-# peers: the simulation has those of that moment, but a recording also has those that were added later.
+EACH_OTHER_PEER: Final = None  # a wildcard for one end of a ``Pair`` that a ``Cutter`` returns
+# A function that takes the peer and the arguments of a fault's row, and returns the directions that the fault cuts. It
+# is not passed the names of all peers, because callers have different lists: the simulation knows only the current
+# peers, whereas a recording also includes those that were added later.
 Cutter = Callable[[Any, Sequence[Any]], Sequence[tuple[str | None, str | None]]]
 
 
 class Description(NamedTuple):
-    """The description of one fault verb, which files, frames, pictures and storms read.
+    """Describes one fault verb, for use by files, DataFrames, plots and storms.
 
-    ``peer_row`` and ``world_row`` are the arguments in its row, if that is about a peer or about the whole network;
-    None: it has no such row. Each word names a check in ``timeline/schema.py``. With "?" the argument may be missing,
-    with "*" or "+" it is repeated, and with "!" the check takes all arguments together.
+    ``peer_row`` specifies the arguments of the verb's row when the row is about one peer, and ``world_row`` when it is
+    about the whole network. None means that the verb has no such row. Each word in these strings is the name of a check
+    in ``timeline/schema.py``. The suffix "?" marks an optional argument, "*" or "+" marks a repeated one, and "!" means
+    that the check receives all the arguments together.
     """
 
     peer_row: str | None = None
     world_row: str | None = None
     acts_on: str = "peer"  # or "links", "message", "network", "writes"
-    ended_by: tuple[str, ...] = ()  # it lasts until one of these verbs; the first one is its undo
-    normal: tuple[Any, ...] = ()  # it sets a value, and these arguments undo it
-    cuts: Cutter | None = None  # it lasts until all these directions are healed
-    halts: bool = False  # its peer does nothing while it lasts
-    stops: bool = False  # its peer may stop, and needs a restart after the undo
+    ended_by: tuple[str, ...] = ()  # the verbs that end this fault; the first one is used to undo it
+    normal: tuple[Any, ...] = ()  # if the verb sets a value, the arguments that restore the normal value
+    cuts: Cutter | None = None  # returns the directions that it cuts; the fault lasts until all of them are healed
+    halts: bool = False  # whether the peer does nothing while the fault lasts
+    stops: bool = False  # whether the fault may stop the peer, which then needs a restart after the repair
     widget: bool = True  # whether a widget may call it
-    menu: tuple[Any, ...] = ()  # its item in the menu of a peer: the text, and the arguments after the peer
-    undo_menu: str = ""  # the text in place of that item, while it lasts
-    label: str = ""  # at its peer in pictures while it lasts, with places for the arguments
-    word: str = ""  # names its bar in pictures, such as "isolated"; without it the verb does
-    lasted: tuple[str, ...] = ()  # in the cause of an outage: the words after the name of one peer, and of several
+    menu: tuple[Any, ...] = ()  # its item in a peer's menu: the text, then the arguments that follow the peer
+    undo_menu: str = ""  # the text that replaces that menu item while the fault lasts
+    label: str = ""  # a format string for the arguments, shown next to the peer while the fault lasts
+    word: str = ""  # the name of its bar in plots, such as "isolated"; the default is the verb
+    lasted: tuple[str, ...] = ()  # the words that follow peers' names in the cause of an outage: (singular, plural)
 
     def directions_cut(self, peer: str | None, args: Sequence[Any], peers: Iterable[str]) -> list[Pair]:
-        """Returns the directions that a row of this verb cuts. ``peers`` take the place of ``EACH_OTHER_PEER``."""
+        """Returns the directions that a row of this verb cuts, with ``EACH_OTHER_PEER`` expanded to ``peers``."""
         pairs: list[Pair] = []
         patterns = []
         for source, destination in self.cuts(peer, args) if self.cuts else ():
@@ -132,11 +138,11 @@ WORLD_VERBS: Final[dict[str, Description]] = {
     "duplicate_message": Description("name text whole whole seconds", acts_on="message"),
     "random_faults": Description(world_row="integer", acts_on="network", ended_by=("end_random_faults",)),
     "end_random_faults": Description(world_row="repair*", acts_on="network"),
-    # rows that other calls record
+    # The following verbs cannot be called directly. Their rows are recorded by other calls.
     "lose_writes": Description("whole", acts_on="writes", widget=False),
     "undrop": Description(world_row="text whole", acts_on="network", widget=False),
-    # A random cut or isolation ends beside a fault of the user: its start, its peers, and the directions that now have
-    # no cut. A partition may still hold these.
+    # Recorded when a random cut or isolation ends on a link that the user has also cut or partitioned. The arguments
+    # are its start time, its peers, and the directions that are no longer cut. A partition may still block these.
     "end_cut": Description("seconds side directions", acts_on="links", widget=False),
     "add_peer": Description("name*", acts_on="links", widget=False),
 }
