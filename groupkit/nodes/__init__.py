@@ -1,19 +1,23 @@
-"""Protocols that users write themselves: the class ``Node``, and what runs it in the simulated world.
+"""Support for protocols that users write themselves: the ``Node`` class, and the code that runs it in the simulation.
 
-Start with ``node.py``, then read ``host.py``.
+A *node* is an instance of a user's ``Node`` subclass, and its *host* is the object that runs it on one peer. Start with
+``node.py``, then read ``host.py``.
 
-- ``node.py``: ``Node``, the public base class. Its methods hand on to the host.
-- ``adapter.py``: ``Adapter``, a node around existing code. ``folder.py``: its files.
-- ``host.py``: runs one node: calls a handler, saves, and sends. ``shared.py``: what the hosts of a cluster share.
-- ``messages.py``: messages and their copies. ``outbox.py`` holds them until the disk is written.
+- ``node.py``: ``Node``, the public base class. Its methods delegate to the host.
+- ``adapter.py``: ``Adapter``, a node that wraps existing code.
+- ``folder.py``: the files of an adapter.
+- ``host.py``: runs one node. It calls a handler, saves the node's state, and sends its messages.
+- ``shared.py``: the state that all hosts in a cluster share.
+- ``messages.py``: messages, and how they are copied.
+- ``outbox.py``: holds outgoing messages until the disk has been written.
 - ``timers.py``: the timers of a node.
-- ``loop_guard.py``: stops an endless loop of handlers at one instant.
-- ``requests.py``: the requests of clients, their answers, and the history that they make.
-- ``sent_lists.py``: shares the copies of a long list that is sent again and again.
-- ``durable.py``: writes the durable attributes to the disk, and reads them after a restart.
-- ``faulty_disk.py``: a slow or unsynced disk.
-- ``recording.py``: records what has changed in a node, for timelines and pictures.
-- ``roles.py``: reads the role of a node in each of its spellings.
+- ``loop_guard.py``: stops handlers that trigger each other endlessly while no virtual time passes.
+- ``requests.py``: clients' requests and their responses, and the history that is built from them.
+- ``sent_lists.py``: avoids copying a long list each time it is sent.
+- ``durable.py``: writes the durable attributes to disk, and restores them after a restart.
+- ``faulty_disk.py``: simulates a slow or unsynced disk.
+- ``recording.py``: records the changes in a node, for timelines and plots.
+- ``roles.py``: reads a node's role, whether it is a string, an enum member or a number.
 - ``copies.py``: copies the attributes of a node, for ``peer.node``.
-- ``mistakes.py``: finds the usual mistakes in a user's class.
+- ``mistakes.py``: detects common bugs in a user's class.
 """

@@ -1,6 +1,7 @@
-"""``Adapter``: a node around an implementation that was not written for groupkit.
+"""``Adapter``, a node that wraps an implementation that was not written for groupkit.
 
-``host.py`` runs it like any node. ``folder.py`` has its files, and ``cluster/protocols/surroundings.py`` its clock.
+``host.py`` runs an adapter like any other node. ``folder.py`` manages its files, and
+``cluster/protocols/surroundings.py`` simulates its clock.
 """
 
 from collections.abc import Callable, Iterable
@@ -18,22 +19,27 @@ from groupkit.plain import class_name, short_repr
 
 
 class Adapter(Node):
-    """A ``Node`` that runs an implementation which you already have. docs/existing-code.md has examples.
+    """A ``Node`` that runs an existing implementation of a protocol. See docs/existing-code.md for examples.
 
-    - In ``__init__`` and in handlers, ``time`` and ``random`` are this peer's, also inside installed packages.
-    - The fields of a message may be any objects that can be pickled.
-    - Timers take any callable, and ``__init__`` may set them.
-    - ``durable`` and ``shows`` take paths, such as ``"core.term"``. The files in ``self.folder`` are durable, too.
+    An adapter differs from an ordinary node in these ways:
 
-    ``time.monotonic()`` shows ``self.now``, and ``time.time()`` begins at 1,700,000,000 in every run. Each reading is
-    at least a microsecond later than the last. ``time.sleep`` raises an error, since no time passes in a handler.
+    - In ``__init__`` and in handlers, the ``time`` and ``random`` modules use this peer's simulated clock and random
+      numbers, even inside installed packages.
+    - The fields of a message can be any objects that can be pickled.
+    - Timers accept any callable, and you can set them in ``__init__``.
+    - ``durable`` and ``shows`` accept dotted paths, such as ``"core.term"``. The files in ``self.folder`` are also
+      durable.
 
-    Threads, asyncio, sockets, ``numpy.random`` and compiled code stay real. So do ``time`` and ``random`` in
-    properties, and in the arguments of a factory such as ``lambda: Server(Core())``. ``explore`` and ``Stepper`` refuse
-    an adapter.
+    ``time.monotonic()`` follows ``self.now``, and ``time.time()`` starts at 1,700,000,000 in every run. Each reading is
+    at least a microsecond later than the previous one. ``time.sleep`` raises an error, because no time passes during a
+    handler.
 
-    If you patch a library, do it in ``__init__``. Sweeps and ``storm(hash_seed=...)`` use new processes, which lack the
-    patches of your script, notebook or test.
+    Threads, asyncio, sockets, ``numpy.random`` and compiled code are not simulated. Nor are ``time`` and ``random``
+    while groupkit reads your properties, or while the arguments in a factory such as ``lambda: Server(Core())`` are
+    evaluated. ``explore`` and ``Stepper`` do not accept adapters.
+
+    If you need to patch a library, do it in ``__init__``. Sweeps and ``storm(hash_seed=...)`` run in new processes,
+    which do not have the patches that your script, notebook or test has applied.
 
     Examples
     --------
@@ -46,7 +52,7 @@ class Adapter(Node):
 
     @given
     def folder(self) -> Path:
-        """A folder whose files survive a crash, and suffer the faults of the disk. Each start has another path."""
+        """A folder whose files survive a crash and are subject to disk faults. Its path changes at each restart."""
         return self._host.folder.path
 
     def send(self, to: str | Iterable[str], kind: str, /, *unnamed: Any, **fields: Any) -> None:
@@ -61,9 +67,11 @@ class Adapter(Node):
     def after(
         self, seconds: float | tuple[float, float], method: Callable[..., Any], /, *arguments: Any, **named: Any
     ) -> None:
-        """Sets or restarts a timer as ``Node.after`` does, for any callable. ``partial(method)`` sets a second one.
+        """Sets or restarts a timer as ``Node.after`` does, but accepts any callable.
 
-        A negative delay means now, as in asyncio. It returns no handle: stop the timer with ``self.cancel(method)``.
+        To set a second timer for the same callable and arguments, wrap the callable in ``functools.partial``. As in
+        asyncio, a negative delay is treated as zero. No handle is returned, so use ``self.cancel(method)`` to cancel
+        the timer.
         """
         if is_number(seconds) and seconds < 0:
             seconds = 0.0
@@ -74,7 +82,7 @@ class Adapter(Node):
         super().after(seconds, method, *arguments, **named)
 
     def cancel(self, method: Callable[..., Any], /, *arguments: Any, **named: Any) -> None:
-        """Stops timers as ``Node.cancel`` does, of any callable."""
+        """Cancels timers as ``Node.cancel`` does, but accepts any callable."""
         if not callable(method) or getattr(method, "__self__", None) is self:
             return super().cancel(method, *arguments, **named)
         for key, timer in list(self._host.timers.by_key.items()):
@@ -82,12 +90,12 @@ class Adapter(Node):
             if is_its_timer and (not (arguments or named) or timer.function == Callback(method, (arguments, named))):
                 del self._host.timers.by_key[key]
 
-    if not TYPE_CHECKING:  # or type checkers would accept every name
+    if not TYPE_CHECKING:  # otherwise, type checkers would accept any attribute name
 
         def __getattr__(self, name):
-            """Reads a path of ``durable`` or ``shows``, such as "core.term"."""
+            """Resolves a dotted path from ``durable`` or ``shows``, such as "core.term"."""
             if "." not in name:
-                return object.__getattribute__(self, name)  # raises the first error again, as that of a property
+                return object.__getattribute__(self, name)  # raises the original error again, e.g. from a property
             try:
                 return attrgetter(name)(self)
             except AttributeError as error:
@@ -96,7 +104,7 @@ class Adapter(Node):
 
 @dataclass
 class Callback:
-    """The function of an adapter's timer, unless that is a method of the adapter. The arguments are not copied."""
+    """Wraps the callable of an adapter's timer, unless it is a method of the adapter. The arguments are not copied."""
 
     function: Callable[..., Any]
     arguments: tuple[tuple[Any, ...], dict[str, Any]]
@@ -106,25 +114,25 @@ class Callback:
         self.function(*arguments, **named)
 
     def key_among(self, timers: dict[Any, Any]) -> Any:
-        """Returns the key of an equal timer, or else an unused one: the name of the timer, and a number."""
-        function = getattr(self.function, "func", self.function)  # of a ``partial``
+        """Returns the key of an equal timer if there is one, or else an unused key of the form (name, number)."""
+        function = getattr(self.function, "func", self.function)  # unwrap a ``partial``
         name = f"after({class_name(function if hasattr(function, '__qualname__') else type(function))})"
         equal = (key for key, timer in timers.items() if timer.function == self)
         return next(equal, None) or next((name, number) for number in count() if (name, number) not in timers)
 
 
 def owner_of(node: Node, path: str) -> tuple[Any, str]:
-    """Returns the object that has the last attribute of ``path``, and the name of that attribute."""
+    """Returns the object that owns the last attribute in the dotted ``path``, and the name of that attribute."""
     before, _, name = path.rpartition(".")
     return attrgetter(before)(node) if before else node, name
 
 
 def declared_state(node: Node, paths: Iterable[str]) -> dict[str, Any]:
-    """Returns the values of an adapter's own properties and of its ``paths``; of another node, none."""
+    """Returns the values of an adapter's own properties and of ``paths``. For any other node, the result is empty."""
     classes = [cls for cls in reversed(type(node).__mro__) if cls not in Adapter.__mro__]
     properties = [name for cls in classes for name, value in vars(cls).items() if isinstance(value, property)]
     state = {}
     for name in (*properties, *paths) if isinstance(node, Adapter) else ():
-        with suppress(Exception):  # a failed handler may have left anything
+        with suppress(Exception):  # a failed handler may have left the node in any state
             state[name] = getattr(node, name)
     return state

@@ -1,7 +1,10 @@
 """Copies the attributes of a running node, for ``peer.node``.
 
-A plain ``deepcopy`` would follow a reference to the node into the whole simulation, fail at a lock, and make
-``node.state is LEADER`` false. So such objects are put into its ``memo`` first, each as its own copy.
+A plain ``deepcopy`` has three problems. It would follow a reference to the node and copy the whole simulation, it would
+fail on a lock, and it would copy constants, so that ``node.state is LEADER`` would be false. To avoid this, we add such
+objects to the ``memo`` of ``deepcopy`` beforehand, which makes it treat them as already copied.
+
+An *outside object* is one that does not belong to the node, such as another node or a global variable.
 """
 
 from __future__ import annotations
@@ -24,11 +27,11 @@ from groupkit.plain.ties import parts_of
 if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
 
-MOST_MEMBERS: Final = 200  # that are read of one outside object; a notebook may have huge lists
+MOST_MEMBERS: Final = 200  # how many members of one outside object are inspected; a notebook may have huge lists
 
 
 def copied_attributes(host: NodeHost) -> dict[str, Any]:
-    """Returns deep copies of the attributes of a node. They share only what is not its own, or cannot be copied."""
+    """Returns deep copies of a node's attributes. Outside objects and uncopyable objects are shared instead."""
     node, copies, objects = host.node, attributes(host.node), {}
     for name, value in copies.items():
         try:
@@ -46,9 +49,9 @@ def copied_attributes(host: NodeHost) -> dict[str, Any]:
     memo.update({key: parts[key] for key in parts.keys() & map(id, members)})
     memo.update({key: part for key, part in parts.items() if _cannot_be_copied(part)})
     memo.update({id(part): part for part in gc.get_referents(*parts.values()) if isinstance(part, ModuleType)})
-    owner = memo[id(node)] = empty_copy(node)  # for helpers that refer to their node
+    owner = memo[id(node)] = empty_copy(node)  # for helper objects that refer back to their node
     for name, value in objects.items():
-        with suppress(Exception):  # then it is shared, and its half-made copies are not used again
+        with suppress(Exception):  # on failure, the value is shared, and its partial copies are discarded
             tried = dict(memo)
             copies[name], memo = deepcopy(value, tried), tried
     set_state(owner, copies)
@@ -56,11 +59,11 @@ def copied_attributes(host: NodeHost) -> dict[str, Any]:
 
 
 def _nested_members(holder: Any) -> list[Any]:
-    """Returns up to ``MOST_MEMBERS`` values inside an outside object, the nearest first."""
+    """Returns up to ``MOST_MEMBERS`` values that are nested in an outside object, in breadth-first order."""
     found = list(islice(_members(holder), MOST_MEMBERS))
     if issubclass(type(holder), ModuleType):
         return found
-    for member in found:  # grows while it is read
+    for member in found:  # the list grows during the loop
         if len(found) == MOST_MEMBERS:
             break
         if not issubclass(type(member), (ModuleType, type)):
@@ -69,7 +72,7 @@ def _nested_members(holder: Any) -> list[Any]:
 
 
 def _members(holder: Any) -> Iterable[Any]:
-    """Returns the values directly in an outside object, such as ``Phase.IDLE`` or ``databases["a"]``."""
+    """Returns the values that an outside object holds directly, such as ``Phase.IDLE`` or ``databases["a"]``."""
     kind = type(holder)
     if issubclass(kind, (Node, FunctionType, str, int, float)):
         return ()
@@ -77,19 +80,22 @@ def _members(holder: Any) -> Iterable[Any]:
         return dict.values(holder)
     if kind in (list, tuple, set, frozenset):
         return cast("Iterable[Any]", holder)
-    with suppress(Exception):  # it has no attributes
+    with suppress(Exception):  # it may have no ``__dict__``
         return cast("Iterable[Any]", object.__getattribute__(holder, "__dict__").values())
     return ()
 
 
 def _cannot_be_copied(part: Any) -> bool:
-    """Whether ``part`` is a sentinel, a resource that the end of its copy would close, or something like a lock."""
+    """Whether ``part`` is a sentinel, a resource that its copy's ``__del__`` would close, or something like a lock."""
     kind = type(part)
     return kind is object or hasattr(kind, "__del__") or (kind is not FunctionType and len(taken_apart(part)) == 1)
 
 
 def _outside_objects(host: NodeHost) -> Iterator[Any]:
-    """Yields what does not belong to one node: other nodes with their values, and the variables around its code."""
+    """Yields the objects that do not belong to this node.
+
+    These are the other nodes and their attributes, and the variables that the node's class and factory can see.
+    """
     for other in host.shared.hosts.values():
         if other is not host:
             yield other.node
@@ -105,4 +111,4 @@ def _outside_objects(host: NodeHost) -> Iterator[Any]:
         yield value
         if isinstance(value, FunctionType):
             yield from value.__defaults__ or ()
-            yield from gc.get_referents(*value.__closure__ or ())  # the values of its outer variables
+            yield from gc.get_referents(*value.__closure__ or ())  # the values in its closure

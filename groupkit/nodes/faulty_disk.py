@@ -1,15 +1,16 @@
-"""Simulates the faults ``slow_disk`` and ``unsynced_disk`` for a node of a user's protocol.
+"""Simulates the ``slow_disk`` and ``unsynced_disk`` faults for a node of a user's protocol.
 
 The *host* (``NodeHost``) runs the node's handlers. It calls ``defers`` before each message, timer or request,
 ``delays_output`` after each handler, and ``crash`` when the peer is killed.
 
-A handler that changes a durable attribute makes a *write*. ``host.disk`` has the new values at once; this module keeps
-the older ones that a crash brings back. A write passes three stages:
+A handler that changes a durable attribute causes a *write*. The new values are stored in ``host.disk`` immediately, and
+this module keeps the older values so that a crash can revert to them. A write goes through three stages:
 
-1. It takes ``process.write_time``. Meanwhile the node's messages and replies wait, and so do its later events. All
-   handlers of the moment in which the write begins share it.
-2. It is *acknowledged*: the node goes on, but a crash still loses the write.
-3. After ``process.sync_delay`` it is *synced*, and survives a crash.
+1. It is in progress for ``process.write_time`` seconds. During this time, the node's messages and replies are held
+   back, and its later events are deferred. All handlers that run at the same virtual time as the start of the write
+   share that write.
+2. It is *acknowledged*. The node continues, but a crash would still lose the write.
+3. After ``process.sync_delay`` seconds, it is *synced*, and survives a crash.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class FaultyDisk:
-    """Delays the events and the output of one host during slow writes, and decides what a crash leaves of its disk."""
+    """Delays one host's events and output during slow writes, and determines which writes survive a crash."""
 
     def __init__(self, host: NodeHost) -> None:
         self._host = host
@@ -34,18 +35,18 @@ class FaultyDisk:
         self._write_began = 0.0  # the time at which the last slow write began
         self._resuming = False  # True while a deferred event runs, which must not be deferred again
         self._acknowledged = dict(host.disk)  # the disk after the last acknowledged write
-        # The acknowledged writes that are not synced, the oldest first: (time of the sync, the disk before the write).
+        # The acknowledged writes that are not synced yet, oldest first, as (time of the sync, disk before the write).
         self._unsynced: deque[tuple[float, dict[str, Any]]] = deque()
 
     @property
     def waiting(self) -> Iterable[tuple[Callable[..., None], tuple[Any, ...]]]:
-        """The events that wait for a write, each as a function and its arguments."""
+        """The events that are waiting for a write, each as a function and its arguments."""
         return self._queue.waiting
 
     def changed(self) -> None:
-        """Adapts to a change in the faults of the disk: a write may end earlier, and all writes may be synced."""
+        """Applies a change in the disk's faults. This may shorten the current write, or sync earlier ones."""
         if self._queue.writing:
-            self._queue.write()  # no second write: this moves the end of the current one
+            self._queue.write()  # this does not start a second write, but may shorten the current one
         if not self._host.process.sync_delay:
             self._unsynced.clear()
 
@@ -57,11 +58,11 @@ class FaultyDisk:
         return True
 
     def delays_output(self) -> bool:
-        """Begins a write if the last handler has changed the disk. Returns whether its output has to wait."""
+        """Starts a write if the last handler changed the disk. Returns whether the handler's output has to wait."""
         host = self._host
         if not self._queue.writing:
             if same_value(host.disk, self._acknowledged):
-                self._acknowledged = dict(host.disk)  # the next comparison is quick where both share their values
+                self._acknowledged = dict(host.disk)  # the next comparison is quick if both share their values
             elif host.process.write_time:
                 self._write_began = host.world.now
                 self._queue.write()
@@ -70,7 +71,7 @@ class FaultyDisk:
         return self._queue.writing
 
     def crash(self) -> None:
-        """Loses the write that has not ended, and those that are not synced. The host then drops this object."""
+        """Discards the write in progress and all unsynced writes. The host drops this object afterwards."""
         host = self._host
         self._queue.clear()
         self._sync()
@@ -82,7 +83,7 @@ class FaultyDisk:
             host.disk = self._acknowledged
 
     def _blocked(self) -> bool:
-        """Whether a write is under way that began at an earlier moment."""
+        """Whether a write is in progress that began at an earlier virtual time."""
         return self._queue.writing and self._host.world.now > self._write_began
 
     def _acknowledge(self) -> None:
@@ -92,7 +93,7 @@ class FaultyDisk:
         self._sync()
 
     def _sync(self) -> None:
-        """Forgets the older disks of the writes that are synced by now."""
+        """Drops the earlier disk contents that were kept for writes that are now synced."""
         while self._unsynced:
             sync_time, _ = self._unsynced[0]
             if sync_time > self._host.world.now:
@@ -104,7 +105,7 @@ class FaultyDisk:
         self._host.outbox.send()
 
     def _resume(self) -> None:
-        """Runs the next deferred event. Each is an event of its own, so that invariants are checked after each."""
+        """Runs the next deferred event. They are resumed one at a time, so that invariants are checked after each."""
         if self._blocked():
             return
         action, arguments = self._queue.waiting.popleft()

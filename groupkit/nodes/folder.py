@@ -1,8 +1,10 @@
-"""``Folder``: the files of an ``Adapter``, as a part of its simulated disk.
+"""``Folder``, which makes the files of an ``Adapter`` part of its simulated disk.
 
-Each start of a peer gets a new temporary folder, filled from the simulated disk. So what the crashed node still writes,
-such as the buffer of an open file, is lost. To read all files is slow, and a healthy disk loses nothing. So the host
-calls ``save`` only at a crash, when a fault of the disk begins, and from then on after each handler.
+Each time a peer starts, it gets a new temporary folder, which is filled from the simulated disk. Anything that the
+crashed node writes afterwards, such as the buffer of an open file, goes to the old folder and is lost.
+
+Reading all the files is slow, and a healthy disk never loses data. The host therefore calls ``save`` only at a crash,
+when a disk fault begins, and from then on after each handler.
 """
 
 import shutil
@@ -12,13 +14,18 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, ClassVar, Final
 
-FILES: Final = "(files)"  # the key on a disk. Its value has the bytes of each file by its name, and None for a folder
+# The key under which the files are stored on a disk. Its value maps each file's name to its bytes, and each subfolder's
+# name to None.
+FILES: Final = "(files)"
 
 
 class Folder:
-    """The files of one life of a peer, which begins with ``disk``. Nothing is written until ``path`` is read."""
+    """The files of a peer between one start and the next crash, initialised from ``disk``.
 
-    # Where the folders are made, or None for the system's usual place. A worker process sets it (``processes.py``).
+    No real files are created until ``path`` is first accessed.
+    """
+
+    # Where the folders are created, or None for the system's default. Worker processes set this (``processes.py``).
     location: ClassVar[str | None] = None
 
     def __init__(self, disk: dict[str, Any]) -> None:
@@ -26,7 +33,10 @@ class Folder:
 
     @cached_property
     def path(self) -> Path:
-        """The real folder. It is removed with this object or at the exit, but stays if the process is killed."""
+        """The real folder, which is removed when this object is garbage-collected or when Python exits.
+
+        It is left behind if the Python process is killed.
+        """
         root = Path(tempfile.mkdtemp(prefix="groupkit-", dir=self.location))
         weakref.finalize(self, shutil.rmtree, root, ignore_errors=True)
         for name, data in self._files.items():  # sorted, so a folder comes before its files
@@ -37,7 +47,7 @@ class Folder:
         return root
 
     def save(self, disk: dict[str, Any]) -> None:
-        """Writes what the files hold now to ``disk``."""
+        """Stores the current contents of the files on ``disk``."""
         if "path" in vars(self):
             paths = sorted(self.path.rglob("*"))
             files = {str(path.relative_to(self.path)): path.read_bytes() if path.is_file() else None for path in paths}

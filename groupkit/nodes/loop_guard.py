@@ -1,8 +1,9 @@
-"""Stops a node whose handlers go on causing each other while no virtual time passes, since the run would hang.
+"""Stops a node whose handlers keep triggering each other while no virtual time passes, which would hang the run.
 
-Many handlers at one instant are no proof of a loop: a client may send thousands of requests at once. So handlers are
-counted for each *chain*, which is an event and all that it causes at the same instant. A message or a timer belongs to
-the chain of the handler that has made it. Once time has passed, all chains are forgotten.
+A large number of handlers at one instant does not prove that there is a loop, because a client may send thousands of
+requests simultaneously. Handlers are therefore counted per *chain*, which consists of an event and everything that it
+causes at the same instant. A message or a timer belongs to the chain of the handler that created it. All chains are
+discarded when time advances.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from typing import Final
 
 from groupkit.sim.releases import Release
 
-MOST_HANDLERS: Final = 10_000  # More handlers of one peer in one chain are taken for an endless loop.
+MOST_HANDLERS: Final = 10_000  # If one peer runs more handlers than this in one chain, we assume an endless loop.
 
 HandlerCounts = dict[str, int]  # How many handlers each peer has run.
 
@@ -24,12 +25,13 @@ class LoopGuard:
 
     def __init__(self) -> None:
         self._instant = -1.0  # The time of the last event. No run begins before 0.
-        self._at_instant: HandlerCounts = {}  # In all chains together.
-        self._chain: HandlerCounts = {}  # In the chain of the present event.
-        self._chain_of: dict[Hashable, HandlerCounts] = {}  # For each message and timer that was made at this instant.
+        self._at_instant: HandlerCounts = {}  # The counts for all chains together.
+        self._chain: HandlerCounts = {}  # The counts for the chain of the current event.
+        # The chain of each message and timer created at this instant.
+        self._chain_of: dict[Hashable, HandlerCounts] = {}
 
     def begin_event(self, now: float, cause: Hashable = None) -> None:
-        """Continues the chain that has made the message or timer ``cause`` at this instant, or begins a new one."""
+        """Continues the chain of ``cause`` if that message or timer dates from this instant, or starts a new chain."""
         if now != self._instant:
             self._instant = now
             self._at_instant = {}
@@ -37,17 +39,20 @@ class LoopGuard:
         self._chain = self._chain_of.get(cause) or {}
 
     def add_to_chain(self, effect: Hashable) -> None:
-        """Notes that the present event has made the message or timer ``effect``."""
+        """Notes that the current event has created the message or timer ``effect``."""
         self._chain_of[effect] = self._chain
 
     def count_handler(self, peer: str, release: Release) -> int:
-        """Counts a handler of ``peer``, and returns its number at this instant. Raises ``RecursionError`` in a loop."""
+        """Counts a handler of ``peer``, and returns how many it has run at this instant.
+
+        Raises ``RecursionError`` if the peer appears to be in an endless loop.
+        """
         at_instant = self._at_instant[peer] = self._at_instant.get(peer, 0) + 1
         in_chain = self._chain[peer] = self._chain.get(peer, 0) + 1
         if at_instant <= MOST_HANDLERS:
             return at_instant
 
-        if in_chain > MOST_HANDLERS or release < (0, 11):  # The runs of those releases knew no chains.
+        if in_chain > MOST_HANDLERS or release < (0, 11):  # Earlier releases did not count per chain.
             raise RecursionError(
                 f"{peer} has run {MOST_HANDLERS:,} handlers at the same instant. after(0, ...) and messages to "
                 "itself take no time: wait a little with after(0.01, ...)"

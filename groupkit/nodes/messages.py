@@ -1,10 +1,12 @@
-"""The messages between users' nodes, and the copies that keep nodes from sharing data through them.
+"""The messages between users' nodes, and the copying that prevents nodes from sharing data through them.
 
-The fields of a message are copied when it is made, so the sender may go on changing its own values. All receivers and
-the recorder then share that one message, which never changes. Each handler gets copies again (``copy_fields``).
+The fields of a message are copied when it is created, so the sender is free to modify its own values afterwards. All
+receivers and the recorder share that one message, which never changes. Each handler then gets its own copy of the
+fields (``copy_fields``).
 
-*Plain data* is what ``plain_copy`` takes: numbers, texts, containers of them, and so on. Only an ``Adapter``, a node
-around existing code, may send other objects. ``sim/process.py`` lists the methods that the world needs of a message.
+*Plain data* is anything that ``plain_copy`` accepts: numbers, strings, containers of these, and so on. Only an
+``Adapter``, which is a node that wraps existing code, may send other objects. ``sim/process.py`` lists the attributes
+and methods that the world requires of a message.
 """
 
 from __future__ import annotations
@@ -23,7 +25,7 @@ from groupkit.plain.objects import readable_repr
 if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
 
-# The kinds of groupkit's own messages.
+# The kinds of message that are reserved for groupkit.
 CLIENT_REQUEST: Final = "client_request"  # Its fields are those of a ``Request``.
 ANSWER: Final = "answer"  # Its fields are "key" and "value".
 REFUSAL: Final = "refusal"  # It has the same fields.
@@ -41,7 +43,7 @@ class NodeMessage:
 
     @property
     def term(self) -> int:
-        """The field ``term``, if it is a whole number; else 0."""
+        """The field ``term`` if it is a positive integer, or else 0."""
         term = self.fields.get("term")
         return term if type(term) is int and term > 0 else 0
 
@@ -51,7 +53,7 @@ class NodeMessage:
         return self.fields
 
     def flat(self) -> NodeMessage:
-        """Returns what the recorder keeps of this message: the message itself."""
+        """Returns the form of this message that the recorder stores, which is the message itself."""
         return self
 
     def brief(self) -> str:
@@ -62,7 +64,7 @@ class NodeMessage:
         return f"{self.kind}({self.brief()})"
 
     def copy_fields(self, copy: Callable[[Any], Any]) -> dict[str, Any]:
-        """Returns the fields for a handler, which may change them. ``copy`` copies plain data."""
+        """Returns a copy of the fields that a handler is free to modify. ``copy`` is used to copy plain data."""
         fields = self.fields.copy()
         for name, value in fields.items():
             if type(value) not in _ATOMS:
@@ -71,9 +73,10 @@ class NodeMessage:
 
 
 class _MessageWithLongList(NodeMessage):
-    """A message that shares a long list with earlier messages, to save memory (``sent_lists.py``).
+    """A message that shares a long list with earlier messages, to save memory (see ``sent_lists.py``).
 
-    It stores a ``ListStart`` for that list. ``fields`` and pickles have an ordinary list in its place."""
+    It stores the list as a ``ListStart``, which is converted to an ordinary list in ``fields`` and in pickles.
+    """
 
     __slots__ = ("_stored",)
 
@@ -95,7 +98,7 @@ class _MessageWithLongList(NodeMessage):
 
 @dataclass(slots=True, eq=False, repr=False)
 class AdapterMessage(NodeMessage):
-    """A message of an ``Adapter``. ``objects`` has the values that are no plain data. ``fields`` has None for each."""
+    """A message from an ``Adapter``. Values that are not plain data are in ``objects``, and are None in ``fields``."""
 
     objects: dict[str, Any]
 
@@ -111,7 +114,7 @@ class AdapterMessage(NodeMessage):
         return fields
 
     def flat(self) -> NodeMessage:
-        """Returns the message with the texts of its objects, so that a recording needs none of their classes."""
+        """Returns the message with its objects replaced by their reprs, so a recording does not need their classes."""
         if not self.objects:
             return self
         texts = {name: Shown(readable_repr(value)) for name, value in self.objects.items()}
@@ -123,8 +126,8 @@ class AdapterMessage(NodeMessage):
         if len(fields) != 1:
             return NodeMessage(self.kind, fields).brief()
 
-        # A single field is the library's whole message, so it gets more room. Its class is mostly the kind, which is
-        # shown anyway: "Vote(term=3)" becomes "term=3".
+        # A single field holds the wrapped library's whole message, so it gets more space. The name of its class is
+        # usually the same as the kind, which is shown anyway, so "Vote(term=3)" is shortened to "term=3".
         ((name, value),) = fields.items()
         text = short_repr(value)
         opening = f"{self.kind}("
@@ -134,9 +137,10 @@ class AdapterMessage(NodeMessage):
 
 
 def plain_message(kind: str, fields: dict[str, Any], sent_lists: SentLists, receiver: str) -> NodeMessage:
-    """Returns a message with copies of ``fields``. Raises ``TypeError`` if one of them is no plain data.
+    """Returns a message with copies of ``fields``. Raises ``TypeError`` if any of them is not plain data.
 
-    A long list shares what it can with the last one that went to ``receiver`` in the same field."""
+    Where possible, a long list shares its entries with the previous list sent to ``receiver`` in the same field.
+    """
     copies = fields.copy()
     has_long_list = False
     for name, value in fields.items():
@@ -163,16 +167,16 @@ def plain_message(kind: str, fields: dict[str, Any], sent_lists: SentLists, rece
 def adapter_message(kind: str, fields: dict[str, Any], sender: NodeHost) -> AdapterMessage:
     """Returns a message with copies of ``fields``, which may be any objects that do not refer to the sending node."""
     message = AdapterMessage(kind, fields=dict.fromkeys(fields), objects={})
-    # ``deepcopy`` notes here what it has copied. The host counts as copied, or it might copy the whole simulation.
+    # This is the memo for ``deepcopy``. Marking the host as already copied stops it from copying the whole simulation.
     copied: dict[int, Any] = {id(sender): sender}
 
     for name, value in fields.items():
-        with suppress(TypeError, RecursionError):  # Either means that the value is no plain data.
+        with suppress(TypeError, RecursionError):  # Either one means that the value is not plain data.
             message.fields[name] = plain_copy(value)
             continue
 
         try:
-            message.objects[name] = deepcopy(value, copied)  # Unlike pickle, it takes local classes, too.
+            message.objects[name] = deepcopy(value, copied)  # Unlike pickle, this also works for local classes.
         except TypeError as error:
             raise _unsendable(name, kind, str(error)) from None
         if id(sender.node) in copied:
@@ -189,7 +193,7 @@ def _field_text(field: str, kind: str) -> str:
 
 
 def kept_copy(value: Any) -> Any:
-    """Returns a copy of plain data. Anything else, such as a request, stays as it is."""
+    """Returns a copy of ``value`` if it is plain data. Anything else, such as a request, is returned unchanged."""
     if type(value) not in _ATOMS:
         with suppress(TypeError):
             return plain_copy(value)

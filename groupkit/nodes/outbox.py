@@ -1,8 +1,8 @@
-"""Holds what a node's handlers have sent, until its disk is written.
+"""Holds the messages and replies that a node's handlers have sent, until the node's disk has been written.
 
-Messages are checked and copied when they are added, so that an error names the line of the user's ``send``. They leave
-in the order of their receivers' names. So a handler that goes through a set of peers gives the same run in every
-process, although the order of a set does not repeat.
+Messages are checked and copied when they are added, so that any error points to the line of the user's ``send`` call.
+They are sent in the order of their receivers' names. A handler that iterates over a set of peers therefore produces the
+same run in every Python process, even though the order of the set varies.
 """
 
 from __future__ import annotations
@@ -33,19 +33,19 @@ class _Reply:
 
 
 class Outbox:
-    """The messages and replies of one node that have not left yet."""
+    """The messages and replies of one node that have not been sent yet."""
 
     __slots__ = ("_checked_shapes", "_host", "_replies", "_sent_lists", "to_itself", "to_others")
 
     def __init__(self, host: NodeHost) -> None:
         self._host = host
         self.to_others: list[tuple[str, NodeMessage]] = []  # Each message with its receiver.
-        self.to_itself: list[NodeMessage] = []  # These use no link: the host takes them out within the same event.
+        self.to_itself: list[NodeMessage] = []  # These bypass the links. The host handles them within the same event.
         self._replies: list[_Reply] = []
 
         self._sent_lists = SentLists()
-        # To check a handler's signature is slow. So each class of receivers is checked once for each *shape* of a
-        # message, which is its kind followed by the names of its fields.
+        # Checking a handler's signature is slow, so each receiving class is checked only once for each *shape* of
+        # message. A shape is the message's kind, followed by the names of its fields.
         self._checked_shapes: set[tuple[type, tuple[str, ...]]] = set()
 
     def add_message(self, receivers: Iterable[str], kind: str, fields: dict[str, Any]) -> None:
@@ -92,13 +92,13 @@ class Outbox:
         self._replies.append(_Reply(request, outcome, plain_copy(value, f"the {outcome}")))
 
     def clear(self) -> None:
-        """Forgets all messages and replies."""
+        """Discards all messages and replies."""
         self.to_others.clear()
         self.to_itself.clear()
         self._replies.clear()
 
     def send(self) -> None:
-        """Lets the messages to other peers leave, and then the replies. The disk must be written by now."""
+        """Sends the messages to other peers, and then the replies. The disk must have been written already."""
         if self.to_others:
             self._send_messages()
         if self._replies:
@@ -110,7 +110,7 @@ class Outbox:
         if len(messages) > 1:
             messages.sort(key=itemgetter(0))  # The sort is stable, so the messages to one receiver keep their order.
 
-        if shared.collect is not None:  # A search has no links.
+        if shared.collect is not None:  # A search (``explore``) has no links.
             for name, message in messages:
                 shared.collect(name, message)
             return
@@ -125,13 +125,13 @@ class Outbox:
             shared.on_long_queue()
 
     def _hand_over(self, attempt_number: int, receiver: str) -> None:
-        """Notes that ``receiver`` now holds a forwarded request, so that its crash ends the caller's wait."""
+        """Notes that ``receiver`` now holds a forwarded request, so that the caller's wait ends if it crashes."""
         attempt = self._host.shared.attempts.get(attempt_number)
         if attempt is not None:  # There is none if the client is a node, or has stopped waiting.
             attempt.peer = receiver
 
     def _send_replies(self) -> None:
-        """Delivers the replies to the callers that still wait, those to earlier requests first."""
+        """Delivers the replies to the callers that are still waiting, in the order of their requests."""
         shared, now = self._host.shared, self._host.world.now
         replies, self._replies = self._replies, []
         replies.sort(key=lambda reply: reply.request.attempt)

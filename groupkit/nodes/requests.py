@@ -1,18 +1,24 @@
-"""Requests of clients to nodes: their attempts, their answers, and the history that they make.
+"""Tracks the requests that clients send to nodes, and builds the history of these requests and their answers.
 
-A client is a node (``send_request``), or code outside the simulation (``peer.request``). Three classes describe what it
-asks: a ``Request`` is what a node gets; an ``Attempt`` is one call from outside that waits for its reply; and a
-``RequestOperation`` combines all tries with one key, as the linearizability checker needs them.
+A client is either a node (``send_request``) or code outside the simulation (``peer.request``). A client may send the
+same request several times, and we call each of these a *try*. Three classes are involved:
 
-A try with a known key is a retry, also with another value, which may count the tries or hold the time. But the checker
-must not miss a new request whose client has used a key again. So another value makes a new operation in two cases:
+- A ``Request`` is the object that a node receives.
+- An ``Attempt`` is one try from outside the simulation that is waiting for its reply.
+- A ``RequestOperation`` combines all tries of a request into one *operation*, as the linearizability checker requires.
 
-- Both values are calls of the ready-made models, such as ``("write", 5)``. They have no place for a counter.
-- The earlier request was answered, and its client has gone on to another one since. But code outside the simulation
-  may repeat an old request on purpose, to test the server. So there more than numbers must differ.
+A try with a known key normally counts as a retry even if its value differs, because the value may include a retry
+counter or a timestamp. However, the checker must not miss a new request whose client has reused a key. A different
+value therefore starts a new operation in two cases:
 
-After such a second use of an answered key, all answered keys of that client are free again. It may have forgotten them
-in a crash, and then its next ``("read",)`` with such a key is no retry either.
+- Both values have the form of a request to one of the checker's built-in models, such as ``("write", 5)``. These forms
+  leave no space for a counter.
+- The earlier request was answered, and its client has since started another one. Code outside the simulation may
+  deliberately repeat an old request to test the server, so for such a client, the two values must differ in more than
+  just their numbers.
+
+Once a client has reused an answered key in this way, all of its answered keys are considered free again. The client may
+have forgotten them in a crash, in which case its next ``("read",)`` with such a key is not a retry either.
 """
 
 from __future__ import annotations
@@ -30,13 +36,15 @@ SECOND_CLIENT: Final = "client (own key)"  # see ``Request``
 
 
 class Request:
-    """A client's request, as ``on_client_request`` gets it.
+    """A client's request, as it is passed to ``on_client_request``.
 
-    ``client`` is the node that asks, or "client" for code outside the simulation. ``key`` says which of that client's
-    requests it is. Together they identify an operation: a client that tries again uses the same key.
+    ``client`` is the name of the node that sent the request, or "client" for code outside the simulation. ``key``
+    distinguishes the requests of that client. Together, they identify an operation, so a client that retries a request
+    uses the same key.
 
-    Without a key, a request from outside gets a new number. If a later one gives that number as its own key, it is
-    another operation, and its ``client`` is "client (own key)"."""
+    If a request from outside has no key, it is assigned a new number as its key. If a later request passes that same
+    number as an explicit key, it counts as a different operation, and its ``client`` is "client (own key)".
+    """
 
     __slots__ = ("attempt", "client", "key", "open", "value")
 
@@ -44,8 +52,8 @@ class Request:
         self.client = client
         self.key = key
         self.value = value
-        self.attempt = attempt  # the number of the attempt, if code outside of the simulation asks; else 0
-        self.open = True  # until its receiver has refused or forwarded it
+        self.attempt = attempt  # the number of the attempt for a request from outside the simulation, or else 0
+        self.open = True  # True until its receiver has refused or forwarded it
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Request) and (self.client, self.key) == (other.client, other.key)
@@ -62,10 +70,11 @@ class Request:
 
 @dataclass(slots=True, eq=False)
 class Attempt:
-    """One request from outside the simulation, until its reply.
+    """One try of a request from outside the simulation, which is waiting for its reply.
 
     ``done(outcome, value)`` is called once. The outcome is "answer", "refusal", "offline", "unknown" (``value`` is the
-    reason), or "failed" (``value`` is the exception)."""
+    reason), or "failed" (``value`` is the exception).
+    """
 
     peer: str  # the peer that has the request now; this changes when it is forwarded
     done: Callable[[str, Any], None]
@@ -84,16 +93,16 @@ class RequestOperation:
     ret: float | None = None  # the time at which the first answer reached the client
     output: Any = None  # that answer
     outside: bool = False  # whether the client is code outside the simulation
-    number: int = 0  # its place in ``Requests.begun``
-    earlier: RequestOperation | None = None  # the operation that had its key before
-    results: tuple[Any, ...] = ()  # the different answers that nodes have sent to a client that is a node
+    number: int = 0  # its index in ``Requests.begun``
+    earlier: RequestOperation | None = None  # the previous operation with the same key
+    results: tuple[Any, ...] = ()  # if the client is a node, the distinct answers that have been sent to it
 
     @property
     def counts(self) -> bool:
-        """Whether the operation belongs to the history. It is left out only if it was refused and has had no effect.
+        """Whether the operation belongs in the history. It is left out only if it was refused and had no effect.
 
-        Say ``a`` refuses the first try, and ``b`` receives the second but never answers. Then ``held`` is 1, and the
-        operation counts, since ``b`` may have applied it. If ``b`` refuses too, it no longer counts.
+        Suppose that ``a`` refuses the first try, and ``b`` receives the second but never answers. Then ``held`` is 1,
+        and the operation counts, because ``b`` may have applied it. If ``b`` also refuses it, it no longer counts.
         """
         return self.answered or bool(self.held) or not self.refused
 
@@ -104,26 +113,31 @@ Operation = RequestOperation  # the name in pickles of earlier versions
 class Requests:
     """The requests of all clients of one cluster."""
 
-    compares_values = True  # False in the runs of 0.11.0 and earlier: there a known key always means a retry
+    compares_values = True  # False for runs of 0.11.0 and earlier, where a known key always means a retry
 
     def __init__(self) -> None:
         self.begun: list[RequestOperation] = []  # all operations, in the order of their first tries
-        # By (whether the client is outside, client): the operations before this number have given up their keys.
+        # By (whether the client is outside the simulation, client): the keys of this client's answered operations are
+        # free for reuse if the operation's ``number`` is below this value.
         self._keys_begin: dict[tuple[bool, str], int] = {}
-        self._newest: dict[tuple[bool, str], RequestOperation] = {}  # of each client, by the same pair
-        # The newest operation, by (whether the client is outside the simulation, client, key).
-        # A node may be called "client", too.
+        # each client's newest operation, keyed in the same way
+        self._newest: dict[tuple[bool, str], RequestOperation] = {}
+        # The newest operation for each (whether the client is outside the simulation, client, key).
+        # The flag is needed because a node can also be named "client".
         self.operations: dict[tuple[bool, str, Any], RequestOperation] = {}
-        self.attempts: dict[int, Attempt] = {}  # by number: those that wait for their reply
+        self.attempts: dict[int, Attempt] = {}  # the attempts that are waiting for a reply, by number
         self.operation_of_attempt: dict[int, RequestOperation] = {}
         self.tried = 0  # the number of the last attempt
-        self._default_keys: dict[int, None] = {}  # of the requests from outside that gave no key, in rising order
+        self._default_keys: dict[int, None] = {}  # the keys generated for outside requests, in ascending order
         self.answers = 0  # how many operations were answered
-        self._last_call = self._last_answer = -1.0  # their times in the history
+        self._last_call = self._last_answer = -1.0  # the history's latest start time and answer time
         self._change_sets: list[dict[RequestOperation, None]] = []  # one for each call of ``follow``
 
     def follow(self) -> dict[RequestOperation, None]:
-        """Returns an ordered set of all operations. The caller may clear it; each that changes is added again."""
+        """Returns an ordered set that tracks changed operations. Initially, it contains all operations.
+
+        The caller may clear the set. An operation is added to it whenever that operation starts or changes.
+        """
         changed = dict.fromkeys(self.begun)
         self._change_sets.append(changed)
         return changed
@@ -133,9 +147,10 @@ class Requests:
             changed[operation] = None
 
     def identify(self, key: Any) -> tuple[str, Any]:
-        """Returns the client and the key for the newest attempt from outside, which has given ``key`` or None.
+        """Returns the client name and key for the newest outside attempt. ``key`` is the user's key, or None.
 
-        Nodes tell requests apart by these two, so a request without a key shares them with no other."""
+        Nodes tell requests apart by this pair, so a request without a key must get a pair that no other request uses.
+        """
         if key is not None:
             return SECOND_CLIENT if key in self._default_keys else "client", key
         key = max(self.tried, next(reversed(self._default_keys), 0))
@@ -145,11 +160,11 @@ class Requests:
         return "client", key
 
     def called(self, client: str, key: Any, value: Any, now: float, *, attempt: int = 0) -> None:
-        """Notes that a client tries a request. The first try begins its operation. For ``attempt`` see ``Request``."""
+        """Notes one try of a request. The first try starts an operation. ``attempt`` is explained in ``Request``."""
         outside = attempt > 0
         operation = earlier = self.operations.get((outside, client, key))
         if operation is None or not self._is_retry(operation, client, value):
-            # Equal times would mean that the request overlaps with one that was answered before it.
+            # Start strictly after the last answer. With equal times, the two operations would appear to overlap.
             call = self._last_call = max(now, self._last_answer + 1e-9)
             name = "client" if outside else client
             operation = RequestOperation(name, value, call, outside=outside, number=len(self.begun), earlier=earlier)
@@ -161,7 +176,10 @@ class Requests:
             self.operation_of_attempt[attempt] = operation
 
     def _is_retry(self, operation: RequestOperation, client: str, value: Any) -> bool:
-        """Whether ``value``, with the key of ``operation``, tries that again. Notes if the keys start over."""
+        """Whether a try with this ``value`` and the key of ``operation`` is a retry of that operation.
+
+        As a side effect, this notes when a client has started to reuse its keys.
+        """
         if not self.compares_values:
             return True
         if operation.answered and operation.number < self._keys_begin.get((operation.outside, client), 0):
@@ -177,7 +195,7 @@ class Requests:
         return False
 
     def name_client(self, attempt: int, name: str) -> None:
-        """Gives the request of an ``attempt`` from outside another client in the history. Nodes still see "client"."""
+        """Sets the client name that the history shows for an outside ``attempt``. Nodes still see "client"."""
         self.operation_of_attempt[attempt].client = name
 
     def received(self, request: Request) -> None:
@@ -188,7 +206,7 @@ class Requests:
             self._changed(operation)
 
     def released(self, request: Request, *, refused: bool) -> None:
-        """Notes that a node has refused or forwarded ``request``, so that this copy has had no effect."""
+        """Notes that a node has refused or forwarded ``request``, which means that this copy had no effect."""
         operation = self._operation(request)
         if operation is not None and request.open:
             request.open = False
@@ -197,7 +215,7 @@ class Requests:
             self._changed(operation)
 
     def _operation(self, request: Request) -> RequestOperation | None:
-        """Returns the operation of which ``request`` is a try. A node may have used its key again since."""
+        """Returns the operation that ``request`` belongs to, even if its client has reused the key since."""
         if request.attempt:
             return self.operation_of_attempt.get(request.attempt)
         operation = self.operations.get((False, request.client, request.key))
@@ -208,13 +226,16 @@ class Requests:
         return operation
 
     def answer_sent(self, request: Request, result: Any) -> None:
-        """Notes that a node sends ``result`` to a client that is a node. That message names only the key."""
+        """Notes that a node is sending ``result`` to a client that is a node.
+
+        The answer identifies its request only by key, so ``_awaiting`` may need the result to find the operation.
+        """
         operation = self._operation(request)
         if operation is not None and not operation.answered and not _is_among(result, operation.results):
             operation.results += (result,)
 
     def _awaiting(self, client: str, key: Any, result: Any) -> RequestOperation | None:
-        """Returns the operation of a node that an answer belongs to. If several have the key, ``result`` decides."""
+        """Returns the operation that an answer to a node belongs to. If several share the key, ``result`` decides."""
         operation = self.operations.get((False, client, key))
         if operation is not None and operation.earlier is not None:
             while operation is not None and (operation.answered or not _is_among(result, operation.results)):
@@ -231,7 +252,7 @@ class Requests:
             self._changed(operation)
 
     def history(self) -> list[RequestOperation]:
-        """Returns the operations of all clients, without those that were only refused."""
+        """Returns the operations of all clients, except those that were refused and had no effect."""
         return [operation for operation in self.begun if operation.counts]
 
     def finish(self, number: int, outcome: str, value: Any) -> None:
@@ -250,17 +271,17 @@ def _without_numbers(value: Any) -> str:
 
 
 def _are_ready_made(operation: RequestOperation, value: Any) -> bool:
-    """Whether ``value`` and that of ``operation`` are calls of the ready-made models, with no count of tries."""
+    """Whether both values are requests to the checker's built-in models, and cannot contain a retry counter."""
     match operation.value, value:
         case ["inc" | "dec", _], ["inc" | "dec", _] if not operation.answered:
-            return False  # the number may count the tries
+            return False  # the number may be a retry counter
         case ["cas", key, old, int()], ["cas", *same, int()] if equal_values([key, old], same):
-            return False  # it may be the "cas" of a register, with such a number
+            return False  # this may be a register's "cas", followed by a retry counter
     return _is_ready_made(operation.value) and _is_ready_made(value)
 
 
 def _is_ready_made(value: Any) -> bool:
-    """Whether ``value`` has the form of a call that a ready-made model of the checker takes."""
+    """Whether ``value`` has the form of a request to one of the checker's built-in models."""
     match value:
         case ["read" | "value" | "reset"] | ["write" | "get" | "delete" | "inc" | "dec", _]:
             return True
@@ -274,7 +295,7 @@ def _is_among(value: Any, values: tuple[Any, ...]) -> bool:
 
 
 def equal_values(value: Any, other: Any) -> bool:
-    """Whether two requests or results are equal. ``==`` alone fails for NaN, and gives no bool for an array."""
+    """Whether two requests or results are equal. ``==`` alone fails for NaN, and does not return a bool for arrays."""
     with suppress(Exception):
         if value == other:
             return True
@@ -290,7 +311,7 @@ def check_key(key: object) -> None:
 
 
 def check_request(request: object, verb: str) -> None:
-    """Raises ``TypeError`` if a node has called ``self.<verb>`` with something that is no request."""
+    """Raises ``TypeError`` if a node has called ``self.<verb>`` with something other than a ``Request``."""
     if not isinstance(request, Request):
         raise TypeError(
             f"self.{verb}(request, ...) takes the request that on_client_request was given, not {short_repr(request)}"

@@ -1,7 +1,7 @@
-"""Shares the copies of a long list that a node sends again and again, such as the entries that a follower lacks.
+"""Avoids copying a long list each time a node sends it, such as the log entries that a follower is missing.
 
-A message gets a copy of each field, and the recorder keeps it. For a list that grows by one entry between two messages,
-the time and the memory for these copies would grow with the square of its length.
+Normally, a message holds a copy of each field, and the recorder keeps that copy. If a list grows by one entry between
+messages, the time and memory needed for these copies would grow with the square of its length.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ LONG: Final = 32  # entries; shorter lists are simply copied
 
 
 class ListStart(NamedTuple):
-    """Stands for the first ``length`` of the ``entries``. These are immutable, and their list only grows."""
+    """Represents the first ``length`` items of ``entries``, an append-only list of immutable entries."""
 
     entries: list[Any]
     length: int
@@ -27,22 +27,23 @@ class ListStart(NamedTuple):
 
 
 class SentLists:
-    """The long lists that one node has sent last."""
+    """The long lists that one node has most recently sent."""
 
     def __init__(self) -> None:
         self._last: dict[Hashable, list[Any]] = {}
 
     def copy(self, value: list[Any], place: Hashable, where: str) -> ListStart | list[Any]:
-        """Returns a copy of ``value``, which shares what it can with the last list that was sent in the same ``place``.
+        """Returns a copy of ``value`` that shares as much as possible with the previous list sent for ``place``.
 
-        Raises ``TypeError``, whose text begins with ``where``, if an entry is no plain data.
+        ``place`` identifies the receiver, the kind of message and the field. If an entry is not plain data, this raises
+        a ``TypeError`` whose message begins with ``where``.
         """
         known = self._last.get(place, [])
-        if not all(map(is_, value, known)):  # ``==`` would take 1 for True
+        if not all(map(is_, value, known)):  # ``==`` would treat 1 and True as equal
             known = []
         added = value[len(known) :]
         copies = plain_copy(added, where)
-        if not all(map(is_, added, copies)):  # an entry can change, so each message needs its own copy
+        if not all(map(is_, added, copies)):  # an entry is mutable, so each message needs its own copy
             return [*known, *copies]
         known += added
         self._last[place] = known

@@ -1,4 +1,7 @@
-"""``Shared``: what the hosts of all nodes have in common, and where a cluster, a storm or a search hooks into them."""
+"""``Shared``, the state that all node hosts in a cluster have in common.
+
+It also holds the hooks through which a cluster, a storm or a search (``explore``) customises the hosts.
+"""
 
 from __future__ import annotations
 
@@ -17,47 +20,49 @@ if TYPE_CHECKING:
 
 
 class Surroundings(Protocol):
-    """Runs users' code with simulated ``time`` and ``random``, or watches it for calls of the real ones.
+    """Runs users' code with simulated ``time`` and ``random`` modules, or monitors it for calls to the real ones.
 
-    ``cluster/protocols/surroundings.py`` implements this."""
+    ``cluster/protocols/surroundings.py`` implements this interface.
+    """
 
     def make(self, host: NodeHost) -> object:
         """Returns ``host.make()``."""
 
     def adopt(self, host: NodeHost) -> dict[str, int]:
-        """Learns the class of a new node. Returns the dict in which its host must count the calls of each handler."""
+        """Registers the class of a new node. Returns the dict in which its host must count each handler's calls."""
 
     def call(self, host: NodeHost, number: int, function: Callable[..., Any], *arguments: Any) -> object:
         """Returns ``function(*arguments)``, which calls a handler for the ``number``-th time."""
 
 
 class Shared(Requests):
-    """What all hosts of one cluster share: each other, the settings, and the requests of all clients."""
+    """The state that all hosts in one cluster share: the hosts themselves, the settings, and all clients' requests."""
 
-    # These defaults stand in the class, since the pickled searches of earlier versions lack them.
-    around: Surroundings | None = None  # A cluster sets it, and a search has none.
-    long_queue = sys.maxsize  # A storm lowers it, to notice a flood of messages.
-    has_flooded = False  # A storm has ended the run because of such a flood.
-    on_long_queue: Callable[[], None]  # Called when a node has sent, and at least ``long_queue`` events wait.
+    # These defaults are class attributes because searches pickled by earlier versions do not have them.
+    around: Surroundings | None = None  # Set in a cluster, and None in a search.
+    long_queue = sys.maxsize  # A storm lowers this threshold to detect a flood of messages.
+    has_flooded = False  # Whether a storm has ended the run because of such a flood.
+    # Called after a node has sent messages, if at least ``long_queue`` events are queued.
+    on_long_queue: Callable[[], None]
 
     def __init__(self, groups: Mapping[str, Names], latency: tuple[float, float]) -> None:
         super().__init__()
         self.groups = groups  # The peers of each named group, such as "acceptors".
         self.latency = latency  # The shortest and the longest delay of a message, for ``Node.latency``.
         self.hosts: dict[str, NodeHost] = {}  # By peer.
-        self.classes: set[type[Node]] = set()  # Those that were checked for mistakes already.
+        self.classes: set[type[Node]] = set()  # The classes that ``check_class`` has already checked.
         self.loop_guard = LoopGuard()
 
-        # Called with the host, the name of the handler and its exception. A cluster kills the peer then.
+        # Called with the host, the handler's name and the exception if a handler fails. A cluster then kills the peer.
         self.failed: Callable[[NodeHost, str, BaseException], None] = _ignore_failure
-        # Called with a new node in place of its first ``on_start``, to begin with given logs.
+        # If set, this is called with each node instead of its first ``on_start``, to start it with a given log.
         self.first_start: Callable[[Any], None] | None = None
 
-        # A search changes these three.
+        # A search overrides the following three attributes.
         self.echo = True  # Whether what nodes print also appears on the screen.
-        self.copy: Callable[[Any], Any] = plain_copy  # Copies what nodes get from messages and from the disk.
-        # If set, it gets each message with its receiver in place of the links, and also sees those that a node sends
-        # to itself. No timers are scheduled then.
+        self.copy: Callable[[Any], Any] = plain_copy  # Copies the values that nodes get from messages and the disk.
+        # If set, this is called with the receiver and the message, instead of sending the message over a link. It also
+        # sees the messages that a node sends to itself. While it is set, no timers are scheduled.
         self.collect: Callable[[str, NodeMessage], None] | None = None
 
 

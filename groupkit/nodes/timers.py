@@ -1,16 +1,16 @@
 """The timers that a user's node sets with ``Node.after``.
 
-A timer passes three steps: a handler calls ``set``; after that handler, ``schedule_new`` puts an event into the world's
-queue; and that event calls ``NodeHost.fire``, which removes the timer and runs its method.
+A timer goes through three steps. First, a handler calls ``set``. When that handler has finished, ``schedule_new`` adds
+an event to the world's queue. Finally, that event calls ``NodeHost.fire``, which removes the timer and runs its method.
 
-What always holds:
+The following rules always hold:
 
-- A node has at most one timer for a method with the same arguments. That is what its *key* stands for. To set it
-  again replaces it.
-- A timer is valid only while that very object is in ``by_key``. No event is taken out of the queue: that of a
-  replaced, moved or cancelled timer does nothing.
-- The timers of one method are scheduled in the order of their arguments. So a handler that goes through a set gives
-  the same run in every process.
+- A timer's *key* identifies its method and arguments. A node has at most one timer for each key, so setting it again
+  replaces it.
+- A timer is valid only while that same object is in ``by_key``. Events are never removed from the queue. Instead, the
+  event of a timer that was replaced, moved or cancelled does nothing.
+- The timers of one method are scheduled in the order of their arguments. A handler that iterates over a set therefore
+  produces the same run in every Python process.
 """
 
 from __future__ import annotations
@@ -31,20 +31,20 @@ if TYPE_CHECKING:
 
 Arguments = tuple[Any, ...]
 Keywords = dict[str, Any]
-TimerKey = str | tuple[Any, ...]  # The name of the method; with arguments, a tuple that begins with that name.
+TimerKey = str | tuple[Any, ...]  # The method's name, or, if there are arguments, a tuple that starts with it.
 
-SURELY_VALID_SECONDS: Final = 1e9  # A float from 0 up to this needs no slower check.
+SURELY_VALID_SECONDS: Final = 1e9  # A float between 0 and this value can skip the slower validation.
 
 
 @dataclass(slots=True, eq=False)
 class NodeTimer:
-    """One timer. When it runs out, ``function`` is called with the node, ``arguments`` and ``named``."""
+    """One timer. When it expires, ``function`` is called with the node, ``arguments`` and ``named``."""
 
     method: str  # The name of the function.
     function: Callable[..., Any]
     arguments: Arguments
     named: Keywords
-    due: float  # In the world's time.
+    due: float  # The deadline, on the world's clock.
     longest: float  # The upper end of the range from which its duration was drawn, in seconds of the node's clock.
 
 
@@ -55,10 +55,10 @@ class Timers:
 
     def __init__(self, host: NodeHost) -> None:
         self._host = host
-        self.by_key: dict[TimerKey, NodeTimer] = {}  # A search replaces this dict before each event.
-        self.unscheduled: list[TimerKey] = []  # The keys that the present handler has set.
-        # To check a signature is slow. So each *shape* of a call is checked once: the function, the number of its
-        # arguments, and the names of its keywords.
+        self.by_key: dict[TimerKey, NodeTimer] = {}  # A search (``explore``) replaces this dict before each event.
+        self.unscheduled: list[TimerKey] = []  # The keys of the timers that the current handler has set.
+        # Checking a signature is slow, so each *shape* of call is checked only once. A shape consists of the function,
+        # the number of positional arguments, and the names of the keyword arguments.
         self._checked_shapes: set[tuple[object, ...]] = set()
 
     # -- setting and cancelling ----------------------------------------------------------------------------------------
@@ -70,7 +70,7 @@ class Timers:
 
         key: TimerKey
         function: Callable[..., Any]
-        if type(method) is Callback:  # An adapter wraps any callable so, together with its arguments.
+        if type(method) is Callback:  # This is how an adapter passes an arbitrary callable and its arguments.
             key = method.key_among(self.by_key)
             name, function = key[0], method
         else:
@@ -91,7 +91,7 @@ class Timers:
         return key
 
     def cancel(self, method: Any, arguments: Arguments, named: Keywords) -> None:
-        """Removes the timer of ``method`` with these arguments; without arguments, all timers of ``method``."""
+        """Removes the timer of ``method`` with these arguments, or all of its timers if there are no arguments."""
         name, _ = check_timer(self._host.node, method, "cancel(self.method, ...)")
         if arguments or named:
             self.by_key.pop(self._key_with_arguments(name, arguments, named), None)
@@ -99,7 +99,7 @@ class Timers:
             self.by_key = {key: timer for key, timer in self.by_key.items() if timer.method != name}
 
     def _check_method(self, method: Any, arguments: Arguments, named: Keywords) -> tuple[str, Callable[..., Any]]:
-        """Returns the name and the function of a node's ``method``. Raises an error if it cannot be called so."""
+        """Returns the name and function of a node's ``method``. Raises an error if it cannot take these arguments."""
         node = self._host.node
         name, function = check_timer(node, method, "after(seconds, self.method, ...)")
         shape = (function, len(arguments), *named)
@@ -109,7 +109,7 @@ class Timers:
         return name, function
 
     def _draw_duration(self, seconds: Any) -> tuple[float, float]:
-        """Returns the duration for a number or a range ``(low, high)``, and the longest that it could have been."""
+        """Returns the duration for a number or a range ``(low, high)``, together with the longest possible duration."""
         if type(seconds) is float and 0 <= seconds < SURELY_VALID_SECONDS:
             return seconds, seconds
         if not isinstance(seconds, (tuple, list)):
@@ -127,17 +127,19 @@ class Timers:
     # -- keys ----------------------------------------------------------------------------------------------------------
 
     def _key_with_arguments(self, name: str, arguments: Arguments, named: Keywords) -> TimerKey:
-        """Returns a key that is equal for the same method with the same arguments, as ``sameness.py`` defines that."""
+        """Returns the key for a method and its arguments. ``plain/sameness.py`` defines when arguments are the same."""
         given = (arguments, sorted(named.items()))
         if _is_plain(given):
             return (name, *map(exact_text, given))
         return self._key_with_objects(name, given)
 
     def _key_with_objects(self, name: str, given: tuple[Arguments, list[tuple[str, Any]]]) -> TimerKey:
-        """Returns the key for arguments and sorted keywords that are no plain data: their texts, and a number.
+        """Returns the key for arguments that are not plain data. It consists of the name, their reprs and a number.
 
-        The texts are not enough, since different objects may have the same text. So the key of a timer with the same
-        objects is used again, and other objects get an unused number."""
+        ``given`` holds the positional arguments and the sorted keyword arguments. The reprs alone are not enough,
+        because different objects can have the same repr. If an existing timer has the same objects, its key is reused.
+        Otherwise, the key gets an unused number.
+        """
         texts = (name, *map(stable_repr, given))
         prefix = tuple(map(without_address, texts))  # An address would differ from run to run.
         has_default_repr = any(" at 0x" in text for text in texts)
@@ -146,7 +148,7 @@ class Timers:
             if key[: len(prefix)] != prefix:
                 continue
             stored = (timer.arguments, sorted(timer.named.items()))
-            if has_default_repr and stored != given:  # Two such objects may differ although their attributes do not.
+            if has_default_repr and stored != given:  # Such objects may differ even if their attributes are equal.
                 continue
             if same_value(stored, given, self._host.node):
                 return key
@@ -162,45 +164,45 @@ class Timers:
         """Puts the timers that the last handler has set into the world's queue."""
         host = self._host
         keys, self.unscheduled = self.unscheduled, []
-        if host.shared.collect is not None:  # A search decides itself when a timer runs out.
+        if host.shared.collect is not None:  # A search decides for itself when a timer expires.
             return
         if len(keys) > 1:
             keys = _in_repeatable_order(keys)
 
         for key in keys:
             timer = self.by_key.get(key)
-            if timer is not None:  # The same handler may have cancelled it again.
-                timer.due = host.world.moment(timer.due)  # Times that differ only by rounding become one.
+            if timer is not None:  # The same handler may have cancelled it.
+                timer.due = host.world.moment(timer.due)  # Merge times that differ only by a rounding error.
                 host.world.at(timer.due, host.fire, key, timer)
 
     def postpone(self, seconds: float) -> None:
-        """Lets all timers run out so many seconds later."""
+        """Postpones all timers by ``seconds``."""
         for key, timer in list(self.by_key.items()):
             self._move(key, timer.due + seconds)
 
     def change_rate(self, old_rate: float, new_rate: float) -> None:
-        """Lets the rest of each timer pass at the new rate of the peer's clock."""
+        """Rescales the remaining time of each timer to the new rate of the peer's clock."""
         now = self._host.world.now
         for key, timer in list(self.by_key.items()):
             remaining = max(0.0, timer.due - now)  # The timer of a frozen peer may be overdue.
             self._move(key, now + remaining * old_rate / new_rate)
 
     def _move(self, key: TimerKey, due: float) -> None:
-        """Lets a timer run out at ``due`` instead. It becomes a new object, so that its earlier event does nothing."""
+        """Moves a timer's deadline to ``due``. The timer is replaced by a new object, so its old event does nothing."""
         moved = replace(self.by_key[key], due=due)
         self.by_key[key] = moved
         self._host.world.at(due, self._host.fire, key, moved)
 
 
 def copy_arguments(arguments: Arguments, named: Keywords) -> tuple[Arguments, Keywords]:
-    """Returns copies of the plain data among the arguments of a timer, so that later changes do not reach it."""
+    """Copies the timer arguments that are plain data, so that later changes to them do not affect the timer."""
     copies = tuple(map(kept_copy, arguments))
     named_copies = {name: kept_copy(value) for name, value in named.items()}
     return copies, named_copies
 
 
 def _in_repeatable_order(keys: list[TimerKey]) -> list[TimerKey]:
-    """Returns each key once: the methods in the order of their first use, and the keys of each method sorted."""
+    """Returns the distinct keys, grouped by method in order of first use, and sorted within each method."""
     method_ranks: dict[str, int] = {}
     positions: dict[TimerKey, tuple[int, tuple[Any, ...]]] = {}
     for key in keys:
