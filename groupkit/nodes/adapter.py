@@ -38,8 +38,8 @@ class Adapter(Node):
     while groupkit reads your properties, or while the arguments in a factory such as ``lambda: Server(Core())`` are
     evaluated. ``explore`` and ``Stepper`` do not accept adapters.
 
-    If you need to patch a library, do it in ``__init__``. Sweeps and ``storm(hash_seed=...)`` run in new processes,
-    which do not have the patches that your script, notebook or test has applied.
+    If you need to patch a library, do it in ``__init__``. Sweeps and ``storm(hash_seed=...)`` can run in new
+    processes, which may not have the patches that your script, notebook or test has applied.
 
     Examples
     --------

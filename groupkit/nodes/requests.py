@@ -72,7 +72,7 @@ class Request:
 class Attempt:
     """One try of a request from outside the simulation, which is waiting for its reply.
 
-    ``done(outcome, value)`` is called once. The outcome is "answer", "refusal", "offline", "unknown" (``value`` is the
+    ``done(outcome, value)`` is called at most once. The outcome is "answer", "refusal", "unknown" (``value`` is the
     reason), or "failed" (``value`` is the exception).
     """
 

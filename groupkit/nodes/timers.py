@@ -7,8 +7,8 @@ The following rules always hold:
 
 - A timer's *key* identifies its method and arguments. A node has at most one timer for each key, so setting it again
   replaces it.
-- A timer is valid only while that same object is in ``by_key``. Events are never removed from the queue. Instead, the
-  event of a timer that was replaced, moved or cancelled does nothing.
+- A timer is valid only while that same object is in ``by_key``. If a timer is replaced, moved or cancelled, its
+  event stays in the queue, but does nothing.
 - The timers of one method are scheduled in the order of their arguments. A handler that iterates over a set therefore
   produces the same run in every Python process.
 """

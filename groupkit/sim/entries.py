@@ -1,7 +1,7 @@
 """Lets the rows of a recording share log entries, to save memory.
 
-A peer records its whole log each time it restarts. If each restart stored a separate copy, memory use would grow
-quadratically with the length of the run.
+A peer of groupkit's own Raft records its whole log each time it restarts. If each restart stored a separate copy,
+memory use would grow quadratically with the length of the run.
 """
 
 from __future__ import annotations
