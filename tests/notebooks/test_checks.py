@@ -147,8 +147,8 @@ STYLES = [
 
 # Words of the cells whose results a task or its check uses.
 NEEDED_CELLS = {
-    (4, 1): ["def bad_day"],
-    (4, 3): ["def bad_day", "def names_in", "now = "],
+    (4, 1): ["def bad_day", "bad_cluster = "],
+    (4, 3): ["def bad_day", "bad_cluster = ", "now = "],
     (4, 6): ["def second_day"],
     (5, 0): ["def story"],
 }

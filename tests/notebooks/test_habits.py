@@ -23,7 +23,7 @@ CLICKS = {
     r"(click on|stop) a follower": "cause('kill', follower())",
     r"stop peers until": "[cause('kill', peer) for peer in 'abc']",
     r"click on (a|the) line between": "cause('cut', leader(), follower())",
-    r"cut all links of the leader|click only on the \*lines\*": "cause('isolate', leader())",
+    r"cut all of the leader's links|click only on the \*lines\*": "cause('isolate', leader())",
     r"click on the server": "live().kill('server')",
     r"click on the link of the pair": "live().cut('a', 'b')",
     r"repair the link:|press \*recover\* in the panel": "live().heal()",

@@ -24,9 +24,12 @@ ONE = Counter.Increment(1)
 
 
 async def begin(lesson, pause):
-    """Runs the first cell of a lesson. Returns the reader and the cluster."""
-    reader = SlowReader(lesson, pause)
-    await reader.run({2: "def repair", 3: "import inf"}.get(lesson, "cluster = Cluster("))
+    """Runs the cell that starts a lesson's cluster. Returns the reader and the cluster."""
+    reader = SlowReader(lesson)
+    if lesson == 1:
+        await reader.run("settings = ")
+    reader.pause = pause  # only now, because a pause needs the cluster
+    await reader.run({2: "def repair", 3: "import pprint"}.get(lesson, "cluster = Cluster("))
     return reader, reader["cluster"]
 
 
@@ -57,7 +60,7 @@ async def step_to_commit(cluster):
 @virtual
 async def test_01_the_election_and_a_write(pause):
     reader, cluster = await begin(1, pause)
-    reader.reads("`e` has the shortest arc", "So no follower begins another election", "e leads term 1")
+    reader.reads("`e` has the shortest arc", "so no follower starts another election", "e leads term 1")
     assert cluster.timeline.timers().set_index("peer")["due"].idxmin() == "e"
     reader.reads("rules off: pre_vote")
     assert "rules off: pre_vote" in repr(cluster.timeline)
@@ -65,7 +68,7 @@ async def test_01_the_election_and_a_write(pause):
         assert await reader.run("leader_elected()") == "e"
     assert cluster.timeline.elections()["term"].tolist() == [1]
 
-    reader.reads("It commits at the second answer", "The client still waits, too", "Each click adds 1")
+    reader.reads("as soon as the second acknowledgement arrives", "The client is still waiting", "Each click adds 1")
     for index, value in [(1, 0), (3, 4)]:
         await reader.run("Increment(3)")
         have, know = await step_to_commit(cluster)
@@ -81,7 +84,7 @@ async def test_01_the_election_and_a_write(pause):
 @virtual
 async def test_01_the_leader_fails_and_comes_back(pause):
     reader, cluster = await begin(1, pause)
-    reader.reads("There is a new leader, in a higher term. Four of the five peers are left", "go on from their old")
+    reader.reads("There is a new leader, in a higher term. Four of the five peers are left", "continue from their old")
     for _ in TWICE:
         await reader.run("cluster.client(")
         term, value, crash = reader["group"].term(), max(counters(cluster)), cluster.clock.now
@@ -95,7 +98,7 @@ async def test_01_the_leader_fails_and_comes_back(pause):
         health = health_of(cluster.timeline)
         assert health.level == HURT and f"{reader['leader']} is down" in health.rests[0]
 
-    reader.reads("It stays a follower", "The five counters agree again", "It stays flat while this peer is down")
+    reader.reads("It stays a follower", "The five counters agree again", "It stays flat while that peer is down")
     restart = cluster.clock.now + 2
     for _ in TWICE:
         assert await reader.run("client.stop()") == "follower"
@@ -103,7 +106,7 @@ async def test_01_the_leader_fails_and_comes_back(pause):
     await reader.run("committed = ")
     old, other = reader["committed"][reader["leader"]], reader["committed"][reader["follower"]]
     assert old.loc[crash : restart - 0.001].nunique() == 1 < other.loc[crash:restart].nunique()
-    reader.reads("falls to 0 for a moment. **No command is lost:** the log is on the disk")
+    reader.reads("briefly drops to 0. **No command is lost:** the log is on the disk")
     assert old.loc[restart:].min() == 0 and old.iloc[-1] == other.iloc[-1]
     assert cluster.timeline.log()[reader["leader"]].loc[restart:].min() >= old.loc[:crash].max()
 
@@ -113,8 +116,8 @@ async def test_01_the_leader_fails_and_comes_back(pause):
 @virtual
 async def test_01_the_solid_line_goes_on_under_run_all(pause):
     reader, cluster = await begin(1, pause)
-    reader.reads("It stays flat while this peer is down, and the solid line goes on")
-    for cell in reader.cells[3:]:
+    reader.reads("It stays flat while that peer is down, and the solid line keeps rising")
+    for cell in reader.cells[4:]:
         if cell.cell_type == "code":
             await reader.run(cell.source)
     crash, restart = cluster.timeline.faults()["time"]
@@ -127,7 +130,7 @@ async def test_01_the_solid_line_goes_on_under_run_all(pause):
 @virtual
 async def test_01_three_of_five_accept_a_write_and_the_health_line_warns(pause):
     reader, cluster = await begin(1, pause)
-    reader.reads("Any two peers may fail now", "a warning appears there: the next failure would stop the group")
+    reader.reads("Any two peers may fail now", "warns you that the next failure would stop the cluster")
     await reader.run("leader_elected()")
     for name, is_last in [("a", False), ("e", True)]:
         cluster.kill(name)
@@ -143,7 +146,7 @@ async def test_01_three_of_five_accept_a_write_and_the_health_line_warns(pause):
 @virtual
 async def test_01_two_of_five_accept_no_write(pause, stopped):
     reader, cluster = await begin(1, pause)
-    reader.reads("gives up after four seconds", "it has never accepted it", "their terms go up, but neither wins")
+    reader.reads("gives up after four seconds", "it never accepted it", "their terms go up, but neither wins")
     await reader.run("leader_elected()")
     for name in stopped:
         cluster.kill(name)
@@ -164,7 +167,7 @@ async def test_01_two_of_five_accept_no_write(pause, stopped):
 @virtual
 async def test_02_writes_with_and_without_a_leader(pause):
     reader, cluster = await begin(2, pause)
-    reader.reads("Three or more have it", "The followers get the full colour later")
+    reader.reads("Three or more have it", "The followers' entries change later")
     for _ in TWICE:
         await reader.run("pace = 0.1")
         await reader["repair"]()
@@ -185,7 +188,7 @@ async def test_02_writes_with_and_without_a_leader(pause):
 @virtual
 async def test_02_one_cut_link(pause):
     reader, cluster = await begin(2, pause)
-    reader.reads("They refuse, because they still get heartbeats", "there is no election, and the leader stays")
+    reader.reads("They refuse, because they still get heartbeats", "There is no election, and the leader stays")
     await reader["repair"]()
     start = cluster.clock.now
     for _ in TWICE:
@@ -198,7 +201,7 @@ async def test_02_one_cut_link(pause):
 @virtual
 async def test_02_the_minority_discards_its_write(pause):
     reader, cluster = await begin(2, pause)
-    reader.reads("It is never committed", "**discards** the entry", "its client hears `CommandLost`")
+    reader.reads("It is never committed", "**discards** the entry", "gets a `CommandLost` error")
     for _ in TWICE:
         old = await reader["repair"]()
         changed = cluster.when().leader_changed()
@@ -234,7 +237,7 @@ async def test_02_two_crowns(pause):
 @virtual
 async def test_02_a_split_vote(pause):
     reader, cluster = await begin(2, pause)
-    reader.reads("No peer wins: each has one vote")
+    reader.reads("Nobody wins, because each peer has only its own vote")
     for by_mouse in [True, False] * 2:
         await reader.run("in_flight()")
         term = cluster[cluster.leader()].group.term()
@@ -332,7 +335,7 @@ async def test_03_the_quick_shop_confirms_an_order_that_is_lost(pause):
         assert reader.printed == "online: False\nonline: True\n"
 
     reader.reads('"confirmed", but the tea is only in the log of `c`', "it is not committed", "Only the bread")
-    for fragment in ("def my_shop", "def check_shop", "def quick_shop"):
+    for fragment in ("def start_case", "def order_tea", "def my_shop", "def check_shop", "def quick_shop"):
         await reader.run(fragment)
     for _ in TWICE:
         for _ in TWICE:
@@ -351,7 +354,7 @@ async def test_03_the_quick_shop_confirms_an_order_that_is_lost(pause):
     await reader.run('cluster.isolate("c")')
     assert reader.printed == "tea: unknown\n"
 
-    reader.reads("Not yet. It applies an entry only when a later message")
+    reader.reads("Not yet. The follower only applies an entry to its copy when a later message")
     for before, after in [(None, 1), (1, 2)]:
         await reader.run("async for status")
         index = int(reader["index"])
@@ -360,7 +363,7 @@ async def test_03_the_quick_shop_confirms_an_order_that_is_lost(pause):
             f"log: {index}, committed: {index}, milk: {after}",
         ]
 
-    reader.reads("waits until that follower knows another leader", "it commits nothing without a majority")
+    reader.reads("waits until that follower knows of a new leader", "it cannot commit anything without a majority")
     for _ in TWICE:
         await reader.run("leader_changed()")
         assert reader.printed == f"{reader['cluster'].leader()} took over; the index of {reader['old'].id} rose by 0\n"

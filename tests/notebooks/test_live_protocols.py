@@ -23,7 +23,7 @@ quick_or_slow = pytest.mark.parametrize("reading", [0, 60])
 @pytest.mark.parametrize("server", ["Once", "Durable"])
 @virtual
 async def test_06_the_value_stays_the_sum_only_if_retries_are_recognised(server):
-    says(6, "the sum of the two `done`, plus at most one open request of each client")
+    says(6, "the sum of the two clients' `done` counts, plus at most one unconfirmed request per client")
     student = Student(6, reading=60)
     for _ in range(2):
         await student.run('"server": Once', f'"server": {server}')

@@ -53,7 +53,7 @@ def variant(node, **attributes):
 @pytest.mark.parametrize("silence, is_fooled", [(1.5, True), (5, False)])
 @virtual
 async def test_a_longer_timeout_makes_fewer_mistakes_and_notices_a_crash_later(silence, is_fooled):
-    says(6, "A longer timeout makes fewer mistakes, but it notices a real crash later")
+    says(6, "A longer timeout raises fewer false alarms, but it takes longer to detect a real crash")
     cluster = Cluster(2, node=variant(lesson(6)["Detector"], silence=silence))
     cluster.freeze("b")
     await cluster.clock.advance(3)
@@ -67,7 +67,7 @@ async def test_a_longer_timeout_makes_fewer_mistakes_and_notices_a_crash_later(s
 
 @virtual
 async def test_an_empty_disk_forgets_the_number():
-    says(6, "With an empty disk, even `Once` forgets the number")
+    says(6, "if the disk is wiped, even `Once` forgets the number")
     cluster = Cluster(1, node=lesson(6)["Once"])
     await cluster["a"].request(("write", 7))
     cluster.kill("a")

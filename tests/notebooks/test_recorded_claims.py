@@ -20,13 +20,14 @@ async def bad_day():
     reader = SlowReader(4)
     await reader.run("quick = ")
     await reader.run("def bad_day")
+    await reader.run("bad_cluster = ")
     return reader, reader["timeline"]
 
 
 @virtual
 async def test_04_an_outage_costs_an_election_timeout():
     reader, run = await bad_day()
-    reader.reads("Both together took 0.05 seconds", "The election timeout is 0.8 to 1.2 seconds")
+    reader.reads("The two together took only 0.05 seconds", "The election timeout is 0.8 to 1.2 seconds")
     assert round(run.elections().query("5 < start < 10 and peer == 'b'")["duration"].sum(), 2) == 0.05
     assert run.timers()["timeout"].between(0.8, 1.2).all()
 
@@ -35,7 +36,7 @@ async def test_04_an_outage_costs_an_election_timeout():
     (crash,) = outages.query("reason == 'kill'")["duration"]
     assert crash > 0.75
 
-    reader.reads("One of them must be the leader, `b`", "elect a new leader after an election timeout")
+    reader.reads("One of them must be the leader, `b`", "The outage lasts about one election timeout")
     for other in "acde":
         outages = (await reader["bad_day"](cut_off={"b", other})).timeline.outages()
         (split,) = outages.query("reason == 'partition'")["duration"]
@@ -48,7 +49,7 @@ async def test_04_who_falls_behind_and_who_can_win():
     reader.reads("about 50 writes", "it has been a follower since its restart")
     assert 45 < run.status().lag.loc[25, "a"] < 55 and run.leadership()["leader"].tolist() == ["d", "b"]
 
-    reader.reads("These are `c` and `d`", "loses no write")
+    reader.reads("Only `c` and `d` could win", "does not cause committed writes to be lost")
     winners = set()
     for seed in range(4):
         async with fork(run, 25, seed=seed) as other:
@@ -63,7 +64,7 @@ async def test_04_who_falls_behind_and_who_can_win():
 @virtual
 async def test_04_a_customer_who_waits_sends_fewer_reads():
     reader, _ = await bad_day()
-    reader.reads("`a` was cut off twice as long as `d` was down, but has fewer failures")
+    reader.reads("`a` was cut off for twice as long as `d` was down, yet it has fewer failed reads")
     run = (await reader["bad_day"](reads=1)).timeline
     reads, faults = run.queries(), run.faults().set_index("verb")
     assert (faults["end"] - faults["time"])[["kill", "partition"]].round().tolist() == [5, 10]
@@ -75,7 +76,9 @@ async def test_04_a_customer_who_waits_sends_fewer_reads():
 @virtual
 async def test_04_who_was_stuck():
     reader, run = await bad_day()
-    reader.reads("four customers about a second at most, and the customer of `d` five", "not served for ten seconds")
+    reader.reads(
+        "four of the customers about a second each, and the customer of `d` five", "not served for ten seconds"
+    )
     stuck = run.outages(clients=True)
     crash, split = (rows.set_index("peer")["duration"].round() for _, rows in stuck.groupby(stuck["start"] > 15))
     assert crash.to_dict() == {"a": 1, "b": 1, "c": 1, "d": 5, "e": 1} and split.to_dict() == {"a": 10, "e": 10}
@@ -91,17 +94,17 @@ async def test_04_the_table_follows_the_window():
     assert shown[-1].loc["committed"].all()
 
     for window in (17, 25), (16.2, 25.7), (19, 24):
-        reader["plot"].window = window
+        reader["live_plot"].window = window
         committed = shown[-1].loc["committed"]
         assert committed[committed > 0].index.tolist() == ["b", "c", "d"]
-    reader["plot"].window = (0.1, 0.2)  # no write yet
+    reader["live_plot"].window = (0.1, 0.2)  # no write yet
     assert shown[-1].empty
 
 
 @virtual
 async def test_04_the_true_backlog():
     reader, _ = await bad_day()
-    reader.reads("It is 5, but pandas says 0", "is committed in about 0.03 seconds", "The mean is 0.03")
+    reader.reads("backlog is 5, but pandas says 0", "is committed in about 0.03 seconds", "The mean is 0.03")
     await reader.run("def steady")
     run = reader["run"]
     changes = run.status(every=None)
@@ -125,7 +128,7 @@ async def test_04_the_second_day():
     usual, slow = messages.eval("arrived - sent").groupby(is_slow).mean()
     assert slow > 10 * usual
 
-    reader.reads("their customers hardly notice it")
+    reader.reads("their customers hardly notice")
     waits = run.commands().query("origin != 'c'").groupby(run.commands()["submitted"] > 18)["waited"].mean()
     assert waits[True] < 1.1 * waits[False]
 
@@ -148,7 +151,7 @@ async def test_05_the_last_timers_decide_unless_a_peer_has_missed_writes():
         wins = trials.query("leader == 'c'")
         assert 5 <= len(wins) <= 10 and not wins["cut"].any()
 
-    reader.reads("Its timer does run out first. But `c` has missed the last writes")
+    reader.reads("Its timer does expire first, but `c` has missed the latest writes")
     for seed in range(5):
         async with fork(run, 5, seed=seed) as other:
             other.cut("d", "c")
@@ -164,15 +167,15 @@ async def test_05_the_forks_that_the_text_invites():
     await reader.run("def story")
     run = reader["run"]
     assert reader["cluster"].clock.paused  # so a slow reader sees the same run
-    reader.reads("`d` leads until it crashes. For two seconds nothing is committed")
+    reader.reads("`d` leads until it crashes. For two seconds, nothing is committed")
     assert run.leadership()["leader"].tolist() == ["d", "c"] and run.outages()["duration"].round().tolist() == [2]
 
-    reader.reads("Until 6 seconds they are the same", "The three others elect a leader")
+    reader.reads("identical for the first 6 seconds", "The other three peers elect a leader")
     await reader.run("calm = ")
     assert reader["other"].timeline.until(5.999).committed().equals(run.until(5.999).committed())
     assert reader["other"].leader() in "ace"
 
-    reader.reads("Now the client is on the side of the majority")
+    reader.reads("Now the client is on the majority's side")
     other = fork(run, without=reader["crash"])
     other.partition({"d", "a"})
     await other.clock.advance(5)

@@ -92,6 +92,16 @@ def test_no_line_of_code_is_wider_than_a_laptop_shows(path):
     assert not [line for line in wide if len(line) > 106], "wider than JupyterLab at 1280 pixels with its file list"
 
 
+@pytest.mark.parametrize("path", LESSONS[:4], ids=lambda path: path.stem)
+def test_the_code_of_the_first_lessons_fits_beside_the_dashboard(path):
+    blocks = []
+    for cell in read(path).cells:
+        in_text = re.findall(r"```python\n(.*?)```", cell.source, flags=re.DOTALL)  # the solutions
+        blocks += [cell.source] if cell.cell_type == "code" else in_text
+    wide = [line for block in blocks for line in block.split("\n") if len(line) > 62]
+    assert not wide, "a cell beside the dashboard's panel shows 62 columns"
+
+
 @each_lesson
 def test_a_lesson_says_how_long_it_takes_and_the_list_says_the_same(path):
     minutes = re.search(r"\*About (\d+) minutes", read(path).cells[0].source)
