@@ -77,7 +77,7 @@ async def test_04_a_customer_who_waits_sends_fewer_reads():
 async def test_04_who_was_stuck():
     reader, run = await bad_day()
     reader.reads(
-        "four of the customers about a second each, and the customer of `d` five", "not served for ten seconds"
+        "four of the customers up to about a second each, and the customer of `d` five", "not served for ten seconds"
     )
     stuck = run.outages(clients=True)
     crash, split = (rows.set_index("peer")["duration"].round() for _, rows in stuck.groupby(stuck["start"] > 15))
