@@ -42,7 +42,7 @@ async def test_06_the_value_stays_the_sum_only_if_retries_are_recognised(server)
 @quick_or_slow
 @virtual
 async def test_07_the_own_pair_needs_no_solution_and_gets_two_primaries(reading):
-    says(7, "Both get the same number", "Repair the link: the two primaries stay")
+    says(7, "Both get the same number", "repair the link: both servers remain primaries")
     student = Student(7, reading)
     del student.names["Careful"], student.names["pair"]
     await student.run("check_pair(MyPair)")
@@ -76,14 +76,25 @@ async def test_08_the_picture_of_the_weak_read_has_wide_bars_and_all_labels():
             assert min(map(float, widths[:3])) > 30  # a weak read takes no time
 
 
+@virtual
+async def test_09_the_diagram_shows_that_only_a_stores_the_write():
+    says(9, "`a` stores the copy `(1, 7)`", "but `b` does not store it")
+    await Student(9).run("two_reads(Quorum)")
+    labels = [text.get_text() for text in plt.gca().texts]
+    plt.close("all")
+    assert [label for label in labels if label.startswith("copy")] == ["copy=(1, 7)"]
+    assert labels.count("read") == 2 and {"7", "0"} <= {*labels}
+
+
 @quick_or_slow
 @virtual
 async def test_09_the_own_servers_need_no_solution_and_a_read_repairs_the_copy_of_c(reading):
-    says(9, "It gets no answer", "watch the copy of `c`", "Both get 1")
+    says(9, "The read gets no response", "watch how the copy on `c` changes", "Both get 1")
     student = Student(9, reading)
     del student.names["WriteBack"], student.names["mine"]
     await student.run("check_read(MyQuorum)")
     assert re.search("with MyQuorum\n.* 7\n.* 7\nLinearizable", await student.run("two_reads(mine)"))
+    plt.close("all")
     for _ in range(2):
         await student.run("Dashboard(live)")
         live = student["live"]
@@ -99,8 +110,9 @@ async def test_09_the_own_servers_need_no_solution_and_a_read_repairs_the_copy_o
 @pytest.mark.parametrize("seed", [7, *range(6)])
 @virtual
 async def test_10_the_new_leader_copies_its_log_and_commits_only_with_a_command(seed):
-    says(10, "No peer leads at first", "sends each follower the entries that it lacks", "The leader commits nothing")
-    says(10, "`d` keeps two more entries than the leader `a`", "the short Raft of lesson 11, which leaves that out")
+    says(10, "There is no leader at first", "sends each follower the entries that it is missing")
+    says(10, "The leader commits nothing", "`d` keeps two more entries than the leader `a`")
+    says(10, "the simplified Raft of lesson 11, which does not append one")
     student = Student(10, reading=3)  # a minute at its pace
     await student.run("seed=7", f"seed={seed}")
     entries = student["question"].entries()
@@ -158,11 +170,11 @@ async def test_11_only_the_server_that_was_never_killed_can_win(reading):
 @pytest.mark.slow
 @virtual
 async def test_11_the_logs_show_a_vote_for_a_log_of_an_older_term():
-    says(11, "A server with the committed entry has voted for a log of an older term")
+    says(11, "`b` has the committed entry, yet it voted for `a`, whose last entry is from an older term")
     student = Student(11)
     student.names["grade"] = True
     report = await student.run("deep=deep")
-    assert "MyRaft, deep=False: 3 of 3 held\nMyRaft, deep=True: 3 of 3 held" in report
+    assert "MyRaft, deep=False: 3 of 3 passed\nMyRaft, deep=True: 3 of 3 passed" in report
     await student.run(".shrunk()")
     plt.close("all")
     a, b, c = (peer.node for peer in student["failed"].cluster)

@@ -106,7 +106,7 @@ def test_a_repeated_write_is_harmless_only_with_one_client_and_ordered_links(two
 @pytest.mark.parametrize("name, primaries", [("Quick", 2), ("Careful", 2), ("Patient", 1)])
 @virtual
 async def test_what_each_pair_does_when_its_link_is_cut(name, primaries):
-    says(7, "writes | two primaries |", "| goes on | two primaries |", "| `Patient` | stops | stops |")
+    says(7, "writes | two primaries |", "| continues | two primaries |", "| `Patient` | stops | stops |")
     cluster = Cluster(2, node=lesson(7)[name])
     cluster.cut("a", "b")
     await cluster.clock.advance(2)
@@ -165,7 +165,8 @@ def test_a_write_without_an_answer_may_happen_a_minute_later():
 @pytest.mark.parametrize("servers, r, w, crashes", [(3, 1, 3, 0), (3, 2, 2, 1), (4, 3, 3, 1), (5, 3, 3, 2)])
 @virtual
 async def test_how_many_crashes_the_quorums_survive(servers, r, w, crashes):
-    says(9, "one crash stops all writes", "three servers survive one crash, and five survive two", "survive only one")
+    says(9, "a single crash stops all writes", "three servers can survive one crash, and five can survive two")
+    says(9, "four servers can still survive only one")
     cluster = Cluster(servers, node=variant(lesson(9)["WriteBack"], R=r, W=w))
     for name in others(cluster, "a")[: crashes + 1]:
         assert await answer(cluster["a"], ("write", 7)) == "ok"
@@ -185,7 +186,8 @@ def test_the_solution_votes_as_the_table_of_elections_does(seed):
 
 
 def test_b_refuses_the_first_entries_of_e_and_takes_the_next():
-    says(10, "(`prev_index=2, prev_term=3`), and `b` has term 2 there. So `e` tries one entry earlier")
+    says(10, "(`prev_index=2, prev_term=3`), but the entry that `b` has there is from term 2")
+    says(10, "So `e` tries again, starting one entry earlier")
     story = Situation(["1 2 4", "1 2", "1 2", "1", "1 3"], leader="a").overwrite(index=2, term=2)
     steps = [str(step) for step in story.steps if str(step).startswith(("e -> b: append", "b -> e: append"))]
     expected = ["prev_index=2, prev_term=3", "ok=False", "prev_index=1, prev_term=1, entries=[(3,", "ok=True, index=2"]
@@ -215,7 +217,7 @@ def test_the_predictions_about_the_log_and_the_commit():
     follower.take(1, [(1, "x")])
     assert [term for term, _ in follower.log] == [1, 1, 2]
 
-    says(11, "| 4 | 4 | 3 | 3 | 1 |", "None now")
+    says(11, "| 4 | 4 | 3 | 3 | 1 |", "It cannot commit any yet")
     leader = rules([1, 2, 2, 4], term=4, peers="abcde", match=dict(zip("abcde", [4, 4, 3, 3, 1])))
     assert not any(leader.can_commit(index) for index in (1, 2, 3, 4))
     leader.match["c"] = 4
@@ -229,7 +231,7 @@ def test_the_size_of_the_finished_raft():
 
 @pytest.mark.slow
 def test_the_second_row_shows_two_votes_of_c():
-    says(11, "`c` votes for both `a` and `b`. So at the red line `b` becomes a second leader")
+    says(11, "`c` votes for both `a` and `b`. As a result, at the red line `b` becomes a second leader")
     timeline = exercises.vote.check(lesson(11)["AlwaysYes"]).parts[1].timeline
     assert [*timeline.messages().query("src == 'c' and kind == 'vote'")["dst"]] == ["a", "b"]
     assert timeline.leadership()[["leader", "term"]].to_numpy().tolist() == [["a", 1], ["b", 1]]
@@ -245,7 +247,7 @@ async def test_equal_timeouts_split_every_vote():
 
 @virtual
 async def test_one_lost_disk_gives_a_leader_without_a_committed_entry():
-    says(11, "one disk that loses its data can break Leader Completeness")
+    says(11, "a single disk that loses its data can cause a violation of Leader Completeness")
     cluster = Cluster(3, node=Raft, invariants=[])
     leader = await cluster.when().leader_elected()
     behind, wiped = others(cluster, leader)
@@ -261,7 +263,7 @@ async def test_one_lost_disk_gives_a_leader_without_a_committed_entry():
 
 @virtual
 async def test_a_saved_role_gives_a_leader_without_heartbeats():
-    says(11, "comes back as a leader that sends no heartbeats")
+    says(11, "restarts as a leader that sends no heartbeats")
     cluster = Cluster(3, node=variant(Raft, durable=(*Raft.durable, "role")))
     leader = await cluster.when().leader_elected()
     cluster.kill(leader)

@@ -205,11 +205,11 @@ async def test_05_the_forks_that_the_text_invites():
 @virtual
 async def test_12_the_log_has_the_retry_and_equal_logs_can_give_different_copies():
     reader, lesson = SlowReader(12), definitions(12)
-    reader.reads("The logs have the order twice", "the new leader's entry without a command")
+    reader.reads("The logs contain the order twice", "a blank entry, with no command, that the new leader appended")
     entries = (await lesson["order_with_a_crash"](lesson["Office"])).entries()
     assert entries["command"].tolist() == ["('ann', 1)", "BLANK", "('ann', 1)"]
 
-    reader.reads("the one that got the snapshot has sold 26", "The logs are equal")
+    reader.reads("the one that received the snapshot has sold 26", "The peers agree on the log")
     cluster, late = await lesson["fall_behind"](lesson["Thrifty"])
     await cluster[late].group.execute(("ann", 1))
     await cluster.clock.advance(1)
@@ -242,7 +242,7 @@ async def test_12_an_office_that_forgets_by_its_clock_has_different_copies():
 
 @pytest.mark.parametrize("machine, words", [("Office", "inearizable"), ("Thrifty", "snapshot")])
 def test_12_the_storms_find_the_mistakes_that_the_text_names(machine, words):
-    SlowReader(12).reads("The storms find the double sale of `Office`, and the snapshot of `Thrifty`")
+    SlowReader(12).reads("`Office` sells a second seat for a repeated order", "snapshot of `Thrifty` is incomplete")
     lesson = definitions(12)
     options = {"machine": lesson[machine], "commands": lesson["random_order"], "peers": 3, "seconds": 10}
     storms = (storm(seed, invariants=[Linearizable(lesson["OneOffice"])], shrink=False, **options) for seed in range(5))
