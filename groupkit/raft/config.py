@@ -54,7 +54,8 @@ class ConsensusConfig:
     voters : sequence of str, optional
         The names of the voters. A peer that is not among them is an observer.
     snapshot_every : int, optional
-        A peer replaces its log by a snapshot after this many applied commands (Raft 7). By default it never does.
+        A peer replaces the applied entries of its log with a snapshot once there are at least this many of them
+        (Raft 7). Entries without a command count too. By default, a peer never takes a snapshot.
     pipelining : bool, default False
         Whether appends, the committed index and forwarded commands are sent without waiting for earlier answers, as in
         etcd (diss. 10.2.2). Switch it on to measure the latency of writes. A run then has more messages.
