@@ -1,37 +1,38 @@
-"""groupkit's Raft protocol, and what connects it with the simulated world.
+"""groupkit's implementation of Raft, and the code that runs it in the simulated world.
 
-Start reading at ``protocol.py``, which has every decision of a peer, then ``host.py``, which carries them out.
+Start with ``protocol.py``, which makes a peer's decisions, and then read ``host.py``, which carries them out.
 
 The protocol:
 
-- ``protocol.py``: elections, replication, commit, snapshots, reads and changes of the voters
-- ``messages.py``, ``log.py``, ``membership.py``: its messages, its log, and a change of the voters in progress
-- ``bonded.py``: what differs under bonded quorum; ``acknowledged.py`` notices commands that are lost there
+- ``protocol.py``: elections, replication, commits, snapshots, reads and membership changes
+- ``messages.py``, ``log.py``, ``membership.py``: the messages, the log, and the state of a pending membership change
+- ``bonded.py``: the variant for *bonded quorum*, where a majority of the currently connected peers is enough
+- ``acknowledged.py``: detects acknowledged commands that are lost under bonded quorum
 - ``config.py``: ``ConsensusConfig``, and the ``Rules`` that users can switch off
-- ``types.py``, ``errors.py``: public values such as ``Index`` and ``GroupKey``, and their errors
+- ``types.py``, ``errors.py``: public value types such as ``Index`` and ``GroupKey``, and the errors that they raise
 
-A peer in the world:
+Running a peer in the simulated world:
 
-- ``host.py``: the events of a peer, the disk before the send, crashes and restarts
-- ``timers.py``: the timers for elections, heartbeats, retries and transfers
-- ``reports.py``: tells the recorder, the checks and the waits what has changed
+- ``host.py``: handles a peer's events, writes to disk before sending, and handles crashes and restarts
+- ``timers.py``: the timers for elections, heartbeats, retries and leadership transfers
+- ``reports.py``: reports changes to the recorder, the safety checks and ``when()``
 - ``applying.py``: applies committed entries, and takes and installs snapshots
-- ``recovery.py``: what a peer takes from its disk when it starts
-- ``requests.py``: the commands and queries of a peer's clients, with their retries
-- ``bonds.py``: connections between peers, with handshake and failure detector
-- ``machine.py``: ``StateMachine``, and how a peer applies, snapshots and restores one
-- ``machine_shares.py``: the objects that machines share with each other, which a restart does not copy
-- ``faults.py``: the faults that only Raft has
+- ``recovery.py``: loads a peer's state from its disk when it starts
+- ``requests.py``: tracks, forwards and retries the commands and queries that clients submit to a peer
+- ``bonds.py``: connections between peers (*bonds*), with their handshake and failure detector
+- ``machine.py``: ``StateMachine``, and how a peer applies commands to one, snapshots it and restores it
+- ``machine_shares.py``: finds objects that several state machines share, so that a restart does not copy them
+- ``faults.py``: the faults that are specific to Raft
 
 The disk:
 
 - ``storage.py``: ``MemoryLog`` and ``SqliteLog``
-- ``disk_imports.py``, ``disk_pickles.py``: the default and the strict check of the pickles in a file
-- ``slow_writes.py``, ``unsynced.py``: a slow disk, and one that loses writes in a crash
+- ``disk_imports.py``, ``disk_pickles.py``: the default check and the strict check for the pickles in a ``SqliteLog``
+- ``slow_writes.py``, ``unsynced.py``: a slow disk, and a disk that loses recent writes in a crash
 
-Checks:
+Safety checks:
 
-- ``safety.py``: the safety properties of the paper; ``violations.py`` reports a broken one
-- ``machine_comparison.py``: when the state machines of the peers are compared
-- ``machine_prints.py``, ``fingerprints.py``: whether two state machines, or two values, are equal
+- ``safety.py``: checks the safety properties from the Raft paper; ``violations.py`` reports violations
+- ``machine_comparison.py``: decides when to compare the peers' state machines
+- ``machine_prints.py``, ``fingerprints.py``: decide whether two state machines, or any two values, are equal
 """

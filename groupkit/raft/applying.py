@@ -1,10 +1,10 @@
-"""Keeps the state machine of a Raft peer in step with its log: applies entries, and takes and installs snapshots.
+"""Keeps a Raft peer's state machine in step with its log, by applying entries and taking or installing snapshots.
 
-These are steps of ``RaftHost.settle`` (Raft 5.3 and 7). Each may raise ``ApplyError`` or ``DiskError``, and ``settle``
-then stops the peer.
+These functions are steps of ``RaftHost.settle`` (Raft 5.3 and 7). They can raise ``ApplyError`` or ``DiskError``, in
+which case ``settle`` stops the peer.
 
-An entry is first applied, then its index is reported, and then its client is answered. So whoever learns of a commit
-finds it in the machine.
+An entry is applied first, then the new commit index is reported, and then the client gets its response. This order
+ensures that anyone who learns of a commit can already see its effect in the state machine.
 """
 
 from __future__ import annotations
@@ -23,17 +23,17 @@ NOT_ROLLED_BACK: Final = -1  # The value of ``Raft.lowest`` while the commit ind
 
 
 def commit(host: RaftHost, index: int) -> None:
-    """Apply the entries up to ``index``, report that, answer clients, and take a snapshot if one is due."""
+    """Apply the entries up to ``index``, report the commit, respond to clients, and take a snapshot if one is due."""
     requests = host.requests
     comparison = None if host.safety is None else host.safety.machines
 
-    # Results are collected only if commands of this peer's own clients wait for their commit. Those are in
-    # ``waiting``, or in ``astray`` after a new leader or a cut log.
+    # Collect results only if this peer's own clients are waiting for commands to be committed. Those commands are in
+    # ``waiting``, or in ``astray`` if the leader has changed or the log was truncated.
     results: list[Any] | None = None
     if requests.waiting or requests.astray:
         results = []
 
-    # The machines of the peers are compared only at some indexes, see ``MachineComparison``.
+    # The peers' state machines are compared only at certain indexes; see ``MachineComparison``.
     if comparison is not None:
         checkpoint = index - index % comparison.batch_interval
         if host.replica.applied < checkpoint < index:
@@ -58,11 +58,11 @@ def commit(host: RaftHost, index: int) -> None:
 
 
 def _apply(host: RaftHost, index: int, results: list[Any] | None) -> None:
-    """Apply the entries up to ``index``, and append what the machine returns to ``results``, unless that is None."""
+    """Apply the entries up to ``index``. If ``results`` is not None, append the result of each entry to it."""
     if index <= host.replica.applied:
         return
 
-    # A busy world refuses calls, so the user's machine cannot call its own group.
+    # A busy world rejects calls from users, which stops the state machine from calling into its own group.
     world = host.world
     was_busy, world.busy = world.busy, True
     try:
@@ -72,7 +72,7 @@ def _apply(host: RaftHost, index: int, results: list[Any] | None) -> None:
 
 
 def roll_back(host: RaftHost) -> None:
-    """Undo the entries after ``node.lowest``, to which the commit index went back under bonded quorum."""
+    """Undo the entries after ``node.lowest``, the index to which the commit index went back under bonded quorum."""
     node = host.node
     index, node.lowest = node.lowest, NOT_ROLLED_BACK
     if index >= host.replica.applied:
@@ -84,19 +84,20 @@ def roll_back(host: RaftHost) -> None:
 
 
 def restore_machine(host: RaftHost) -> None:
-    """Set the machine back to the peer's last snapshot, or to its initial state if there is none."""
+    """Reset the state machine to the peer's last snapshot, or to its initial state if there is no snapshot."""
     snapshot = host.node.snapshot
     data = None if snapshot is None else snapshot.data
     host.replica.restore(data, host.node.log.base)
 
 
 def _take_snapshot(host: RaftHost) -> None:
-    """Keep the state of the machine instead of the applied entries, in memory and on the disk."""
+    """Replace the applied entries with a snapshot of the state machine, both in memory and on disk."""
     node, log, index = host.node, host.node.log, host.replica.applied
     data = host.replica.snapshot()
     log.prune(index)
 
-    # The snapshot keeps the last change of the voters that it covers. The index 0 stands for the configured voters.
+    # The snapshot includes the last membership change that it covers. Index 0 means that the voters are still those in
+    # the configuration.
     changed_at, _ = log.sets[0]
     voters = log.sets[0] if changed_at else None
     node.snapshot = Snapshot(
@@ -121,17 +122,17 @@ def _write_snapshot(host: RaftHost, snapshot: Snapshot) -> None:
 
 
 def install_snapshot(host: RaftHost) -> None:
-    """Replace log and machine by the snapshot that the leader has sent, which is in ``node.install``."""
+    """Replace the log and the state machine with the leader's snapshot, which is in ``node.install``."""
     node = host.node
     snapshot, node.install = node.install, None
     assert snapshot is not None
-    node.lowest = NOT_ROLLED_BACK  # The whole machine is replaced, so nothing is left to undo.
+    node.lowest = NOT_ROLLED_BACK  # The whole state is about to be replaced, so there is nothing to undo.
     _write_snapshot(host, snapshot)
 
-    # Both arguments list the terms of a log's entries. Up to the index ``common`` this log equals the leader's.
+    # Each argument lists the terms of a log's entries. This log matches the leader's up to index ``common``.
     common = common_prefix(node.log.runs(node.log.last), snapshot.past)
     removes_entries = common < node.log.last
-    if host.acked is not None and common < host.reported_commit:  # Bonded quorum replaces committed entries.
+    if host.acked is not None and common < host.reported_commit:  # Under bonded quorum, committed entries can be lost.
         host.acked.on_truncated(common + 1)
         reports.commit_index(host, common)
         host.acked.check_again()
@@ -147,7 +148,7 @@ def install_snapshot(host: RaftHost) -> None:
 
 
 def _report_installed(host: RaftHost, snapshot: Snapshot, removes_entries: bool) -> None:
-    """Report that log and machine end where ``snapshot`` does, and end the requests that it covers."""
+    """Report that the log and the state machine now end at ``snapshot``, and resolve the requests that it covers."""
     index, term = snapshot.index, int(snapshot.index_term)
     host.record("log", index + 1, (), term, index)
     host.record("applied", index)

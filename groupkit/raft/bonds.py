@@ -1,12 +1,13 @@
-"""Bonds between two peers of a group: handshake and failure detector.
+"""Connections between the peers of a group, called *bonds*, with their handshake and failure detector.
 
-Peers of one group exchange Raft messages only over a bond. To make one, both prove that they know the group's key, by
-an HMAC over a fresh nonce of each side; the key itself is never sent. The peer with the lower id sends ``Hello``, the
-other answers ``Welcome``, and the first ends with ``Proof``. Each peer holds its own side of the bond, an ``End``.
+Peers exchange Raft messages only over a bond. To establish one, both peers prove that they know the group's key by
+sending an HMAC of two fresh nonces, one from each side. The key itself is never sent. The peer with the lower ID sends
+``Hello``, the other replies with ``Welcome``, and the first completes the handshake with ``Proof``. Each peer holds its
+own side of the bond, an ``End``.
 
-Between two live processes no heartbeat of a bond can be missed while the link has no fault, so these heartbeats are not
-simulated. A fault of the link or of a process starts a *watch* over the bond: it simulates the heartbeats one by one,
-and ends the side of the bond that missed too many.
+A bond has its own heartbeats, which are separate from Raft's. They cannot be missed while both processes are running
+and the link has no fault, so they are normally not simulated. A fault in the link or in either process starts a *watch*
+on the bond. The watch simulates the heartbeats one by one, and closes any side that misses too many.
 """
 
 from __future__ import annotations
@@ -27,7 +28,10 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True, eq=False, repr=False)
 class Greeting(Message):
-    """A message outside of a bond, to make or end one. ``serial`` names the attempt, and later the bond."""
+    """The base class of the messages that open or close a bond. They are sent directly over the link.
+
+    ``serial`` identifies the handshake attempt, and later the bond that results from it.
+    """
 
     serial: int
     group: str
@@ -41,42 +45,42 @@ class Greeting(Message):
 
 
 class Hello(Greeting):
-    """The peer with the lower id asks for a bond, with its nonce."""
+    """Starts a handshake. It is sent by the peer with the lower ID, and carries that peer's nonce."""
 
     __slots__ = ()
     kind = "hello"
 
 
 class Knock(Greeting):
-    """The peer with the higher id asks the other one to send a ``Hello``."""
+    """Sent by the peer with the higher ID, to ask the other peer to send a ``Hello``."""
 
     __slots__ = ()
     kind = "knock"
 
 
 class Welcome(Greeting):
-    """The answer to ``Hello``: a nonce of its own, and the proof over both."""
+    """The reply to ``Hello``. It carries the sender's own nonce, and its proof for both nonces."""
 
     __slots__ = ()
     kind = "welcome"
 
 
 class Proof(Greeting):
-    """The answer to ``Welcome``: the proof of the peer with the lower id."""
+    """The reply to ``Welcome``. It carries the proof of the peer with the lower ID."""
 
     __slots__ = ()
     kind = "proof"
 
 
 class Bye(Greeting):
-    """The sender has ended its side of the bond."""
+    """Announces that the sender has closed its side of the bond."""
 
     __slots__ = ()
     kind = "bye"
 
 
 class Ping(Message):
-    """A bond's heartbeat. It is never sent: only drop rules see it."""
+    """A bond's heartbeat. It is never actually sent, and exists only so that drop rules can match it."""
 
     __slots__ = ()
     kind = "ping"
@@ -87,8 +91,11 @@ PING = Ping(0)
 
 @dataclass(slots=True, eq=False)
 class End:
-    """One side of a bond that is up. ``host``: the peer on the other side; ``link``: the link to it; ``heard``: when
-    its last heartbeat came while the bond was watched (virtual seconds)."""
+    """One peer's side of an established bond.
+
+    ``host`` is the peer on the *other* side, and ``link`` is the link to it. ``heard`` is the virtual time at which the
+    last heartbeat from that peer arrived. It is kept up to date only while the bond is being watched.
+    """
 
     host: RaftHost
     link: SimLink
@@ -97,7 +104,7 @@ class End:
 
 
 class Pair:
-    """The bond between two hosts of one group, up or not; ``a`` has the lower id."""
+    """Manages the bond between two hosts of the same group, whether it is up or down. ``a`` has the lower ID."""
 
     __slots__ = (
         "_attempt", "_attempt_token", "_next_tick", "_nonces", "_tries", "_watch_token", "_watching", "a", "b",
@@ -108,25 +115,25 @@ class Pair:
         self.a, self.b = (a, b) if a.id < b.id else (b, a)
         self.a.pairs[self.b.id] = self
         self.b.pairs[self.a.id] = self
-        self._attempt = 0  # the serial number of the attempt or bond that counts
-        self._nonces: tuple[bytes, bytes] = (b"", b"")  # of ``a`` and of ``b``
-        self._attempt_token = 0  # a planned attempt with another token was replaced by a later one
-        self._tries = 0  # attempts in a row: the pause after each is longer
+        self._attempt = 0  # the serial number of the current attempt or bond
+        self._nonces: tuple[bytes, bytes] = (b"", b"")  # the nonces of ``a`` and ``b``
+        self._attempt_token = 0  # a scheduled attempt with a different token has been superseded
+        self._tries = 0  # the number of consecutive attempts; each doubles the pause before the next, up to a limit
         self._watching = False
-        self._watch_token = 0  # likewise, for the next heartbeats of the watch
-        self._next_tick = 0.0  # when these come
-        self.refused: Reason = ()  # ("not_authorized", who refuses, whom). No attempt begins while it is set
+        self._watch_token = 0  # like ``_attempt_token``, for the next scheduled ``_tick``
+        self._next_tick = 0.0  # the time of that tick
+        self.refused: Reason = ()  # ("not_authorized", refusing peer, refused peer); blocks new attempts while set
 
-    # -- what hosts use ------------------------------------------------------------------------------------------------
+    # -- methods called by hosts ---------------------------------------------------------------------------------------
 
     @property
     def up(self) -> bool:
-        """Whether both sides hold the bond, and the same one."""
+        """Whether both hosts hold an end of the same bond."""
         end_a, end_b = self.a.bonds.get(self.b.id), self.b.bonds.get(self.a.id)
         return end_a is not None and end_b is not None and end_a.serial == end_b.serial
 
     def disturbed(self) -> None:
-        """Called when a link or a process has changed: watch the bond if it is up, try again if it is not."""
+        """Called when a link or process has changed. Watches any open end, and reconnects if the bond is down."""
         if self.a.left or self.b.left:
             return
         self._tries = 0
@@ -136,12 +143,12 @@ class Pair:
             self.try_later(self.a.world.now)
 
     def try_later(self, time: float) -> None:
-        """Start an attempt at ``time``, if messages pass then; it replaces one that was planned."""
+        """Schedule a handshake attempt for ``time``, replacing any earlier one. It runs only if the link is usable."""
         self._attempt_token += 1
         self.a.world.at(time, self._try, self._attempt_token)
 
     def part(self, host: RaftHost, why: Reason) -> None:
-        """End the side of ``host``, and send ``Bye`` to the other one."""
+        """Close the side of the bond that ``host`` holds, and send ``Bye`` to the other side."""
         other = self.b if host is self.a else self.a
         end = host.bonds.get(other.id)
         if end is not None:
@@ -151,19 +158,20 @@ class Pair:
     # -- the handshake -------------------------------------------------------------------------------------------------
 
     def _usable(self) -> bool:
-        """Whether both hosts run, and messages pass in both directions."""
+        """Whether both hosts are awake, and messages can pass in both directions."""
         world, a, b = self.a.world, self.a, self.b
         return a.awake and b.awake and not (world.link(a.id, b.id).closed or world.link(b.id, a.id).closed)
 
     def _try(self, token: int) -> None:
-        """Begin a handshake, and plan the next attempt in case it fails."""
+        """Start a handshake, and schedule another attempt in case it fails."""
         if token != self._attempt_token or self.up or not self._usable() or self.refused:
             return
-        if self.b.id in self.a.bonds:  # ``a`` still holds the bond from before ``b`` came back
+        if self.b.id in self.a.bonds:  # ``a`` still holds an old bond that ``b`` has lost, for example in a restart
             self._send(self.b, self.a, Knock(self._attempt, self.b.group))
         else:
             self._hello()
-        pause = self.a.spec.config.heartbeat_interval * 2**self._tries  # a slow link needs time for three messages
+        # Back off exponentially, because the three messages of a handshake take time on a slow link.
+        pause = self.a.spec.config.heartbeat_interval * 2**self._tries
         self._tries = min(self._tries + 1, 6)
         self.try_later(self.a.world.now + pause)
 
@@ -220,7 +228,7 @@ class Pair:
         return hmac.compare_digest(wanted, message.proof)
 
     def _trusts(self, host: RaftHost, other: RaftHost) -> bool:
-        """Whether the ``authorize`` of ``host`` allows a bond with ``other``. The first refusal is recorded."""
+        """Whether the ``authorize`` callback of ``host`` allows a bond with ``other``. Records the first refusal."""
         allowed = host.spec.authorize
         if allowed is None or allowed(other.id):
             return True
@@ -252,7 +260,7 @@ class Pair:
         self._watch()
 
     def _watch(self) -> None:
-        """Start to simulate the heartbeats of the bond, or make sure that the next ones come soon."""
+        """Start simulating the bond's heartbeats. If the watch is already running, make sure that it ticks soon."""
         now = self.a.world.now
         if not self._watching:
             self._watching = True
@@ -265,26 +273,26 @@ class Pair:
         self._plan_tick(now + self._interval())
 
     def _plan_tick(self, time: float) -> None:
-        """Plan the next heartbeats for ``time``, in place of an earlier plan."""
+        """Schedule the next ``_tick`` for ``time``, replacing any that is already scheduled."""
         self._watch_token += 1
         self._next_tick = time
         self.a.world.at(time, self._tick, self._watch_token)
 
     def _end(self, host: RaftHost, other: RaftHost) -> End | None:
-        """Returns the side of ``host``, or None if it is down."""
+        """Return the end of the bond that ``host`` holds, or None if that side is closed."""
         end = host.bonds.get(other.id)
-        return end if end is not None and end.host is other else None  # a peer that left and came back has a new host
+        return end if end is not None and end.host is other else None  # a peer that left and rejoined has a new host
 
     def _interval(self) -> float:
         low, high = self.a.heartbeat_timer.pause_range
         return low + (high - low) * self.a.world.seeds.stream("bonds").random()
 
     def _tick(self, token: int) -> None:
-        """Simulate one heartbeat in each direction. The watch ends when all is well, or when both sides are down."""
+        """Simulate one heartbeat in each direction. The watch ends once the bond is healthy or fully closed."""
         if token != self._watch_token:
             return
         world = self.a.world
-        # ``&`` and not ``and``: the second heartbeat must be simulated whatever the first returns.
+        # Use ``&`` rather than ``and``, so that the second heartbeat is simulated whatever the first one returns.
         fine = self._beat(world, self.a, self.b) & self._beat(world, self.b, self.a)
         if self.up and fine:
             self._watching = False
@@ -298,14 +306,14 @@ class Pair:
         deadlines = [end.heard + _timeout(host) for host, end in held if host.awake]
         pause = self._interval()
         if deadlines and self._severed():
-            # No heartbeat can arrive, so skip to the first deadline, plus a random part of the heartbeat's jitter.
-            # If a link or a process changes before that, ``_watch`` plans an earlier tick.
+            # No heartbeat can arrive, so skip ahead to the first deadline, plus a random part of the heartbeat jitter.
+            # If a link or a process changes before then, ``_watch`` schedules an earlier tick.
             self._plan_tick(min(deadlines) + (self.a.spec.config.heartbeat_interval - pause))
         else:
             self._plan_tick(world.now + pause)
 
     def _severed(self) -> bool:
-        """Whether no side that still holds the bond can hear the other one."""
+        """Whether no heartbeat can reach any side that still holds the bond."""
         for src, dst in ((self.a, self.b), (self.b, self.a)):
             if self._end(dst, src) is not None and src.awake and src.world.link(src.id, dst.id).cut is None:
                 return False
@@ -313,17 +321,18 @@ class Pair:
 
     @property
     def _has_named_voters(self) -> bool:
-        """Whether the voters are named. Then a peer goes on sending to one from which it hears nothing, as in Raft."""
+        """Whether the group has named voters, as in standard Raft, where a peer keeps sending to a silent peer."""
         return not self.a.spec.config.bonded
 
     def _hears(self, host: RaftHost, other: RaftHost) -> bool:
-        """Whether ``host`` runs and holds the bond, and messages of ``other`` can reach it."""
+        """Whether ``host`` is awake and holds the bond, and the link from ``other`` to ``host`` is not cut."""
         return host.awake and other.id in host.bonds and host.world.link(other.id, host.id).cut is None
 
     def _beat(self, world: World, src: RaftHost, dst: RaftHost) -> bool:
-        """Simulate a heartbeat from ``src`` to ``dst``. End the side of ``dst`` if it has missed too many.
+        """Simulate a heartbeat from ``src`` to ``dst``, and close the side of ``dst`` if it has missed too many.
 
-        Returns whether this direction needs no watch: that side is down, or no later heartbeat can be missed.
+        Returns True if this direction does not need to be watched any further, because the side of ``dst`` is closed or
+        because no later heartbeat can be missed.
         """
         link, end = world.link(src.id, dst.id), self._end(dst, src)
         if end is None:
@@ -334,18 +343,22 @@ class Pair:
         if passes and (not link.loss or world.seeds.stream("bonds").random() >= link.loss):
             end.heard = world.now
         timed_out = dst.awake and world.now >= end.heard + _timeout(dst)
-        # If only the direction to ``dst`` fails, Raft's messages must still pass from ``dst`` to ``src``. They need the
-        # bond, so with named voters it stays. Under bonded quorum, where the bonded peers are the voters, it ends.
+        # If only the direction towards ``dst`` has failed, Raft messages must still get from ``dst`` to ``src``. They
+        # need the bond, so it stays open if the group has named voters. Under bonded quorum, where the bonded peers are
+        # the voters, it is closed.
         if timed_out and not (self._has_named_voters and self._hears(src, dst)):
             self._send(dst, src, Bye(end.serial, dst.group))
             self._drop(dst, src, ("missed_heartbeats", dst.spec.config.max_missed_heartbeats, src.id))
             return True
-        reliable = link.cut is None and not link.loss and not world.rules  # ``rules``: the user's drop rules
+        reliable = link.cut is None and not link.loss and not world.rules  # ``world.rules`` are the user's drop rules
         return sends and reliable and dst.awake
 
 
 def bond_all(hosts: Sequence[RaftHost]) -> None:
-    """Bond each host with each, without handshakes, at the start of a cluster. No host has a listener or leads yet."""
+    """Bond every pair of hosts directly, without handshakes, when a cluster starts.
+
+    This assumes that no host is a leader or has a listener yet.
+    """
     world = hosts[0].world
     now = world.now
     for place, host in enumerate(hosts):
@@ -364,13 +377,16 @@ def bond_all(hosts: Sequence[RaftHost]) -> None:
 
 
 def _timeout(host: RaftHost) -> float:
-    """Returns the seconds without a heartbeat after which ``host`` ends a bond."""
+    """Return how many seconds ``host`` waits for a heartbeat before it closes a bond."""
     config = host.spec.config
     return config.max_missed_heartbeats * config.heartbeat_interval
 
 
 def meet(host: RaftHost) -> None:
-    """Let a new host try to bond with every other member. For peers of other groups, record why it cannot."""
+    """Make a new host try to bond with every other member of its group.
+
+    For peers that have no group in common with it, record why they cannot bond.
+    """
     world = host.world
     for process in world.processes.values():
         other = process.hosts.get(host.group)
@@ -398,7 +414,7 @@ def _difference(host: RaftHost, other: RaftHost) -> Reason:
 
 
 def _audit(host: RaftHost) -> None:
-    """Call ``authorize`` again: bonds end when it stops being true, and may begin when it becomes true."""
+    """Periodically call ``authorize`` again, to close the bonds that it rejects and retry those that it now allows."""
     allowed = host.spec.authorize
     if host.left or allowed is None:
         return

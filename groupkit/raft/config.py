@@ -1,9 +1,12 @@
 """``ConsensusConfig`` (timeouts, voters, snapshots) and ``Rules`` (the safety rules that users can switch off).
 
-A config remembers which of ``quorum`` and ``bootstrap_delay`` the user has *named*, that is, passed as an argument. The
-value does not show that: in a ``Cluster``, ``ConsensusConfig()`` has no delay, and one with ``bootstrap_delay=3``
-has 3 s, although the two are equal. The set ``_unnamed`` has those of the two settings that were not passed. It is an
-``InitVar``, so it is no field, but ``dataclasses.replace`` passes it on to a copy.
+A ``Cluster`` has its own defaults for ``quorum`` and ``bootstrap_delay``, so a config must remember whether the user
+*named* these settings, that is, passed them explicitly. The values alone do not show this. For example,
+``ConsensusConfig()`` and ``ConsensusConfig(bootstrap_delay=3)`` are equal, but in a ``Cluster`` the first has no delay
+and the second has a delay of 3 s.
+
+The set ``_unnamed`` records which of the two settings were not passed. It is an ``InitVar``, so that it is not a field
+of the dataclass, but ``dataclasses.replace`` still passes it on to a copy.
 """
 
 from __future__ import annotations
@@ -19,51 +22,61 @@ from groupkit.internal.warning_types import ConfigWarning
 from groupkit.plain import PeerId
 from groupkit.raft.types import Quorum
 
-SUSPICIOUS_TIMEOUT: Final = 100  # seconds; from here on, an election timeout was probably meant in milliseconds
+SUSPICIOUS_TIMEOUT: Final = 100  # seconds; an election timeout this long was probably meant in milliseconds
 OF_THE_CLUSTER: Final = frozenset({"quorum", "bootstrap_delay"})  # a ``Cluster`` has its own defaults for these
 
 
 @dataclass(frozen=True)
 class ConsensusConfig:
-    """The settings that all peers of a group agree on.
+    """The Raft settings that all peers of a group must share.
 
-    Times are in virtual seconds; names and defaults are those of Mosaik. The interval and the timeouts are at least a
-    microsecond. A setting that you have not named stays unnamed in a copy, also in one of ``dataclasses.replace``.
+    Times are in virtual seconds. The heartbeat interval and the timeouts must be at least one microsecond. The names
+    and defaults follow the Rust library Mosaik.
+
+    If you omit ``quorum`` or ``bootstrap_delay``, a ``Cluster`` uses its own default for it. A copy of the config,
+    including one made by ``dataclasses.replace``, remembers that the setting was omitted.
 
     Parameters
     ----------
     heartbeat_interval : float, default 0.5
-        The longest time between two heartbeats of a leader, and between two of a bond.
+        The maximum time between a leader's heartbeats. It also applies to the heartbeats of each bond (a connection
+        between two peers).
     heartbeat_jitter : float, default 0.15
-        Each heartbeat is sent up to this much earlier, but not earlier than half the interval.
+        Each heartbeat is sent early by a random amount up to this value, or up to half of ``heartbeat_interval`` if
+        that is smaller.
     max_missed_heartbeats : int, default 10
-        A bond ends after this many missed heartbeats.
+        The number of missed heartbeats after which a bond is closed.
     election_timeout : float, default 2.0
-        The shortest time that a follower waits for a leader (Raft 5.2). It must be above ``heartbeat_interval``.
+        The minimum time that a follower waits to hear from a leader before it starts an election (Raft paper, section
+        5.2). It must be greater than ``heartbeat_interval``.
     election_timeout_jitter : float, default 0.5
-        Each wait for a leader is up to this much longer, at random.
+        The maximum random time that is added to each election timeout.
     bootstrap_delay : float, default 3.0
-        How long a new peer waits before it can start an election. In a ``Cluster`` the default is 0.
+        Extra time that is added to a new peer's first election timeout. In a ``Cluster``, the default is 0.
     forward_timeout : float, default 2.0
-        How long a peer waits for an answer before it forwards a command again.
+        How long a peer waits for a response before it forwards a command to the leader again.
     query_timeout : float, default 2.0
-        How long a peer waits for an answer before it sends a strong query again.
+        How long a peer waits for a response before it resends a strong query.
     quorum : Quorum or str, optional
-        Whose majority counts. By default ``Quorum.MEMBERS`` if ``voters`` are given, and otherwise ``Quorum.BONDED``.
-        In a ``Cluster`` the default is the cluster's own ``quorum``.
+        Which peers are counted for a majority. The default is ``Quorum.MEMBERS`` if you pass ``voters``, and
+        ``Quorum.BONDED`` otherwise. In a ``Cluster``, the default is the cluster's own ``quorum``.
     voters : sequence of str, optional
-        The names of the voters. A peer that is not among them is an observer.
+        The names of the initial voters. Any other peer is an observer (a learner), which receives the log but does not
+        vote.
     snapshot_every : int, optional
-        A peer replaces the applied entries of its log with a snapshot once there are at least this many of them
-        (Raft 7). Entries without a command count too. By default, a peer never takes a snapshot.
+        Enables log compaction: once a peer has applied at least this many entries since its last snapshot, it replaces
+        them with a new snapshot (Raft paper, section 7). Entries without a command count too. By default, peers take no
+        snapshots.
     pipelining : bool, default False
-        Whether appends, the committed index and forwarded commands are sent without waiting for earlier answers, as in
-        etcd (diss. 10.2.2). Switch it on to measure the latency of writes. A run then has more messages.
+        Whether to send appends, the commit index and forwarded commands without waiting for responses to earlier
+        messages, as etcd does (Raft dissertation, section 10.2.2). Enable it when you measure write latency. It
+        increases the number of messages in a run. Under heavy packet loss, it can also keep a busy leader from stepping
+        down, because the additional appends produce more responses for the ``check_quorum`` rule.
 
     Raises
     ------
     ValueError, TypeError
-        For a wrong value. The error names it.
+        If a setting is invalid. The message says which one.
     """
 
     _unnamed: InitVar[frozenset[str]] = field(default=frozenset(), kw_only=True)  # must come first, see ``__new__``
@@ -79,13 +92,14 @@ class ConsensusConfig:
     voters: tuple[str, ...] | None = None
     snapshot_every: int | None = None
     pipelining: bool = field(default=False, kw_only=True, repr=False)
-    quorum_named: bool = field(init=False, repr=False, compare=False, default=False)  # whether ``quorum`` was given
+    quorum_named: bool = field(init=False, repr=False, compare=False, default=False)  # whether ``quorum`` was passed
 
-    _unlisted = ("delay_named", "quorum_named")  # for ``Cluster``, not for users
+    _unlisted = ("delay_named", "quorum_named")  # hidden from ``dir()``: they are for ``Cluster``, not for users
 
     def __new__(cls, *values: Any, **settings: Any) -> Self:
-        # ``replace(config, voters=None)`` and ``replace(config, voters=None, quorum=Quorum.BONDED)`` pass equal values,
-        # and only their order differs: first what the caller has named, then the rest, which begins with ``_unnamed``.
+        # ``replace(config, voters=None)`` and ``replace(config, voters=None, quorum=Quorum.BONDED)`` pass the same
+        # arguments, but in a different order. The caller's own arguments come first, followed by those copied from the
+        # original. ``_unnamed`` is the first of the copied ones, so it marks the boundary.
         self, names = super().__new__(cls), [*cls.__match_args__[: len(values)], *settings]
         if "_unnamed" in settings:  # called by ``replace``: drop the names that it has copied from the original
             del names[names.index("_unnamed") :]
@@ -103,15 +117,15 @@ class ConsensusConfig:
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
-        # A dataclass passes each ``InitVar`` to ``__post_init__``. That of a user's subclass does not expect
-        # ``_unnamed``, so it is wrapped in a function that drops this first argument.
+        # A dataclass passes each ``InitVar`` to ``__post_init__``. The ``__post_init__`` of a user's subclass does not
+        # expect ``_unnamed``, so wrap it in a function that drops this first argument.
         if own := vars(cls).get("__post_init__"):
             cls.__post_init__ = lambda self, _=None, *values: own(self, *values)  # type: ignore[method-assign]
 
     def __post_init__(self, *_: object) -> None:
         put = object.__setattr__  # the class is frozen
-        # pydantic and similar libraries do not call ``__new__``. Then a setting counts as unnamed if its value is
-        # the default object itself (``is``), which they pass for a missing argument.
+        # pydantic and similar libraries do not call ``__new__``. They pass the default object itself for a missing
+        # argument, so in that case a setting counts as unnamed if its value is that very object.
         defaults = {name for name in OF_THE_CLUSTER if getattr(self, name) is getattr(ConsensusConfig, name)}
         unnamed = frozenset(vars(self).get("_unnamed", defaults))
         for name in ("heartbeat_interval", "election_timeout", "forward_timeout", "query_timeout"):
@@ -129,7 +143,7 @@ class ConsensusConfig:
                 f"({self.heartbeat_interval} s), or followers give up on a healthy leader: "
                 "raise the one or lower the other"
             )
-        # The copies that groupkit makes always have a quorum, so only the user's own call warns.
+        # groupkit's own copies of a config always have a quorum, so only the user's original call warns.
         if self.quorum is None and self.election_timeout >= SUSPICIOUS_TIMEOUT:
             warnings.warn(
                 f"election_timeout={self.election_timeout:g} is in seconds; for milliseconds write "
@@ -141,10 +155,10 @@ class ConsensusConfig:
         self._set_quorum(unnamed)
 
     def _set_quorum(self, unnamed: frozenset[str]) -> None:
-        """Turns ``quorum`` into a ``Quorum``, and stores whether it was named. ``quorum=None`` counts as unnamed.
+        """Convert ``quorum`` to a ``Quorum``, and record whether it was named. ``quorum=None`` counts as unnamed.
 
-        An unnamed quorum follows from ``voters``, also in a copy: ``replace(ConsensusConfig(), voters=["a"])`` passes
-        the original's ``BONDED``, and must get ``MEMBERS``.
+        An unnamed quorum is derived from ``voters``, even in a copy. For example, ``replace(ConsensusConfig(),
+        voters=["a"])`` passes on the original's ``BONDED``, but the copy needs ``MEMBERS``.
         """
         put = object.__setattr__
         put(self, "quorum_named", self.quorum is not None and "quorum" not in unnamed)
@@ -158,11 +172,11 @@ class ConsensusConfig:
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         unnamed = OF_THE_CLUSTER - {"quorum"} if state.get("quorum_named") else OF_THE_CLUSTER
-        vars(self).update({"_unnamed": unnamed, **state})  # pickles of 0.5.0 and earlier lack it
+        vars(self).update({"_unnamed": unnamed, **state})  # pickles from 0.5.0 and earlier lack ``_unnamed``
 
     @property
     def delay_named(self) -> bool:
-        """Whether ``bootstrap_delay`` was given."""
+        """Whether ``bootstrap_delay`` was passed explicitly."""
         is_default = self.bootstrap_delay == ConsensusConfig.bootstrap_delay
         return not (is_default and "bootstrap_delay" in vars(self)["_unnamed"])
 
@@ -178,7 +192,10 @@ class ConsensusConfig:
         return self.heartbeat_interval - jitter, self.heartbeat_interval
 
     def as_dict(self) -> dict[str, Any]:
-        """Returns the configuration as plain data, for files and the ``GroupId``. ``pipelining`` is in it if on."""
+        """Return the configuration as plain data, for saved files and the ``GroupId``.
+
+        ``pipelining`` is included only if it is enabled.
+        """
         plain = {setting.name: getattr(self, setting.name) for setting in fields(ConsensusConfig) if setting.init}
         plain["quorum"] = self.quorum.value if isinstance(self.quorum, Quorum) else self.quorum
         plain["voters"] = None if self.voters is None else [str(voter) for voter in self.voters]
@@ -187,16 +204,17 @@ class ConsensusConfig:
         return plain
 
     def identity(self) -> str:
-        """Returns the text that is hashed into the ``GroupId``.
+        """Return the text that is hashed into the ``GroupId``.
 
-        A field that a later version adds is part of it only if it differs from its default, so that disks of earlier
-        versions still belong to their group."""
+        A setting that was added in a later version is included only if it differs from its default. This way, disks
+        written by earlier versions still belong to the same group.
+        """
         default, settings = {"pipelining": False, **ConsensusConfig().as_dict()}, self.as_dict().items()
         return repr(sorted((name, value) for name, value in settings if name in _IN_EVERY_ID or value != default[name]))
 
 
 _SIGNATURE: Final = signature(ConsensusConfig.__init__)
-vars(ConsensusConfig.__new__)["__signature__"] = _SIGNATURE.replace(  # so that help shows the settings, and only those
+vars(ConsensusConfig.__new__)["__signature__"] = _SIGNATURE.replace(  # hide ``_unnamed`` from ``help()``
     parameters=[parameter for name, parameter in _SIGNATURE.parameters.items() if name != "_unnamed"]
 )
 
@@ -224,7 +242,7 @@ def _at_least_one(value: object, name: str) -> int:
 
 
 def _names(voters: object) -> tuple[PeerId, ...] | None:
-    """Checks the argument ``voters``. Returns their names, sorted."""
+    """Validate the ``voters`` argument, and return the names in sorted order."""
     if voters is None:
         return None
     if isinstance(voters, str):
@@ -243,52 +261,58 @@ def _names(voters: object) -> tuple[PeerId, ...] | None:
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Rules:
-    """The rules of the protocol, each with a switch. Switch one off to see what goes wrong without it.
+    """Switches for the rules of the Raft protocol. Switch a rule off to see what goes wrong without it.
 
-    "Raft" is Ongaro and Ousterhout 2014, "diss." is Ongaro's dissertation. A group with other rules has another
-    ``GroupId``, and every picture and frame of it says which rules were off.
+    The rules are part of the ``GroupId``, so peers with different rules belong to different groups. A group's plots and
+    DataFrames state which rules were switched off.
+
+    Below, "Raft 5.2" refers to a section of the Raft paper (Ongaro and Ousterhout, 2014), and "dissertation 6.2" to a
+    section of Ongaro's dissertation.
 
     Parameters
     ----------
     votes_persisted : bool, default True
-        A peer writes its term and its vote to the disk before it answers (Raft 5.1, fig. 2).
+        A peer writes its term and its vote to disk before it replies (Raft 5.1, figure 2).
     one_vote_a_term : bool, default True
-        A peer votes for at most one candidate in a term (Raft 5.2).
+        A peer votes for at most one candidate per term (Raft 5.2).
     log_up_to_date : bool, default True
         A peer votes only for a candidate whose log is at least as up to date as its own (Raft 5.4.1).
     own_term_commit : bool, default True
-        A leader counts replicas only for entries of its own term (Raft 5.4.2, fig. 8).
+        A leader commits an entry by counting replicas only if the entry is from its own term (Raft 5.4.2, figure 8).
     log_matching : bool, default True
-        A follower takes entries only if its log agrees with the leader's before them (Raft 5.3).
+        A follower accepts entries only if its log matches the leader's up to those entries (Raft 5.3).
     conflicts_removed : bool, default True
-        A follower removes an entry that conflicts with the leader's, and all that follow it (Raft 5.3).
+        A follower removes an entry that conflicts with the leader's, and all entries after it (Raft 5.3).
     matched_before_ack : bool, default True
         A follower acknowledges its log only as far as it matches the leader's (Raft 5.3).
     commit_bounded : bool, default True
-        A follower commits only as far as its log matches the leader's (Raft fig. 2).
+        A follower commits only as far as its log matches the leader's (Raft figure 2).
     higher_term_steps_down : bool, default True
-        A peer that receives a higher term becomes a follower in that term (Raft 5.1).
+        A peer that receives a message from a higher term becomes a follower in that term (Raft 5.1).
     stale_ignored : bool, default True
-        A peer refuses messages of an earlier term (Raft 5.1).
+        A peer rejects messages from an earlier term (Raft 5.1).
     pre_vote : bool, default True
-        A candidate starts a new term only if a majority hears from no leader and would vote for it (diss. 9.6).
+        A candidate starts a new term only if a majority has not recently heard from a leader and would vote for the
+        candidate (dissertation 9.6).
     check_quorum : bool, default True
-        A leader steps down if no quorum has answered it for an election timeout (diss. 6.2). In return, a peer that
-        hears from a leader ignores the candidates of later terms (diss. 4.2.3).
+        A leader steps down if no quorum has responded for an election timeout (dissertation 6.2). In return, a peer
+        that has recently heard from a leader ignores candidates from later terms (dissertation 4.2.3).
     read_index : bool, default True
-        A leader answers a strong read only after a quorum has confirmed that it still leads (diss. 6.4).
+        A leader answers a strong read only after a quorum has confirmed that it is still the leader (dissertation 6.4).
     applied_once : bool, default True
-        A command that is sent twice is applied once (diss. 6.3).
+        A command that is sent twice is applied only once (dissertation 6.3).
     timers_randomised : bool, default True
         Each election timeout is drawn at random from its range (Raft 5.2).
     one_change_at_a_time : bool, default True
-        A leader changes the voters only after the change before is committed (diss. 4.1).
+        A leader changes the voters only after the previous change is committed (dissertation 4.1).
     own_term_before_change : bool, default True
-        A leader changes the voters only after an entry of its own term is committed (found in 2015).
+        A leader changes the voters only after an entry from its own term is committed. This rule fixes a bug in Raft's
+        membership changes that was found in 2015.
     joint_consensus : bool, default True
-        Several changes at once need a majority of the old voters and one of the new ones in between (diss. 4.3).
+        Changing several voters in one request goes through an intermediate phase, in which decisions need a majority of
+        both the old and the new voters (dissertation 4.3).
     newcomers_catch_up : bool, default True
-        A new peer gets a vote only after it has received the log (diss. 4.2.1).
+        A new peer becomes a voter only after it has caught up with the log (dissertation 4.2.1).
     """
 
     votes_persisted: bool = True
@@ -316,7 +340,7 @@ class Rules:
             check_switch(getattr(self, rule.name), f"Rules({rule.name}=…)")
 
     def __setstate__(self, state: list[bool]) -> None:
-        for number, rule in enumerate(fields(self)):  # pickles of earlier versions have fewer rules: add new ones last
+        for number, rule in enumerate(fields(self)):  # older pickles have fewer rules, so add new rules at the end
             object.__setattr__(self, rule.name, state[number] if number < len(state) else rule.default)
 
     def __repr__(self) -> str:

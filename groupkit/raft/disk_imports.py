@@ -1,10 +1,13 @@
-"""The default check of a pickle on a disk: it names only what the program has imported, and nothing like ``eval``.
+"""The default check for the pickles in a ``SqliteLog``, which rejects obviously dangerous names such as ``eval``.
 
-A disk in a file holds commands and snapshots as pickles, and loading a pickle calls whatever it names. So
-``storage.py`` calls ``check_imported`` before it loads one, unless the user has set ``trusted``.
+A ``SqliteLog`` stores commands and snapshots as pickles, and loading a pickle can call any function or class that it
+refers to. So unless the user has set ``trusted``, ``storage.py`` calls ``check_imported`` before it loads one. Broadly,
+the pickle may refer only to packages that the program has already imported, and to harmless parts of the standard
+library.
 
-This is no protection from a stranger's file, since libraries have functions that run code. ``disk_pickles.py`` has the
-strict check. Both load the pickle with stand-ins for all that it names, so that none of its code runs.
+This does not protect against a malicious file, because libraries contain functions that run arbitrary code. The strict
+check is in ``disk_pickles.py``. Both checks load the pickle with dummy *stand-ins* for the classes and functions that
+it refers to, so that none of them is actually called.
 """
 
 from __future__ import annotations
@@ -22,7 +25,8 @@ from groupkit.plain import Packed
 from groupkit.plain.user_code import package_of
 from groupkit.raft.disk_pickles import DATA_CLASSES, NotData, check_pickle, find, is_data
 
-# What a pickle may name of the standard library. Other modules reach files, processes, the network or the interpreter.
+# The parts of the standard library that a pickle may refer to. Other modules may give access to files, processes, the
+# network or the interpreter.
 OF_VALUES: Final = (
     "abc array asyncio.locks asyncio.queues base64 binascii bisect blake2 builtins calendar cmath collections "
     "configparser copy copyreg csv dataclasses datetime decimal difflib elementtree email enum fnmatch fractions "
@@ -30,25 +34,25 @@ OF_VALUES: Final = (
     "queue random re sched secrets statistics string struct textwrap threading.BoundedSemaphore threading.Condition "
     "threading.Event threading.Semaphore time typing unicodedata urllib.parse uuid xml zlib zoneinfo"
 )
-# Names of functions that are refused in every package but ``json``.
+# Function names that are rejected in every package except ``json``.
 RUNS_CODE: Final = re.compile(
     r"eval|exec|execfile|system|[pP]open|runstring|read_pickle|load|loads|compile|open|input|breakpoint|"
     r"globals|locals|vars|setattr|delattr|exit|quit|help|get_type_hints|__import__|__build_class__",
 )
-# Attributes that lead from any object into the interpreter.
+# Attributes that give access to the interpreter's internals from an arbitrary object.
 OF_INTERPRETER: Final = re.compile(r"__(globals|builtins|subclasses|dict|code|self|getattribute|loader|spec)__")
 
 
 def check_imported(data: bytes) -> None:
-    """Raises ``NotData`` if the pickle has a forbidden name, and another exception if it cannot be loaded."""
-    with suppress(NotData):  # a pickle that passes the strict check needs no other
+    """Raise ``NotData`` if the pickle refers to a forbidden name, or another exception if it cannot be loaded."""
+    with suppress(NotData):  # a pickle that passes the strict check needs no further checking
         check_pickle(data)
         return
     _ImportsUnpickler(io.BytesIO(data)).load()
 
 
 class _AnyValueType(type):
-    """The metaclass of ``_AnyValue``, which lets the class itself take any call and any content."""
+    """The metaclass of ``_AnyValue``. It lets the class itself accept any call, state or items."""
 
     def __call__(cls, /, *arguments: Any, **named: Any) -> Any:
         return cls
@@ -57,14 +61,14 @@ class _AnyValueType(type):
 
 
 class _AnyValue(metaclass=_AnyValueType):
-    """Stands for every class, function and object. It takes any content, and keeps none."""
+    """The stand-in for any class, function or object. It accepts any content and discards it."""
 
     def __new__(cls, /, *arguments: Any, **named: Any) -> Any:
         return cls
 
 
 class _PackedStandIn:
-    """Stands for a ``Packed`` command, which holds another pickle."""
+    """The stand-in for a ``Packed`` command, which contains another pickle that must also be checked."""
 
     def __setstate__(self, state: Any) -> None:
         check_imported(state[1]["data"])  # the state of a class with slots is (None, slots)
@@ -75,9 +79,9 @@ class _ImportsUnpickler(pickle.Unpickler):
 
     def find_class(self, module: str, name: str) -> Any:
         package = module.partition(".")[0]
-        # ``find`` refuses a module that is not imported, but a package may import its submodules lazily. So import
-        # the module here if its package is imported already, or is known to be harmless.
-        # Never import a ``package.__main__``: that could start the program of the package.
+        # ``find`` rejects a module that has not been imported, but a package may import its submodules lazily. So
+        # import the module here if its package is already imported, or is known to be harmless. Never import
+        # ``package.__main__``, because that could run the package's command-line program.
         if module not in sys.modules and "__main__" not in module:
             installed = package not in sys.stdlib_module_names and (package in sys.modules or package in DATA_CLASSES)
             if installed or _is_allowed_stdlib(module):
@@ -94,7 +98,7 @@ class _ImportsUnpickler(pickle.Unpickler):
 
 
 def _attribute(*arguments: Any) -> Any:
-    """Stands for ``getattr`` and the like. Refuses the attributes that lead into the interpreter."""
+    """The stand-in for ``getattr`` and similar functions. It rejects the attributes in ``OF_INTERPRETER``."""
     for name in arguments:
         if isinstance(name, str) and OF_INTERPRETER.search(name):
             raise NotData(f"the attribute {name!r} of an object")
@@ -102,15 +106,17 @@ def _attribute(*arguments: Any) -> Any:
 
 
 def _is_usable(real: Any, module: str, name: str) -> bool:
-    """Whether a pickle may name ``real``, though it is not known to be data.
+    """Whether a pickle may refer to ``real``, even though it is not known to be data.
 
-    Classes of exceptions are allowed. Modules, groupkit's own code and the names in ``RUNS_CODE`` are not. Of the
-    standard library, only ``OF_VALUES`` is allowed: ``heapq.heappush``, but not ``os.remove``. All else is allowed."""
+    Exception classes are allowed. Modules, groupkit's own code and the names in ``RUNS_CODE`` are not. From the
+    standard library, only the parts in ``OF_VALUES`` are allowed: for example ``heapq.heappush``, but not
+    ``os.remove``. Everything else is allowed.
+    """
     if isinstance(real, type) and issubclass(real, Exception):
         return True
     if isinstance(real, type(sys)) or (package_of(real) != "json" and RUNS_CODE.fullmatch(name.rpartition(".")[2])):
         return False
-    home = getattr(real, "__module__", None) or module  # where it is defined: ``module`` may only have imported it
+    home = getattr(real, "__module__", None) or module  # where it is defined; ``module`` may merely import it
     package = home.partition(".")[0]
     return _is_allowed_stdlib(f"{home}.{name}") if package in sys.stdlib_module_names else package != "groupkit"
 

@@ -1,13 +1,15 @@
-"""The strict check of a pickle on a disk (``trusted=False``): it must hold only data.
+"""The strict check for the pickles in a ``SqliteLog`` (``trusted=False``), which accepts only data.
 
-Loading a pickle calls whatever it names. So ``storage.py`` first calls ``check_pickle``, which loads it with a
-*stand-in* for each class and function: a dummy class that runs none of the real code, and raises ``NotData`` if it is
-used in a forbidden way. ``_DataUnpickler.find_class`` answers two questions for each name:
+Loading a pickle can call any function or class that it refers to. So ``storage.py`` first calls ``check_pickle``, which
+loads the pickle with a *stand-in* for each class and function. A stand-in is a dummy class that runs none of the real
+code, and raises ``NotData`` if it is used in a forbidden way. For each name in the pickle,
+``_DataUnpickler.find_class`` decides two things:
 
-- May the pickle *name* this? Yes for what ``DATA_CLASSES`` and ``STORABLE_FUNCTIONS`` list, other classes of data,
-  and the user's own code.
-- May it *call* this? Only what ``DATA_CLASSES`` lists, groupkit's ``REBUILDERS``, and classes that pickle rebuilds by
-  a call. The functions in ``WITH_ARGUMENTS`` only with harmless arguments.
+- Whether the pickle may *refer to* it. This is allowed for the names in ``DATA_CLASSES`` and ``STORABLE_FUNCTIONS``,
+  for other classes that represent data (``_is_data_class``), and for the user's own code.
+- Whether the pickle may *call* it. This is allowed only for the names in ``DATA_CLASSES``, groupkit's ``REBUILDERS``,
+  and classes that pickle rebuilds by calling them. The functions in ``WITH_ARGUMENTS`` may also be called, but only
+  with harmless arguments.
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ from groupkit.plain.states import REBUILDERS, definition, local_function, the_ow
 from groupkit.plain.user_code import file_of, is_library, package_of
 from groupkit.raft.machine import StateMachine
 
-DATA_CLASSES: Final = {  # package -> its classes of data, and the functions that rebuild them
+DATA_CLASSES: Final = {  # package -> its classes that represent data, and the functions that rebuild them
     "builtins": "bool bytearray bytes complex dict Ellipsis float frozenset int list object range set slice str tuple "
     "enumerate reversed zip",
     "_io": "BytesIO StringIO",
@@ -65,16 +67,16 @@ DATA_CLASSES: Final = {  # package -> its classes of data, and the functions tha
     "pyarrow": "_restore_array py_buffer type_for_alias",
     "groupkit": "Context Cursor GroupKey IndexRange Shown Stamp",
 }
-STORABLE_FUNCTIONS: Final = {  # module -> functions that a state may keep. A pickle must not call them.
+STORABLE_FUNCTIONS: Final = {  # module -> functions that a state may refer to, but a pickle must not call
     "builtins": "abs all any len max min round sorted sum",
     "_operator": "add and_ eq floordiv ge gt le lt mod mul ne neg or_ pow sub truediv xor",
     "math": "ceil exp floor log sqrt",
     "time": "monotonic perf_counter time time_ns",
     "uuid": "uuid4",
 }
-# The methods of data that a state may keep.
+# The methods of data objects that a state may hold references to.
 METHODS: Final = ("__next__", "casefold", "choice", "copy", "lower", "now", "randint", "random", "strip", "upper")
-LOADED_BY: Final = {"numpy": "numpy.random", "dateutil": "dateutil.tz"}  # package -> the import that loads its data
+LOADED_BY: Final = {"numpy": "numpy.random", "dateutil": "dateutil.tz"}  # package -> the module that loads its classes
 DATA_BASE_CLASSES: Final = (
     int,
     float,
@@ -86,24 +88,24 @@ DATA_BASE_CLASSES: Final = (
     set,
     frozenset,
     StateMachine,
-)  # their subclasses are data
+)  # subclasses of these count as data
 
 
 class NotData(pickle.UnpicklingError, GroupkitError):
-    """A pickle names something that is not known to be data."""
+    """A pickle refers to or calls something that is not known to be data."""
 
 
 def check_pickle(data: bytes) -> None:
-    """Raises ``NotData`` if the pickle holds more than data, and another exception if it cannot be loaded."""
+    """Raise ``NotData`` if the pickle contains anything but data, or another exception if it cannot be loaded."""
     unpickler = _DataUnpickler(data)
     unpickler.load()
-    # ``Packed`` wraps the pickle of a whole command. So a real disk never has it together with another class.
+    # ``Packed`` wraps the pickle of an entire command, so in a genuine file it never appears with another class.
     if Packed in unpickler.named and len(unpickler.named) > 1:
         raise NotData("a packed command inside another value")
 
 
 def is_data(module: str, name: str) -> bool:
-    """Whether ``check_pickle`` lets a pickle name this."""
+    """Whether ``check_pickle`` allows a pickle to refer to this name."""
     try:
         _DataUnpickler(b"").find_class(module, name)
     except NotData:
@@ -112,7 +114,7 @@ def is_data(module: str, name: str) -> bool:
 
 
 class _DataUnpickler(pickle.Unpickler):
-    """Loads a pickle with stand-ins. ``named`` collects the real classes and functions that it names."""
+    """Loads a pickle with stand-ins. ``named`` collects the real classes and functions that the pickle refers to."""
 
     def __init__(self, data: bytes) -> None:
         super().__init__(io.BytesIO(data))
@@ -138,9 +140,9 @@ class _DataUnpickler(pickle.Unpickler):
 
 
 class _DataStandInType(type):
-    """The metaclass of stand-ins. Each class that it makes stands for the class or function ``real``."""
+    """The metaclass of stand-ins. Each class that it creates represents the class or function ``real``."""
 
-    real: Any  # for what ``DATA_CLASSES`` or ``STORABLE_FUNCTIONS`` lists, only its dotted name as a string
+    real: Any  # for the names in ``DATA_CLASSES`` and ``STORABLE_FUNCTIONS``, just the dotted name as a string
     may_be_called: bool
 
     def __call__(cls, *arguments: Any) -> Any:
@@ -151,10 +153,10 @@ class _DataStandInType(type):
 
 
 class _DataStandIn(metaclass=_DataStandInType):
-    """Stands for an object. It takes any content and keeps none."""
+    """The stand-in for an instance. It accepts any content and discards it."""
 
     def __new__(cls, /, *arguments: Any, **named: Any) -> _DataStandIn:
-        # A pickle can call ``__new__`` directly, which would bypass the check of the arguments in the metaclass.
+        # A pickle can call ``__new__`` directly, which would bypass the metaclass's check of the arguments.
         if cls.real in WITH_ARGUMENTS and (arguments or named):
             raise NotData(f"a call of {cls.__name__}")
         return object.__new__(cls)
@@ -176,10 +178,11 @@ class _DataStandIn(metaclass=_DataStandInType):
 
 
 def _is_factory(function: Any, *arguments: Any) -> bool:
-    """Whether ``partial`` may have this function: it makes data, or it is the user's own.
+    """Whether a ``partial`` may wrap ``function``, because it either creates data or is the user's own code.
 
-    ``function`` is a stand-in. A lambda or a local function is pickled as a call of the placeholder ``local_function``,
-    so its stand-in is an object. The stand-in of a named function or class is a class."""
+    ``function`` is a stand-in. For a named function or class, the stand-in is a class. For a lambda or a local function
+    it is an instance, because those are pickled as a call of the placeholder ``local_function``.
+    """
     if getattr(type(function), "real", None) is local_function:
         return True
     if not isinstance(function, _DataStandInType) or function.real in WITH_ARGUMENTS:
@@ -202,20 +205,21 @@ def _stand_in(label: str, real: Any, may_be_called: bool) -> _DataStandInType:
 
 
 def _attribute(owner: Any, name: str) -> _DataStandInType:
-    """Stands for ``getattr``, by which time zones, methods and, in some Pythons, members of enums are pickled.
+    """The stand-in for ``getattr``, which pickles use for time zones, methods and, in some Pythons, enum members.
 
-    ``owner`` is a stand-in for a class or an object, or a plain value such as a dict. Four cases are allowed:
-    ``ZoneInfo._unpickle``, one of the ``METHODS`` of data (``Random().choice``), a member of an enum, and a user's
-    method. The pickle may call only the first, which rebuilds a time zone."""
+    ``owner`` is a stand-in for a class or an instance, or a plain value such as a dict. Four kinds of attribute are
+    allowed: ``ZoneInfo._unpickle``, one of the ``METHODS`` of a data object (such as ``Random().choice``), an enum
+    member, and a user's own method. The pickle may call only the first of these, which rebuilds a time zone.
+    """
     real = getattr(owner if isinstance(owner, _DataStandInType) else type(owner), "real", None)
     is_zone = real == "zoneinfo.ZoneInfo" and name == "_unpickle"
     attribute = getattr(real, name, None) if isinstance(real, type) else None
-    if real is the_owner:  # a bound method of the state machine, whose class the pickle does not name
+    if real is the_owner:  # a bound method of the state machine; the pickle does not say which class it has
         methods = (getattr(machine, name, None) for machine in _machines())
         attribute = next(filter(_is_users_code, methods), None)
-    # ``real`` is a string for what ``DATA_CLASSES`` or ``STORABLE_FUNCTIONS`` lists, such as "random.Random".
+    # ``real`` is a string, such as "random.Random", for the names in ``DATA_CLASSES`` and ``STORABLE_FUNCTIONS``.
     of_data = name in METHODS and (isinstance(real, str) or type(owner) in (dict, list, set))
-    function = getattr(attribute, "__func__", attribute)  # of a class method
+    function = getattr(attribute, "__func__", attribute)  # unwrap a class method
     if not (is_zone or of_data or isinstance(attribute, enum.Enum) or _is_users_code(function)):
         raise NotData(f"the attribute {name!r} of an object")
     return _stand_in(name, None, is_zone)
@@ -224,17 +228,18 @@ def _attribute(owner: Any, name: str) -> _DataStandInType:
 def _is_listed(module: str, name: str) -> bool:
     """Whether ``DATA_CLASSES`` lists this name.
 
-    Libraries move their classes between inner modules, so any module counts that the package itself has loaded."""
+    Libraries move classes between their internal modules, so any submodule that has already been loaded is accepted.
+    """
     package = module.partition(".")[0]
     if name not in DATA_CLASSES.get(package, "").split():
         return False
     import_module(LOADED_BY.get(package, package))
-    # ``.core.``: a pickle of NumPy 1 names ``numpy.core.multiarray``, which NumPy 2 has moved to ``numpy._core``.
+    # Pickles from NumPy 1 refer to ``numpy.core.multiarray``, which NumPy 2 has moved to ``numpy._core``.
     return module in sys.modules or package == "groupkit" or module.replace(".core.", "._core.") in sys.modules
 
 
 def find(module: str, name: str) -> Any:
-    """Returns the object that a pickle names. Only groupkit's modules are imported for it: an import runs code."""
+    """Return the object that a pickle refers to. Importing runs code, so only groupkit's own modules are imported."""
     ours = module.partition(".")[0] == "groupkit"
     if not ours and module not in sys.modules:
         raise NotData(f"{module}.{name} (if {module} is your module, import it first)")
@@ -250,7 +255,10 @@ def find(module: str, name: str) -> Any:
 
 
 def _is_users_code(real: Any) -> bool:
-    """Whether this is a class or function of the user's program: not installed, or installed with a state machine."""
+    """Whether ``real`` is a class or function from the user's program.
+
+    That is code outside the installed libraries, or in an installed package that defines a state machine.
+    """
     lru_cache_wrapper = type(_stand_in)
     if not isinstance(real, type | FunctionType) and type(real) is not lru_cache_wrapper:
         return False
@@ -263,7 +271,7 @@ def _is_users_code(real: Any) -> bool:
 def _machines() -> list[type[StateMachine]]:
     """Returns ``StateMachine`` and all its subclasses."""
     machines = [StateMachine]
-    for machine in machines:  # grows while it is read
+    for machine in machines:  # the list grows during the iteration
         machines += machine.__subclasses__()
     return machines
 
@@ -279,6 +287,6 @@ def _is_data_class(real: Any) -> bool:
 
 
 def _is_rebuilt_by_call(real: Any) -> bool:
-    """Whether pickle calls this class. It makes the objects of most classes without their ``__init__``."""
+    """Whether unpickling calls this class. Instances of most classes are rebuilt without calling ``__init__``."""
     methods = ("__reduce__", "__reduce_ex__")
     return isinstance(real, type) and any(getattr(real, method) is not getattr(object, method) for method in methods)

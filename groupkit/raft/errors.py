@@ -1,4 +1,4 @@
-"""``CommandError`` and the errors that ``Index.result`` can raise. ``cluster/errors.py`` has the other errors."""
+"""``CommandError``, and the errors that ``Index.result`` can raise. The other errors are in ``cluster/errors.py``."""
 
 from __future__ import annotations
 
@@ -9,7 +9,10 @@ from groupkit.internal.bases import GroupkitError
 
 
 class CommandError(GroupkitError):
-    """Commands were not executed, or perhaps not. ``commands`` has them as they were given to the call."""
+    """The base class of errors for commands that were not executed, or may not have been.
+
+    The ``commands`` attribute holds the commands as they were passed to the call.
+    """
 
     def __init__(self, text: str, commands: Sequence[Any] = ()) -> None:
         super().__init__(text)
@@ -17,10 +20,12 @@ class CommandError(GroupkitError):
 
 
 class OutcomeUnknown(CommandError):
-    """The commands may be applied, now or later, or never. After another try they may be applied twice.
+    """It is not known whether the commands have been applied, or ever will be. Retrying could apply them twice.
 
-    ``Index.result`` raises it, too, if the peer received a snapshot instead of the command. That one was applied."""
+    ``Index.result`` also raises this error if the peer received a snapshot instead of the command. In that case the
+    command was applied, and only its result is unknown.
+    """
 
 
 class ResultUnknown(OutcomeUnknown, LookupError):
-    """The command was applied, but its peer received a snapshot instead, and so has no result."""
+    """The command was applied, but this peer has no result for it because it received a snapshot instead."""

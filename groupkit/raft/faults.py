@@ -1,7 +1,9 @@
-"""Fault verbs that only Raft has: election timers, and disks that fail.
+"""The faults that are specific to Raft: manipulating election timers, and making a disk fail.
 
-A *host* runs Raft for one peer in one group. A follower's *lease* is the time after a heartbeat in which it counts its
-leader as alive. Its election timer must not run out before the lease ends.
+``VERBS`` lists them by name. Each *verb* pairs the function that causes a fault with one that checks its arguments.
+
+A *host* runs Raft for one peer in one group. A follower's *lease* is the period after a heartbeat during which it
+regards its leader as alive. Its election timer must not expire before the lease ends.
 """
 
 from __future__ import annotations
@@ -17,12 +19,15 @@ from groupkit.sim.faults import Verb, check_nothing, check_peer, find, name_of
 if TYPE_CHECKING:
     from groupkit.sim.world import World
 
-# These verbs only move the deadlines of the running election timers. They leave the configured timeouts alone, since
-# the id of a group is computed from its configuration.
+# The timer faults only move the deadlines of running election timers. They do not change the configured timeouts,
+# because a group's ID is derived from its configuration.
 
 
 def hosts_with_timers(world: World) -> list[list[RaftHost]]:
-    """Returns for each group, in id order, the hosts whose election timer runs: running followers and candidates."""
+    """Return, for each group, the hosts with a running election timer, sorted by peer name.
+
+    These are the followers and candidates that are ``running``.
+    """
     groups: dict[str, list[RaftHost]] = {}
     for name in sorted(world.processes):
         for host in world.processes[name].hosts.values():
@@ -32,9 +37,10 @@ def hosts_with_timers(world: World) -> list[list[RaftHost]]:
 
 
 def align_timers(world: World) -> None:
-    """Let all running election timers run out at one instant. This splits the vote, unless a heartbeat arrives first.
+    """Make all running election timers expire simultaneously, which splits the vote unless a heartbeat arrives first.
 
-    The instant is the earliest deadline in the group, but not before all leases have ended."""
+    They expire at the earliest deadline in the group, or when the last lease ends if that is later.
+    """
     for hosts in hosts_with_timers(world):
         earliest_deadline = min(host.election_timer.due for host in hosts)
         last_lease_end = max(host.election_timer.lease_end for host in hosts)
@@ -43,9 +49,10 @@ def align_timers(world: World) -> None:
 
 
 def spread_timers(world: World) -> None:
-    """Let the running election timers run out as far apart as their jitter allows, so that one candidate stands alone.
+    """Spread the running election timers as far apart as the jitter allows, so that the first candidate is unopposed.
 
-    They keep their order, and the first runs out as soon as the last lease has ended."""
+    The timers keep their order, and the first one expires as soon as the last lease has ended.
+    """
     for hosts in hosts_with_timers(world):
         first = max(world.now, *(host.election_timer.lease_end for host in hosts))
         spacing = hosts[0].spec.config.election_timeout_jitter / max(1, len(hosts) - 1)
@@ -65,7 +72,7 @@ def check_spread(world: World) -> tuple[()]:
 
 
 def _set_timers(world: World, verb: str, dues: list[tuple[RaftHost, float]]) -> None:
-    """Set and record the election timers, unless there is only one, or none would change."""
+    """Set the election timers and record the fault, unless there is only one timer or nothing would change."""
     if len(dues) > 1 and any(host.election_timer.due != due for host, due in dues):
         for host, due in dues:
             host.election_timer.set_due(host, due)
@@ -73,7 +80,10 @@ def _set_timers(world: World, verb: str, dues: list[tuple[RaftHost, float]]) -> 
 
 
 def timeout_now(world: World, peer: str) -> None:
-    """Let the peer stand for election now, past pre-vote and leases (diss. 3.10). Down or frozen: nothing happens."""
+    """Make the peer start an election now, skipping the pre-vote and overriding leases (dissertation 3.10).
+
+    This has no effect on a peer that is down or frozen.
+    """
     process = find(world, peer)
     world.note("fault", peer, "timeout_now", ())
     for host in process.hosts.values():
@@ -81,7 +91,7 @@ def timeout_now(world: World, peer: str) -> None:
 
 
 def fail_disk(world: World, peer: str, writes: int = 0) -> None:
-    """Let the peer's disk be full after ``writes`` more writes, until ``mend_disk``."""
+    """Make the peer's disk become full after ``writes`` more writes. It stays full until ``mend_disk`` is called."""
     specs = [host.spec for host in find(world, peer).hosts.values()]
     if not any(isinstance(spec.disk, FailingDisk) for spec in specs):
         world.note("fault", peer, "fail_disk", (writes,))

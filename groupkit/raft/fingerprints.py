@@ -1,9 +1,11 @@
-"""Compares any two values, such as the states of machines or commands, by a hash of their content: a fingerprint.
+"""Compares arbitrary values, such as commands or the states of state machines, by a hash of their content.
 
-Two states are equal if they hold the same values in the same places. What a snapshot or a restart changes does not
-count: which equal values are one object, and in which order a set or a dict was filled.
+We call this hash a *fingerprint*. Two values have the same fingerprint if they have the same structure and contents.
+Fingerprints ignore the details that a snapshot or a restart can change: whether two equal values are the same object,
+and the order in which a set or dict was filled.
 
-Plain data is hashed as a sorted text. Other objects, which may refer to each other in cycles, are hashed as a graph.
+Plain data is converted to text, with its sets and dicts sorted, and the text is hashed. Other objects may contain
+reference cycles, so they are hashed as a graph.
 """
 
 from __future__ import annotations
@@ -15,8 +17,8 @@ from typing import Any, Final
 
 from groupkit.plain.objects import Reduced, taken_apart
 
-MAX_TEXT_DEPTH: Final = 6  # plain data that is nested deeper is not compared as text
-MAX_REFINEMENT_ROUNDS: Final = 32  # the depth to which it matters where in a graph a value stands
+MAX_TEXT_DEPTH: Final = 6  # plain data that is nested more deeply is hashed as a graph instead of as text
+MAX_REFINEMENT_ROUNDS: Final = 32  # the depth up to which a value's position in a graph affects the fingerprint
 Part = str | int  # the text of a plain value, or the position of an object in a list of all objects
 _PLAIN: Final = frozenset({int, float, str, bool, type(None), bytes})
 _BASES: Final[tuple[tuple[type, Callable[[Any], str]], ...]] = (
@@ -28,20 +30,24 @@ _BASES: Final[tuple[tuple[type, Callable[[Any], str]], ...]] = (
 _BY_NAME: Final = (type, FunctionType, BuiltinFunctionType)
 
 
-def same(one: Any, other: Any) -> bool:  # a released name, with these arguments, in groupkit.machines
-    """Whether two values are equal: by ``==``, or because they hold the same (a NaN, objects without an ``==``)."""
+def same(one: Any, other: Any) -> bool:  # public as groupkit.machines.same: keep the name and the parameter names
+    """Whether two values are equal, either according to ``==`` or because they have the same content.
+
+    Comparing the content covers values such as NaN, and objects that do not define ``__eq__``.
+    """
     try:
         if one is other or one == other:
             return True
-    except Exception:  # an == of the user's own
+    except Exception:  # raised by a user-defined ``__eq__``
         pass
     return fingerprint(one)[0] == fingerprint(other)[0]
 
 
 def fingerprint(value: Any, owner: Any = None) -> tuple[int, int]:
-    """Returns a number that is equal for equal values within this process, and its cost in characters of text.
+    """Return a hash of the content of ``value``, and the cost of computing it, measured in characters of text.
 
-    References to ``owner`` are not followed."""
+    Hashes can be compared only within the same Python process. References to ``owner`` are not followed.
+    """
     try:
         text = _text(value, MAX_TEXT_DEPTH)
     except ValueError:
@@ -50,7 +56,7 @@ def fingerprint(value: Any, owner: Any = None) -> tuple[int, int]:
 
 
 def _text(value: Any, levels: int) -> str:
-    """Returns plain data as text. Raises ``ValueError`` for other objects, or data nested deeper than ``levels``."""
+    """Return plain data as text. Raises ``ValueError`` for other objects, or if the nesting exceeds ``levels``."""
     kind = type(value)
     if kind in _PLAIN:
         return repr(value)
@@ -61,7 +67,7 @@ def _text(value: Any, levels: int) -> str:
         for key, held in value.items():
             if type(held) not in _PLAIN or type(key) not in _PLAIN:
                 break
-        else:  # the same text as below, made faster
+        else:  # a faster way to build the same text as below
             return "{" + ",".join(sorted(map(repr, value.items()))) + "}"
         pairs = [f"({_text(key, levels)}, {_text(held, levels)})" for key, held in value.items()]
         return "{" + ",".join(sorted(pairs)) + "}"
@@ -76,32 +82,33 @@ def _text(value: Any, levels: int) -> str:
 
 
 def _simple(value: Any) -> str | None:
-    """Returns the text of None, a number, a str or bytes, also of subclasses such as Index and PeerId; else None."""
+    """Return the text of None, a number, a str or bytes, including subclasses such as Index. Otherwise return None."""
     if value is None:
         return "None"
     for base, text_of in _BASES:
         if isinstance(value, base):
             try:
                 return text_of(value)
-            except ValueError:  # an integer of too many digits
+            except ValueError:  # an integer with too many digits for ``repr``
                 return hex(value)  # type: ignore[arg-type]
     return None
 
 
 def _of_objects(value: Any, owner: Any) -> tuple[int, int]:
-    """Returns the fingerprint and its cost for any objects, cyclic ones included.
+    """Return the fingerprint of an arbitrary object graph, which may contain cycles, and the cost of computing it.
 
-    Each object gets a number from its type and its plain values, then again and again from the numbers of the objects
-    that it holds, until that distinguishes no more objects (colour refinement).
+    This uses colour refinement. Each object is first hashed from its type and the plain values that it holds. It is
+    then repeatedly rehashed together with the hashes of the objects that it refers to, until a round distinguishes no
+    further objects or ``MAX_REFINEMENT_ROUNDS`` is reached.
     """
-    objects: list[Any] = []  # also keeps them alive, so that no other object gets the id of one of them
+    objects: list[Any] = []  # also keeps the objects alive, so that their ids are not reused
     positions: dict[int, int] = {}  # id -> position in ``objects``
     size = 0
 
     def part(value: Any) -> Part:
         nonlocal size
         text = _simple(value) or ("the owner" if value is owner else None)
-        size += 16 + len(text or "")  # an object takes about as long as 16 characters
+        size += 16 + len(text or "")  # hashing an object takes about as long as hashing 16 characters
         if text is not None:
             return text
         if id(value) not in positions:
@@ -110,7 +117,7 @@ def _of_objects(value: Any, owner: Any) -> tuple[int, int]:
         return positions[id(value)]
 
     part(value)
-    contents = [_content(held, part) for held in objects]  # ``objects`` grows meanwhile
+    contents = [_content(held, part) for held in objects]  # ``objects`` grows during the iteration
     numbers = [0] * len(objects)
     distinct: set[int] = set()
 
@@ -126,7 +133,10 @@ def _of_objects(value: Any, owner: Any) -> tuple[int, int]:
 
 
 def _content(value: Any, part: Callable[[Any], Part]) -> list[tuple[Part, ...]]:
-    """Returns what ``value`` holds, as rows in any order. Where the order counts, there is one row."""
+    """Return the contents of ``value`` as a list of tuples, whose order does not affect the fingerprint.
+
+    Contents whose order matters, such as the items of a list, go into a single tuple.
+    """
     kind = type(value)
     if kind is dict:
         return [("dict",), *[(part(key), part(held)) for key, held in value.items()]]
@@ -138,5 +148,5 @@ def _content(value: Any, part: Callable[[Any], Part]) -> list[tuple[Part, ...]]:
         return [(f"{value.__module__}.{value.__qualname__}",)]
     parts = taken_apart(value)
     if isinstance(parts, Reduced) and not isinstance(value, OrderedDict):
-        parts = parts._replace(pairs=dict(parts.pairs))  # their order does not count
+        parts = parts._replace(pairs=dict(parts.pairs))  # ignore the order of the pairs
     return [tuple(map(part, parts))]

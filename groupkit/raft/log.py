@@ -1,4 +1,8 @@
-"""The replicated log of one peer. Indexes count from 1."""
+"""One peer's copy of the replicated log, in memory. Indexes start at 1.
+
+An entry is a (term, command, identity) tuple. The *identity* lets a leader recognise a command that is sent twice, and
+is None if the entry does not need one. Entries that a snapshot has replaced are said to be *pruned*.
+"""
 
 from __future__ import annotations
 
@@ -9,50 +13,53 @@ from groupkit.plain import BLANK as BLANK
 from groupkit.plain import Names, Voters, short_repr
 from groupkit.plain import Stamp as Stamp
 
-Ident = tuple[str, int]  # (client, its serial number): the identity of a forwarded command (diss. 6.3)
-Entry = tuple[int, Any, Ident | None]  # (term, command, identity); hot code reads the term as ``entry[0]``
-Changes = Sequence[tuple[int, Sequence[Entry]]]  # of the log, each as (index of the first entry, entries)
+Ident = tuple[str, int]  # the identity of a forwarded command: (client, serial number); see dissertation 6.3
+Entry = tuple[int, Any, Ident | None]  # (term, command, identity); hot paths read the term as ``entry[0]``
+Changes = Sequence[tuple[int, Sequence[Entry]]]  # changes to a log, each as (index of the first entry, entries)
 Known = tuple[int, int, int]  # (serial number, index, term) of a client's last command
 Runs = tuple[tuple[int, int], ...]  # the terms of a log: (index of the last entry with that term, term), ascending
-NO_VOTERS: Final = Voters(Names(), Names())  # under bonded quorum
-MOST_ENTRIES: Final = 1024  # in one message: a peer that is far behind catches up in visible steps
+NO_VOTERS: Final = Voters(Names(), Names())  # used under bonded quorum, which has no list of voters
+MOST_ENTRIES: Final = 1024  # per message, so that a peer that is far behind catches up in visible steps
 
 
 class Log:
-    """The log entries of one peer, and what it keeps of those that a snapshot has replaced."""
+    """The log entries of one peer, and a summary of the entries that a snapshot has replaced."""
 
     __slots__ = ("_latest", "_latest_at", "base", "base_term", "entries", "last", "last_term", "past", "pruned", "sets")
 
     def __init__(self, voters: Voters = NO_VOTERS) -> None:
-        # The sets of voters with their indexes, the newest last. The first is that of the configuration or snapshot.
+        # The sets of voters as (index, set), oldest first. The first comes from the configuration or the snapshot.
         self.sets = [(0, voters)]
-        self.base = 0  # up to this index a snapshot has replaced the entries
+        self.base = 0  # the last index that a snapshot has replaced
         self.base_term = 0
-        self.entries: list[Entry] = []  # from index ``base + 1`` on
+        self.entries: list[Entry] = []  # starts at index ``base + 1``
         self.last = 0  # the index of the newest entry
         self.last_term = 0
-        self.pruned: dict[str, Known] = {}  # as ``latest``, of the entries up to ``base``
+        self.pruned: dict[str, Known] = {}  # like ``latest``, but only for the entries up to ``base``
         self.past: Runs = ()  # the terms of the entries up to ``base``
-        self._latest: dict[str, Known] = {}  # what ``latest`` returns, found up to the index ``_latest_at``
+        self._latest: dict[str, Known] = {}  # the cache for ``latest``, valid up to index ``_latest_at``
         self._latest_at = 0
 
     def term_at(self, index: int) -> int:
-        """Returns the term of the entry at ``index``; 0 at index 0; -1 where the log has no entry, or no longer."""
+        """Return the term of the entry at ``index``.
+
+        Returns ``base_term`` at ``base``, which is 0 for index 0. Returns -1 before ``base`` and after ``last``.
+        """
         if self.base < index <= self.last:
             return self.entries[index - self.base - 1][0]
         return self.base_term if index == self.base else -1
 
     def entry(self, index: int) -> Entry:
-        """Returns the entry at ``index``, which must be there."""
+        """Return the entry at ``index``, which must exist and must not be pruned."""
         return self.entries[index - self.base - 1]
 
     def slice(self, first: int) -> tuple[Entry, ...]:
-        """Returns the entries from index ``first`` on, as many as fit into one message."""
+        """Return as many entries as fit into one message, starting at index ``first``."""
         start = first - self.base - 1
         return tuple(self.entries[start : start + MOST_ENTRIES])
 
     def extend(self, entries: Sequence[Entry]) -> None:
-        """Put ``entries`` after the last one."""
+        """Append ``entries`` to the log."""
         if not entries:
             return
         self.entries.extend(entries)
@@ -71,7 +78,7 @@ class Log:
             self._latest_at = self.base
 
     def find_voters(self, first: int) -> None:
-        """Remember the sets of voters among the entries from index ``first`` on."""
+        """Add any sets of voters among the entries from index ``first`` onwards to ``sets``."""
         for index in range(max(first, self.base + 1), self.last + 1):
             _, command, _ = self.entries[index - self.base - 1]
             if type(command) is Voters:
@@ -89,7 +96,7 @@ class Log:
 
     @property
     def latest(self) -> dict[str, Known]:
-        """The last command of each client in this log. Entries are searched only when this is read."""
+        """Each client's last command in this log. It is computed lazily, when this property is read."""
         if self._latest_at < self.last:
             self._latest |= self._clients(self._latest_at, self.last)
             self._latest_at = self.last
@@ -122,7 +129,7 @@ class Log:
         return 0
 
     def up_to_date(self, last_term: int, last_index: int) -> bool:
-        """Whether a log with this last entry is at least as up to date as this one (Raft 5.4.1)."""
+        """Whether a log that ends with this term and index is at least as up to date as this log (Raft 5.4.1)."""
         return (int(last_term), last_index) >= (int(self.last_term), self.last)
 
     def find(self, ident: Ident) -> tuple[int, int] | None:
@@ -142,7 +149,7 @@ class Log:
         return None
 
     def holds_later(self, ident: Ident) -> bool:
-        """Whether this log has the command with this identity, or a later one of that client."""
+        """Whether this log contains the command with this identity, or a later command from the same client."""
         client, serial = ident
         if client not in self.latest:
             return False
@@ -150,7 +157,7 @@ class Log:
         return newest_serial >= serial
 
     def runs(self, last: int) -> Runs:
-        """Returns the terms of all entries up to ``last``, pruned ones included."""
+        """Return the terms of all entries up to ``last``, including pruned ones, as (last index, term) pairs."""
         runs = list(runs_up_to(self.past, last))
         _, previous_term = runs[-1] if runs else (0, None)
         for place in range(min(last, self.last) - self.base):
@@ -162,13 +169,13 @@ class Log:
         return tuple(runs)
 
     def known_term_at(self, index: int) -> int:
-        """Returns the term at ``index`` as ``term_at`` does, but for pruned entries too."""
+        """Like ``term_at``, but also returns the terms of pruned entries."""
         if index >= self.base or index <= 0:
             return self.term_at(index) if index else 0
         return next((term for end, term in self.past if index <= end), -1)
 
     def prune(self, index: int) -> None:
-        """Remove the entries up to ``index``, which a snapshot replaces (Raft 7)."""
+        """Remove the entries up to ``index``, because a snapshot has replaced them (Raft 7)."""
         term = self.term_at(index)
         self.past = self.runs(index)
         self.sets = [self.voters_at(index), *((at, voters) for at, voters in self.sets if at > index)]
@@ -180,8 +187,11 @@ class Log:
     def restart_at(
         self, index: int, term: int, latest: dict[str, Known], past: Runs = (), voters: tuple[int, Voters] | None = None
     ) -> None:
-        """Remove all entries. The next one follows a snapshot of ``index`` and ``term``. ``voters``: None if they have
-        not changed up to there."""
+        """Remove all entries, and continue the log after a snapshot that ends at ``index`` and ``term``.
+
+        The other arguments are the snapshot's attributes of the same names. ``voters`` is None if the voters did not
+        change up to ``index``.
+        """
         self.entries.clear()
         if voters is not None:
             self.sets = [voters]
@@ -205,7 +215,10 @@ def runs_up_to(runs: Runs, last: int) -> Runs:
 
 
 def common_prefix(runs: Runs, other_runs: Runs) -> int:
-    """Returns the index up to which two logs are equal. Equal terms at an index mean equal logs so far (Raft 5.3)."""
+    """Return the index up to which two logs are identical, given the terms of each.
+
+    If two logs have the same term at an index, they are identical up to that index (Raft 5.3).
+    """
     agreed = 0
     for (end, term), (other_end, other_term) in zip(runs, other_runs):
         if term != other_term:
@@ -217,7 +230,10 @@ def common_prefix(runs: Runs, other_runs: Runs) -> int:
 
 
 def check_stored(peer: str, term: int, base: int, entries: Sequence[Any]) -> None:
-    """Raises ``ValueError`` unless Raft can have written this term and these entries, which follow index ``base``."""
+    """Raise ``ValueError`` if the term and entries read from a disk cannot have been written by Raft.
+
+    ``base`` is the index before the first entry.
+    """
     way_out = "To begin with given logs, use Situation(logs)"
     for index, entry in enumerate(entries, base + 1):
         if not isinstance(entry, tuple | list) or len(entry) != 3:

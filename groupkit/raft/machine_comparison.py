@@ -1,24 +1,27 @@
-"""Checks the property *Machines Equal*: peers that have applied the same entries have equal state machines.
+"""Checks the *Machines Equal* property: peers that have applied the same entries must have equal state machines.
 
 How it works
 ------------
-Machines are compared by their fingerprints (``machine_prints.py``). A fingerprint costs as much as a snapshot, which
-is too slow for every index. So there are two kinds of comparison:
+Machines are compared by their fingerprints (``machine_prints.py``). Computing a fingerprint costs as much as taking a
+snapshot, which is in general too slow to do at every index. So there are two kinds of comparison:
 
-1. **At checkpoints,** which are the multiples of ``checkpoint_interval``. The first peer that reaches one leaves its
-   fingerprint, and the others are compared with that when they arrive. Larger machines get fewer checkpoints.
-2. **Now,** between the live peers that stand at the same index. That covers the entries after the last checkpoint. It
-   happens when the group is idle, before some queries, when the user reads the violations, and at the end of the run.
+1. **At checkpoints**, the indexes that are multiples of ``checkpoint_interval``. The first peer to reach a checkpoint
+   stores its fingerprint, and the other peers are compared with it when they get there. The larger the machine, the
+   further apart the checkpoints are.
+2. **On demand** (``compare_now``), between the live peers that have applied the same index. This covers the entries
+   after the last checkpoint. It happens when the group is idle, before some queries, when the user reads the
+   violations, and at the end of the run.
 
-A read may fill a cache in the machine of one peer, which is no mistake. So ``compare_now`` leaves such a machine out
-until its next command (``_Caches``). A checkpoint leaves out no machine, since it mostly follows a command. The limit
-of this is a checkpoint at the no-op of a new leader: there a cache counts as a difference.
+Reading from one peer's machine may fill a cache in it, which is not a bug. So ``compare_now`` skips such a machine
+until it applies its next command (see ``_Caches``). Checkpoints do not skip any machine, because they usually come
+right after a command. This has a known limitation: if a checkpoint falls on a new leader's no-op entry, a filled cache
+is reported as a difference.
 
-What always holds
------------------
-- Only the first difference is reported, since each later index would show it again.
-- A violation is a row of the recording, and a replay must find it at the same moment. So a change of *when* machines
-  are compared needs a condition on the release (``sim/releases.py``).
+Invariants
+----------
+- Only the first difference is reported, because it would show up again at every later index.
+- Violations are recorded, and a replay must find them at the same point in the run. So if you change *when* machines
+  are compared, make the change conditional on the release (``sim/releases.py``).
 """
 
 from __future__ import annotations
@@ -33,24 +36,24 @@ from groupkit.raft.violations import Violations, Watched
 from groupkit.sim.releases import Release
 
 NEVER: Final = 1 << 64  # An interval so long that no index is a multiple of it.
-CHARS_PER_INDEX: Final = 128  # Fingerprints may cost so many characters of text for each applied entry.
-LONG_LOG: Final = 256  # From this index on, checkpoints are rarer by ``LONG_LOG_FACTOR``.
+CHARS_PER_INDEX: Final = 128  # The budget for fingerprinting, in characters of text per applied entry.
+LONG_LOG: Final = 256  # From this index onwards, checkpoints are ``LONG_LOG_FACTOR`` times further apart.
 LONG_LOG_FACTOR: Final = 16
-BATCH_FACTOR: Final = 16  # A batch of entries is split only at one of so many checkpoints.
-MAX_CHECKPOINTS: Final = 4096  # If there are more, the older half is forgotten.
-MAX_COMPARED_QUERIES: Final = 32  # So many queries may cause a comparison between two checkpoints.
-FIRST_IDLE_HEARTBEATS: Final = 2  # After so many heartbeats without a new entry, a group is idle for the first time.
+BATCH_FACTOR: Final = 16  # A batch of entries is split for a comparison only at one checkpoint in this many.
+MAX_CHECKPOINTS: Final = 4096  # When there are more checkpoints than this, the older half is discarded.
+MAX_COMPARED_QUERIES: Final = 32  # At most this many queries trigger a comparison between two checkpoints.
+FIRST_IDLE_HEARTBEATS: Final = 2  # The initial number of heartbeats without a new entry that makes a group idle.
 
 
 class MachineComparison:
     """Compares the state machines of one group.
 
-    Each commit of each peer passes here, so ``applying.commit`` uses three attributes directly:
+    Every commit on every peer involves this class, so for speed ``applying.commit`` uses three attributes directly:
 
-    - ``checkpoint_interval``: if a commit ends at a multiple of this, it calls ``compare_at_checkpoint``.
-    - ``uncompared``: if it ends elsewhere, it sets this to True. ``compare_now`` resets it.
-    - ``batch_interval``: a commit of many entries pauses at the last multiple of this, and is compared there.
-      Otherwise batches might pass over all checkpoints.
+    - ``checkpoint_interval``: if a commit ends at a multiple of this, ``commit`` calls ``compare_at_checkpoint``.
+    - ``uncompared``: if a commit ends at any other index, ``commit`` sets this to True. ``compare_now`` resets it.
+    - ``batch_interval``: when many entries are committed together, ``commit`` pauses for a comparison at the last
+      multiple of this. Otherwise, batches could skip over every checkpoint.
     """
 
     def __init__(self, violations: Violations, release: Release) -> None:
@@ -65,11 +68,11 @@ class MachineComparison:
         self._caches = _Caches(release)
         self._found_difference = False
 
-        self._checkpoints: dict[int, tuple[str, MachineFingerprint]] = {}  # By index: who came first, and its machine.
+        self._checkpoints: dict[int, tuple[str, MachineFingerprint]] = {}  # By index: (first peer, its fingerprint).
         self._affordable_interval = 1  # The lowest power of 2 that keeps all fingerprints within ``CHARS_PER_INDEX``.
         self._queries_left = MAX_COMPARED_QUERIES
 
-        self._idle_index = 0  # The leader's applied index at the last heartbeat.
+        self._idle_index = 0  # The leader's applied index at its last heartbeat.
         self._idle_heartbeats = 0  # How many heartbeats it has sent at that index.
         self._idle_limit = FIRST_IDLE_HEARTBEATS
 
@@ -79,13 +82,13 @@ class MachineComparison:
         self._caches.forget(host)
 
     def close(self) -> None:
-        """Let go of the hosts."""
+        """Release the references to the hosts."""
         self._hosts.clear()
 
     # -- at checkpoints ------------------------------------------------------------------------------------------------
 
     def compare_at_checkpoint(self, host: Watched) -> None:
-        """Check that the machine of ``host`` equals that of the first peer which has applied the same index."""
+        """Check that the machine of ``host`` equals that of the first peer that applied the same index."""
         index = host.replica.applied
         if index in self._checkpoints:
             first_peer, expected = self._checkpoints[index]
@@ -95,7 +98,7 @@ class MachineComparison:
                 return
         else:
             fingerprint = fingerprint_of(host.replica)
-            keep_snapshot(fingerprint, host.replica)  # It describes a difference when this machine has long moved on.
+            keep_snapshot(fingerprint, host.replica)  # Needed to describe a difference after this machine has moved on.
             self._add_checkpoint(index, host.id, fingerprint)
 
         self._adapt_intervals(index, fingerprint.size)
@@ -106,11 +109,11 @@ class MachineComparison:
             for old_index in list(self._checkpoints)[: MAX_CHECKPOINTS // 2]:
                 del self._checkpoints[old_index]
 
-        if self._release >= (0, 13):  # Earlier releases had one budget of queries for the whole run.
+        if self._release >= (0, 13):  # Earlier releases had a single query budget for the whole run.
             self._queries_left = MAX_COMPARED_QUERIES
 
     def _adapt_intervals(self, index: int, size: int) -> None:
-        """Choose the next checkpoints, after the fingerprint at ``index`` has cost ``size`` characters."""
+        """Adjust the checkpoint intervals, given that the fingerprint at ``index`` cost ``size`` characters."""
         while size > CHARS_PER_INDEX * self._affordable_interval:
             self._affordable_interval *= 2
 
@@ -124,7 +127,10 @@ class MachineComparison:
     # -- between checkpoints -------------------------------------------------------------------------------------------
 
     def heartbeat(self, leader: Watched) -> None:
-        """Compare the machines if ``leader`` has applied nothing for some heartbeats. Called while ``uncompared``."""
+        """Compare the machines if ``leader`` has applied nothing for several heartbeats.
+
+        Called after each of the leader's timed heartbeats, while ``uncompared`` is true.
+        """
         if leader.replica.applied != self._idle_index:
             self._idle_index = leader.replica.applied
             self._idle_heartbeats = 0
@@ -135,7 +141,7 @@ class MachineComparison:
             self.compare_now()
 
     def before_query(self, host: Watched) -> None:
-        """Compare the machines before that of ``host`` answers a query, since it is left out afterwards."""
+        """Compare the machines before ``host`` answers a query, because comparisons skip its machine afterwards."""
         if self.uncompared and self._queries_left:
             self._queries_left -= 1
             self.compare_now()
@@ -143,18 +149,18 @@ class MachineComparison:
 
     def before_inspection(self, host: Watched) -> None:
         """Note that a user's invariant, or the condition of a wait, is about to read the machine of ``host``."""
-        if self._release >= (0, 13):  # Earlier releases took a cache that these fill for a difference.
+        if self._release >= (0, 13):  # Earlier releases reported a cache filled by such a read as a difference.
             self._caches.before_inspection(host)
 
     def compare_now(self) -> None:
-        """Check that the live peers which have applied the same entries have equal machines."""
+        """Check that live peers that have applied the same entries have equal machines."""
         if self._release < (0, 12):  # Those releases compared only at checkpoints.
             return
         if self._found_difference or not self.uncompared:
             return
         self.uncompared = False
 
-        # The user's ``snapshot()`` may raise. That must stop a peer only when the peer itself needs a snapshot.
+        # The user's ``snapshot()`` may raise. That should stop a peer only when the peer itself needs a snapshot.
         with suppress(ApplyError):
             for first, *others in self._comparable_hosts():
                 expected = fingerprint_of(first.replica)
@@ -173,7 +179,7 @@ class MachineComparison:
         return [hosts for hosts in by_index.values() if len(hosts) > 1]
 
     def _report_difference(self, host: Watched, other: str, expected: MachineFingerprint) -> None:
-        """Report that the machine of ``host`` differs from that of the peer ``other``, and end all comparisons."""
+        """Report that the machine of ``host`` differs from that of the peer ``other``, and stop comparing."""
         self._found_difference = True
         self.checkpoint_interval = self.batch_interval = NEVER
 
@@ -187,17 +193,18 @@ class MachineComparison:
 
 @dataclass(slots=True)
 class _Inspection:
-    """The ``outline`` (a cheap summary) that a machine had before it was first inspected in this ``version``."""
+    """A machine's ``outline`` (a cheap summary) from just before it was first inspected at this ``version``."""
 
     version: int
     outline: object
 
 
 class _Caches:
-    """Knows the machines in which a read may have filled a cache since their last command.
+    """Tracks the machines in which a read may have filled a cache since their last command.
 
-    Each query is suspected of that. An *inspection* by an invariant or a condition is suspected only if the machine
-    has changed: these read all machines all the time, so none would ever be compared.
+    Any query is assumed to have filled one. An *inspection*, which is a read by a user's invariant or by the condition
+    of a wait, counts only if the machine's ``outline`` has changed. Inspections read all machines constantly, so
+    treating them like queries would leave no machine to compare.
     """
 
     def __init__(self, release: Release) -> None:
@@ -217,7 +224,7 @@ class _Caches:
     def forget(self, host: Watched) -> None:
         """Forget the reads of the machine that ``host`` had before it restarted."""
         self._inspections.pop(host.id, None)
-        if self._release >= (0, 13):  # Earlier releases suspected the new machine, too.
+        if self._release >= (0, 13):  # Earlier releases kept skipping the machine after the restart.
             self._queried_versions.pop(host.id, None)
 
     def may_be_filled(self, host: Watched) -> bool:
@@ -232,7 +239,7 @@ class _Caches:
         return last.outline != outline(host.replica.machine)
 
     def _version(self, host: Watched) -> int:
-        """Returns the index of the last command in the machine of ``host``, which should have cleared its caches."""
+        """Return the index of the last command that the machine applied. A command is expected to clear its caches."""
         if self._release >= (0, 13):
             return host.replica.changed_at
-        return host.replica.applied  # This also counts a no-op, which the machine never sees.
+        return host.replica.applied  # This also counts no-op entries, which the machine never sees.

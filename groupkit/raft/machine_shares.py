@@ -1,11 +1,12 @@
-"""Finds the objects that the machines of two peers share, such as an audit log, and keeps them shared in a restart.
+"""Finds the objects that several peers' state machines share, and keeps them shared across a restart.
 
-With ``Cluster(machine=lambda: Bank(audit))``, all machines hold the same list ``audit``. Real servers share no memory,
-so such an object stands for the outside world. But a restart rebuilds a machine from a copy of its first attributes, or
-from a snapshot, which is a pickle. Both would replace ``audit`` by a copy that the user no longer sees.
+With ``Cluster(machine=lambda: Bank(audit))``, all machines hold the same list, ``audit``. Real servers share no memory,
+so we treat such an object as part of the outside world. But a restart rebuilds a machine either from copies of its
+initial attributes or from a pickled snapshot. Both would replace ``audit`` with a copy that the user cannot see.
 
-``add`` finds the shared objects among the *parts* of each new machine: all objects that its attributes lead to. After a
-snapshot is restored, ``put_back`` walks through the old and the new attributes side by side, and puts them back.
+To prevent this, ``Shares.add`` looks for shared objects among the *parts* of each new machine, that is, the objects
+that are reachable from its attributes. After a snapshot has been restored, ``Shares.put_back`` walks through the old
+and new attributes in parallel, and replaces the copies with the shared originals.
 """
 
 from __future__ import annotations
@@ -19,22 +20,27 @@ from groupkit.plain.objects import set_state, slots_of, state_of
 from groupkit.plain.ties import parts_of
 from groupkit.raft.fingerprints import fingerprint
 
-NEVER_CHANGE: Final = (tuple, frozenset, FunctionType, MethodType, BuiltinMethodType, CellType)  # but their parts may
+# Objects of these types are not treated as shared, but the objects that they refer to may be.
+NEVER_CHANGE: Final = (tuple, frozenset, FunctionType, MethodType, BuiltinMethodType, CellType)
 
 
 class Shares:
-    """The shared objects of the machines in one network. ``outside`` has the outermost ones, by their ids."""
+    """The objects that are shared between the state machines in one network.
+
+    ``outside`` holds the outermost shared objects, by id.
+    """
 
     def __init__(self) -> None:
         self.outside: dict[int, Any] = {}
-        self._first_fingerprints: dict[int, int] = {}  # their fingerprints when they were found
-        self._parts: dict[int, Any] = {}  # of all new machines; they are kept, so that no other object gets their ids
-        self._first_holders: dict[int, str] = {}  # the first peer that had each of them
+        self._first_fingerprints: dict[int, int] = {}  # the fingerprint of each shared object when it was found
+        self._parts: dict[int, Any] = {}  # the parts of all machines, kept alive so that their ids are not reused
+        self._first_holders: dict[int, str] = {}  # for each part, the first peer that held it
 
     def add(self, peer: str, machine: object) -> None:
-        """Notes the parts of a peer's new machine. A part that another peer had first is shared, and joins ``outside``.
+        """Record the parts of a peer's new machine. Any part that another peer held first is added to ``outside``.
 
-        The search does not look into known parts (``ends``), so it finds ``audit``, but not the objects inside it.
+        The search does not descend into parts that it already knows (``ends``), so it finds a shared list but not the
+        objects inside that list.
         """
         for key, part in parts_of(state_of(machine), machine, ends=self._parts).items():
             if isinstance(part, NEVER_CHANGE):
@@ -45,26 +51,30 @@ class Shares:
                 self._first_fingerprints[key], _ = fingerprint(part)
 
     def put_back(self, before: dict[str, Any], machine: object) -> None:
-        """Puts the shared objects back where a snapshot has brought copies. ``before``: the attributes until then."""
+        """After a snapshot was restored, replace its copies of shared objects with the originals.
+
+        ``before`` holds the machine's attributes from just before the snapshot was restored.
+        """
         if self.outside:
             set_state(machine, self._with_shared(before, state_of(machine), {id(machine): machine}))
 
     def _with_shared(self, before: Any, restored: Any, seen: dict[int, Any]) -> Any:
-        """Returns ``restored`` with the shared objects that ``before`` has at the same places.
+        """Return ``restored``, with shared objects substituted wherever ``before`` has them in the same position.
 
-        It changes mutable objects in place. ``seen`` has the restored objects that were visited, by id, to stop cycles.
+        Mutable objects are modified in place. ``seen`` holds the restored objects that have been visited, by id, to
+        guard against cycles.
         """
         if before is restored or type(before) is not type(restored):
             return restored
         if isinstance(before, MethodType | BuiltinMethodType):
-            # For ``self.report = audit.append``: keep the old method if its object, ``audit``, is kept.
+            # For ``self.report = audit.append``, keep the old method if the object that it is bound to is kept.
             return (
                 before if self._with_shared(before.__self__, restored.__self__, seen) is before.__self__ else restored
             )
         if id(before) in self.outside:
-            # A shared object may be just an initial value: all machines begin with ``self.names = EMPTY``, and a
-            # command sets ``self.names = ["x"]``. Putting ``EMPTY`` back would lose that command. So the restored value
-            # wins if it differs from a shared object that still has its first content.
+            # A shared object may be just an initial value. For example, all machines start with ``self.names = EMPTY``,
+            # and a command then sets ``self.names = ["x"]``. Putting ``EMPTY`` back would undo that command. So if the
+            # shared object still has its initial content, and the restored value differs, keep the restored value.
             now = fingerprint(before)[0]
             has_changed = now != self._first_fingerprints[id(before)]
             return before if has_changed or now == fingerprint(restored)[0] else restored
@@ -81,7 +91,7 @@ class Shares:
         elif isinstance(before, list):
             restored[: len(before)] = [self._with_shared(*pair, seen) for pair in zip(before, restored)]
         elif hasattr(before, "__dict__") and not callable(before):
-            with suppress(Exception):  # an object of a library may refuse it
+            with suppress(Exception):  # an object from a library may not allow this
                 set_state(restored, self._with_shared(state_of(before), state_of(restored), seen))
         else:
             for slot in slots_of(before.__class__).values():

@@ -1,4 +1,8 @@
-"""A change of the voters that a leader was asked for, and how far its newcomers have caught up (diss. 4)."""
+"""Validates a membership change that a leader has been asked to make, and tracks how far new voters have caught up.
+
+The leader's logic is in ``protocol.py``, under "Changes of the voters". "diss." refers to Ongaro's dissertation, which
+describes membership changes in chapter 4.
+"""
 
 from __future__ import annotations
 
@@ -11,16 +15,17 @@ if TYPE_CHECKING:
     from groupkit.raft.log import Ident
     from groupkit.raft.messages import ChangeVoters
 
-# The most rounds in which a newcomer gets the entries that were added meanwhile (diss. 4.2.1).
+# The maximum number of catch-up rounds before the leader refuses a change as too slow (diss. 4.2.1).
 MAX_CATCH_UP_ROUNDS: Final = 10
 
 
 def refusal(
     voters: Sequence[str], add: Sequence[str], remove: Sequence[str], passive: dict[str, bool]
 ) -> Reason | None:
-    """Returns the reason why this change of the voters is refused, or None.
+    """Return the reason for refusing this membership change, or None if it is valid.
 
-    ``passive[peer]`` is True if the peer's state machine declares it an observer, which may never vote."""
+    ``passive[peer]`` is True if the peer's state machine declares it an observer, which can never vote.
+    """
     for peer in add:
         if peer in voters:
             return "votes_already", peer
@@ -35,7 +40,7 @@ def refusal(
 
 
 class Change:
-    """A change of the voters in the leader's queue. ``src`` is the peer whose client asked for it."""
+    """A membership change in the leader's queue. ``src`` is the peer whose client requested it."""
 
     __slots__ = ("add", "beats", "goal", "held", "ident", "idle", "remove", "round", "rounds", "src")
 
@@ -44,30 +49,35 @@ class Change:
         self.ident: Ident = message.ident
         self.add = message.add
         self.remove = message.remove
-        # A newcomer gets the log in *catch-up rounds*. Each ends when it holds what the leader held as the round began.
+        # New voters receive the log in *catch-up rounds*. A round ends when they have all the entries that the leader
+        # had when the round began.
         self.rounds = 0  # how many catch-up rounds have begun
-        self.goal = 0  # the index that ends the present catch-up round
-        # Another kind of round: the leader's sequence number of heartbeats (``Raft.round``) as the catch-up round
-        # began. A newcomer has to reply with this number or a higher one, which shows that it is alive.
+        self.goal = 0  # the index that the new voters must reach in the current catch-up round
+        # The leader's *heartbeat* round (``Raft.round``) at the start of the current catch-up round. Each new voter
+        # must reply with this number or a higher one, to show that it is alive.
         self.round = 0
         self.beats = 0  # heartbeats since the catch-up round began
-        self.idle = 0  # heartbeats since a newcomer's log has grown
-        self.held = -1  # how many entries the newcomers held then
+        self.idle = 0  # heartbeats since the new voters last made progress
+        self.held = -1  # their total progress at that time, roughly the number of entries that they had
 
     def begin_round(self, goal: int, round: int) -> None:
-        """Begin a round in which the newcomers have to reach index ``goal``."""
+        """Start a catch-up round in which the new voters must reach index ``goal``."""
         self.rounds += 1
         self.goal, self.round, self.beats = goal, round, 0
 
     def grown(self, held: int) -> None:
-        """Note how many entries the newcomers hold. If that is more than before, ``idle`` starts again."""
+        """Record the new voters' total progress, and reset ``idle`` if it has increased."""
         if held > self.held:
             self.held, self.idle = held, 0
 
     def result(self, voters: Voters, joint: bool) -> Voters:
-        """Returns ``voters`` after this change. With ``joint``, several changes give a joint set first (diss. 4.3)."""
+        """Return the set of voters that results from applying this change to ``voters``.
+
+        If ``joint`` is true and more than one voter changes, return the intermediate set for joint consensus instead
+        (diss. 4.3).
+        """
         now = Names(sorted({PeerId(peer) for peer in (*voters.now, *self.add)}.difference(self.remove)))
         if joint and len(self.add) + len(self.remove) > 1:
-            # The joint set has the new voters, then the old ones, then the identity of the entry that will end it.
+            # A joint set holds the new voters, the old voters, and the identity of the entry that will end it.
             return Voters(voters.first, now, voters.now, self.ident)
         return Voters(voters.first, now)

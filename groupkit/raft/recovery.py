@@ -1,9 +1,9 @@
-"""What a Raft peer takes from its disk when it starts: term, vote, log, snapshot, and a new name as a client.
+"""Loads a Raft peer's term, vote, log and snapshot from disk when it starts, and gives it a new client name.
 
-A command is identified by the name of its client and a serial number (dissertation 6.3). The serial numbers begin at 1
-again after each start. Under an old name, the leader would take new commands for repeated ones, and acknowledge them
-without appending them. A real client has a random name, but a run must be repeatable. So the name counts the *lives*
-of the peer: "b#2" is the peer b after its second start.
+A command is identified by its client's name and a serial number (Raft dissertation, section 6.3). Serial numbers begin
+at 1 again after each start. If the peer reused its old client name, the leader would mistake new commands for
+duplicates, and acknowledge them without appending them. A real client would pick a random name, but runs must be
+repeatable. So the name includes the number of the peer's starts, or *lives*: "b#2" is peer b after its second start.
 """
 
 from __future__ import annotations
@@ -21,26 +21,26 @@ if TYPE_CHECKING:
 
 
 def recover(host: RaftHost, *, is_restart: bool) -> None:
-    """Fill the new node and the machine of ``host`` from its disk. Raises ``DiskError`` or ``ApplyError``."""
+    """Initialise the host's new node and its state machine from disk. May raise ``DiskError`` or ``ApplyError``."""
     node, process, disk = host.node, host.process, host.spec.disk
     process.lives = ask(disk, "begin", process.lives)
     host.requests.client = f"{host.id}#{process.lives}"
 
-    # In the first life, anything on the disk was put there by the user.
+    # On the first start, anything on the disk must have been put there by the user, so validate it.
     read_disk(disk, node, validate=process.lives == 1)
     if is_restart or node.snapshot is not None:
         applying.restore_machine(host)
     if not is_restart and (node.log.last or host.world.stored_lives):
         _avoid_stored_client_names(host)
 
-    # The commit index is not on the disk. Only the snapshot is certain to be committed. The entries after it are
-    # applied again when a leader has said how far.
+    # The commit index is not stored on disk, so only the snapshot is known to be committed. Later entries are applied
+    # again once a leader has sent its commit index.
     if node.snapshot is not None:
         node.set_commit(node.log.base)
 
 
 def read_disk(disk: LogStorage, node: Raft, *, validate: bool = False) -> None:
-    """Load term, vote, log and snapshot into a new ``node``. With ``validate``, an impossible log is refused."""
+    """Load the term, vote, log and snapshot into a new ``node``. With ``validate``, reject an impossible log."""
     term, vote, base, entries, snapshot = ask(disk, "read")
     if validate:
         check_stored(node.id, term, base, entries)
@@ -52,16 +52,18 @@ def read_disk(disk: LogStorage, node: Raft, *, validate: bool = False) -> None:
         node.log.extend(entries)
         node.log.find_voters(base + 1)
 
-    voters_changed_at, _ = node.log.sets[-1]  # The index 0 stands for the configured voters.
+    voters_changed_at, _ = node.log.sets[-1]  # Index 0 means that the voters are still those in the configuration.
     if voters_changed_at:
         node.use_voters()
 
 
 def _avoid_stored_client_names(host: RaftHost) -> None:
-    """Rename each peer whose client name an earlier run has left on the disk of ``host``, or on one read before.
+    """Rename any peer whose client name may clash with one that an earlier run left on the disks read so far.
 
-    That happens if b gets a new disk, and so is "b#1" again, while the other logs have commands of the old "b#1"."""
-    stored_lives = host.world.stored_lives  # By peer: its highest life in any log that was read.
+    For example, if b gets a new disk, it becomes "b#1" again, while the other logs still contain commands from the old
+    "b#1".
+    """
+    stored_lives = host.world.stored_lives  # For each peer, the highest life found in any log read so far.
     for client in host.node.log.latest:
         peer, _, life = client.removesuffix("/admin").rpartition("#")
         if life.isdecimal():

@@ -1,17 +1,20 @@
-"""Reports the changes of a Raft peer, once they are on its disk.
+"""Reports changes in a Raft peer's state, once they have been written to its disk.
 
-To *report* a change is to tell those who follow the peer. Each of them may be None:
+To *report* a change is to pass it to the following attributes of the ``RaftHost``, any of which may be None:
 
-- ``host.recorder`` gets a row. ``timeline/schema.py`` names the fields of each kind of row.
-- ``host.safety`` checks the safety properties, and may add the row of a violation.
-- ``host.listener`` ends the waits of ``when()``.
-- ``host.acked`` notices acknowledged commands that are lost, which only bonded quorum allows.
+- ``host.recorder`` adds a row to the recording. ``timeline/schema.py`` lists the fields of each kind of row.
+- ``host.safety`` checks the safety properties, and records any violation.
+- ``host.listener`` resolves the futures returned by the methods of ``when()``.
+- ``host.acked`` detects acknowledged commands that are lost, which bonded quorum allows (see ``bonded.py``).
 
-The peer's own open requests (``host.requests``) also learn of a new leader and of changes of the log here.
+This module also tells ``host.requests``, which tracks the peer's unresolved client requests, about a new leader and
+about changes to the log.
 
-``host.state``, ``host.online`` and ``host.reported_commit`` hold what was reported last. During a life of the peer,
-only this module changes them. A replay compares rows in their order, so the order of the calls here matters.
-The frequent rows are appended directly, since a call of ``host.record`` would show in the time of a command.
+``host.state``, ``host.online`` and ``host.reported_commit`` hold the values that were last reported. Between a peer's
+start and its next crash, only this module changes them.
+
+A replay compares the recorded rows in order, so the order of the calls in this module matters. Frequent rows are
+appended to the recorder directly, because calling ``host.record`` would measurably slow down each command.
 """
 
 from __future__ import annotations
@@ -27,31 +30,31 @@ if TYPE_CHECKING:
 
 
 class Listener:
-    """Receives every change of one host, and ignores it. Subclasses resolve the futures of ``when()``."""
+    """Receives the changes of one host. This base class ignores them; subclasses resolve the futures of ``when()``."""
 
     __slots__ = ()
 
     def state(self, role: str, term: int, leader: str | None) -> None:
-        """Called when one of these three has changed. A peer that has crashed has the role "down"."""
+        """Called when the role, term or leader has changed. A peer that has crashed has the role "down"."""
 
     def committed(self, old: int, new: int) -> None:
         """Called when the commit index has moved. If ``new`` is below ``old``, committed entries were lost."""
 
     def log(self, cut: bool, term: int, index: int) -> None:
-        """Called with the term and index of the log's new last entry. ``cut`` says that entries were removed."""
+        """Called with the term and index of the log's new last entry. ``cut`` is true if entries were removed."""
 
     def online(self, online: bool) -> None:
-        """Called when the peer begins or ceases to lead, or to be up to date with a live leader."""
+        """Called when the peer goes online or offline. It is online if it leads or has caught up with a live leader."""
 
     def bonds(self) -> None:
         """Called when a connection to another peer came up or went down."""
 
     def voters(self, voters: Names) -> None:
-        """Called when the peer counts the votes of other peers than before."""
+        """Called when the peer's set of voters has changed."""
 
 
 def state(host: RaftHost) -> None:
-    """Report role, term and leader, if they have changed."""
+    """Report the role, term and leader, if any of them has changed."""
     node = host.node
     if host.process.alive:
         new_state = (node.role, node.term, node.leader)
@@ -71,11 +74,14 @@ def state(host: RaftHost) -> None:
     if host.listener is not None:
         host.listener.state(role, term, leader)
     if (term != old_term or leader != old_leader) and host.running:
-        host.requests.new_leader()  # The former leader may never have got what was sent to it.
+        host.requests.new_leader()  # The former leader may never have received the requests sent to it.
 
 
 def contact(host: RaftHost) -> None:
-    """Report whether the peer is *online*, if that has changed: it leads, or has caught up with a live leader."""
+    """Report whether the peer is *online*, if that has changed.
+
+    A peer is online if it is the leader, or if it has caught up with a leader that it has recently heard from.
+    """
     node = host.node
     follows_live_leader = node.fresh and node.leader is not None
     online = node.role == LEADER or (follows_live_leader and node.agrees)
@@ -92,7 +98,7 @@ def _set_online(host: RaftHost, online: bool) -> None:
 
 
 def voters(host: RaftHost) -> None:
-    """Report the voters. During a joint change, the row also has those that they replace."""
+    """Report the voters. During joint consensus, the recorded row also includes the outgoing voters."""
     node = host.node
     host.record("voters", tuple(node.voters), tuple(node.before))
     if host.listener is not None:
@@ -100,7 +106,7 @@ def voters(host: RaftHost) -> None:
 
 
 def notes(host: RaftHost) -> None:
-    """Record the rows that the protocol has made itself, such as its votes. It has no clock, so they lack the time."""
+    """Record the events that the protocol has queued, such as votes. The protocol has no clock, so add the time."""
     node = host.node
     if node.notes and host.recorder is not None:
         time = (host.world.now,)
@@ -110,7 +116,7 @@ def notes(host: RaftHost) -> None:
 
 
 def log_changes(host: RaftHost, changes: Changes) -> None:
-    """Report changes of the log. In each ``(first, entries)``, the entries replace the log from that index on."""
+    """Report changes to the log. In each ``(first, entries)``, the entries replace the log from ``first`` onwards."""
     node = host.node
     if host.on_written:
         for callback in host.on_written:
@@ -126,7 +132,7 @@ def log_changes(host: RaftHost, changes: Changes) -> None:
     for first, entries in changes:
         last = first - 1 + len(entries)
         if entries:
-            last_term, _, _ = entries[-1]  # Not from ``node.log``, where a later change may have replaced it.
+            last_term, _, _ = entries[-1]  # Do not read ``node.log``, where a later change may have replaced it.
         else:
             last_term = node.log.term_at(last)
         if type(last_term) is not int:  # Under bonded quorum it is a ``Stamp``, which also names the leader.
@@ -139,13 +145,13 @@ def log_changes(host: RaftHost, changes: Changes) -> None:
         if host.requests.pending:
             host.requests.seen(first, entries)
         if host.listener is not None:
-            # One change may hold the commands of several calls. ``node.steps`` has the last index of each call, so
-            # that the listener sees the log grow call by call.
+            # One change may contain the commands of several client calls. ``node.steps`` holds the last index of each
+            # call, so that the listener sees the log grow one call at a time.
             for step in node.steps:
                 if first <= step < last:
                     host.listener.log(False, last_term, step)
             host.listener.log(cut, last_term, last)
-        cut = False  # It is reported only with the first change.
+        cut = False  # The removal is reported only with the first change.
 
     if node.steps:
         node.steps = []
@@ -176,27 +182,28 @@ def crash(host: RaftHost) -> None:
 
 
 def restart(host: RaftHost, *, lost_log: bool) -> None:
-    """Report that the peer begins again with the commit index 0, and after ``lost_log`` with an empty log."""
+    """Report that the peer restarts with commit index 0, and with an empty log if ``lost_log`` is true."""
     host.record("committed", 0)
     if lost_log:
         host.record("log", 1, (), 0, 0)
 
     if host.listener is not None:
-        # The old index is given as 0, too: ``when().reverted()`` is about lost history, and not about lost memory.
+        # Pass 0 as the old index too. ``when().reverted()`` is meant for committed entries that were lost, and should
+        # not resolve merely because a restart resets the commit index.
         host.listener.committed(0, 0)
         if lost_log:
             host.listener.log(True, 0, 0)
 
 
 def lost_writes(host: RaftHost, former: Log) -> None:
-    """Report that a crash has lost writes which were reported already. ``former`` is the log before the crash."""
+    """Report that a crash has lost writes that were already reported. ``former`` is the log before the crash."""
     log = host.node.log
     if host.safety is not None:
         host.safety.wiped(host)
     if (log.last, log.last_term) == (former.last, former.last_term):
         return
 
-    # Mostly the log has only lost its end. But if a lost write had replaced entries, the old ones are back.
+    # Usually the log is just shorter. But if a lost write had replaced entries, the old entries have reappeared.
     is_only_shorter = former.base <= log.last <= former.last and former.term_at(log.last) == log.last_term
     entries = () if is_only_shorter else tuple(log.entries)
     first = log.last + 1 - len(entries)

@@ -1,13 +1,14 @@
-"""Simulates a slow disk for a Raft peer (the fault ``slow_disk``), with group commit.
+"""Simulates a slow disk for a Raft peer (the ``slow_disk`` fault), with group commit.
 
-After each event, ``RaftHost.settle`` writes to the disk, sends messages, and reports changes, in this order. With a
-slow disk the peer pauses before the write, and new events queue. As many of them as possible then share the next write:
+After each event, ``RaftHost.settle`` writes to disk, sends messages and reports changes, in that order. With a slow
+disk, the peer pauses before the write, and new events are queued. As many of the queued events as possible then share
+the next write:
 
-1. ``settle`` calls ``defer_settle``, which starts the delay. Until it ends, the host is not ``running``.
-2. ``_on_delay_over`` calls ``settle`` again, which now writes, sends and reports.
-3. ``_handle_queued_events`` runs the events that ``_can_join`` one write, and then goes back to step 1.
+1. ``settle`` calls ``defer_settle``, which starts the delay. The host is not ``running`` until the delay is over.
+2. ``_on_delay_over`` calls ``settle`` again, and this time it writes, sends and reports.
+3. ``_handle_queued_events`` runs the queued events that can share one write (``_can_join``), and returns to step 1.
 
-The dirty flags in ``Raft.news`` say what a peer has changed and not written or reported yet.
+The dirty flags in ``Raft.news`` show which changes the peer has not yet written or reported.
 """
 
 from __future__ import annotations
@@ -28,14 +29,14 @@ ENDS_BATCH: Final = HARD_STATE | INSTALL | STATE | VOTERS  # the host must repor
 
 
 class SlowWrites:
-    """Delays ``RaftHost.settle`` by the time of a write, and batches the events that queue meanwhile."""
+    """Delays ``RaftHost.settle`` by the duration of a write, and batches the events that arrive in the meantime."""
 
     def __init__(self, host: RaftHost) -> None:
         self._host = host
         self.queue = WriteQueue(host.world, host.process, self._on_delay_over, self._handle_queued_events)
-        self._snapshot: tuple[int, str | None, Snapshot] | None = None  # with term and vote, while it is written
-        self._delay_is_over = False  # only in step 2: ``settle`` may write at once
-        self._batching = False  # only in step 3: the delay must not start yet, since more events may join
+        self._snapshot: tuple[int, str | None, Snapshot] | None = None  # (term, vote, snapshot) being written
+        self._delay_is_over = False  # true only in step 2, when ``settle`` may write immediately
+        self._batching = False  # true only in step 3, when the delay must not start because more events may join
 
     @property
     def busy(self) -> bool:
@@ -43,7 +44,7 @@ class SlowWrites:
         return self.queue.writing or bool(self.queue.waiting)
 
     def enqueue(self, action: Callable[..., None], arguments: tuple[object, ...]) -> None:
-        """Let an event wait for the write. One without arguments needs to run only once, so it waits only once."""
+        """Queue an event until the write finishes. An event without arguments is not queued twice: once is enough."""
         if arguments or (action, ()) not in self.queue.waiting:
             self.queue.waiting.append((action, arguments))
 
@@ -60,12 +61,12 @@ class SlowWrites:
         return True
 
     def write_snapshot(self, snapshot: Snapshot) -> None:
-        """Begin to write a snapshot of the host's own machine."""
+        """Start writing a snapshot that this peer has taken of its own state machine."""
         self._snapshot = self._host.node.term, self._host.vote_beside_snapshot, snapshot
         self._start_delay()
 
     def clear(self) -> None:
-        """Forget the write and the queued events, because the host has stopped. Queued messages are lost."""
+        """Discard the current write and the queued events, because the host has stopped. Queued messages are lost."""
         for _, arguments in self.queue.waiting:
             if _is_message(arguments):
                 _, _, _, number = arguments
@@ -95,7 +96,7 @@ class SlowWrites:
             host.running = False
 
     def _handle_queued_events(self) -> None:
-        if self.queue.writing:  # a new connection to a peer is handled without queueing, and has caused a write
+        if self.queue.writing:  # new bonds bypass the queue, and one of them has started a write
             return
         host, waiting = self._host, self.queue.waiting
         host.running = True
@@ -108,28 +109,28 @@ class SlowWrites:
             host.settle()
 
     def _can_join(self, action: Callable[..., None], arguments: tuple[Any, ...]) -> bool:
-        """Whether this event can be handled before the pending write, and share it.
+        """Whether this event can be handled before the pending write starts, and so share that write.
 
-        Only new entries of one leader are batched. An event that could change the term or the role, or replace the log,
-        has to wait until the earlier changes are written and reported.
+        Only new entries from a single leader are batched. An event that could change the term or the role, or replace
+        the log, must wait until the earlier changes have been written and reported.
         """
         host, node = self._host, self._host.node
         if not node.news & NEEDS_WRITE:
             return True
-        if node.news & ENDS_BATCH or node.cut_log:  # ``cut_log``: entries were removed, which is reported first, too
+        if node.news & ENDS_BATCH or node.cut_log:  # a removal of entries (``cut_log``) must also be reported first
             return False
         if not _is_message(arguments):
             return action not in (host.election_timer.on_event, host.timeout_now)
         _, message, link, _ = arguments
         if message.kind == "append":
             return bool(message.term == node.term and link.src == node.leader)
-        if message.kind == "prevote":  # it names a later term, but changes none
+        if message.kind == "prevote":  # it carries a later term, but does not change this peer's term
             return True
         return bool(message.term <= node.term and message.kind not in ("snapshot", "timeout_now"))
 
 
 def _is_message(arguments: tuple[Any, ...]) -> bool:
-    """Whether a queued event is the arrival of a message. Its arguments are endpoint, message, link and number.
+    """Whether a queued event is the arrival of a message, whose four arguments are end, message, link and number.
 
     The other events that a host queues are timers and retries, which have at most three arguments.
     """

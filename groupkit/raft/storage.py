@@ -1,7 +1,10 @@
-"""A peer's disk, with its term, vote, log and snapshot: the interface ``LogStorage``, ``MemoryLog`` and ``SqliteLog``.
+"""A peer's disk, which stores its term, vote, log and snapshot.
 
-``SqliteLog`` never changes a file that it refuses. It first checks the header, then a copy of the file: its tables, the
-checksum of every row, gaps in the log, and every pickle. Only then it opens the file itself, and keeps its lock.
+``LogStorage`` is the interface, and ``MemoryLog`` and ``SqliteLog`` implement it.
+
+``SqliteLog`` never modifies a file that it rejects. It first checks the header, and then examines a copy of the file:
+the tables, the checksum of every row, any gaps in the log, and every pickle. Only then does it open the original for
+writing. It keeps the file locked until it is closed.
 """
 
 from __future__ import annotations
@@ -32,19 +35,24 @@ if TYPE_CHECKING:
 
 
 class LogStorage(Protocol):
-    """The methods of a peer's disk. When ``write`` returns, the data is safe; only then the peer answers."""
+    """The interface of a peer's disk.
+
+    The data must be durable by the time ``write`` returns, because the peer then sends the messages that depend on it.
+    """
 
     def write(self, term: int, vote: str | None, changes: Changes, snapshot: Snapshot | None) -> None:
-        """Write all of the arguments to the disk, or none of them, also if this raises. In that case the peer stops.
+        """Write the arguments to disk atomically. If this method raises an exception, the peer stops.
+
+        Either all of the data must be written or none of it, even if an exception is raised.
 
         Parameters
         ----------
         term : int
             The peer's current term.
         vote : str or None
-            The candidate for which it has voted in that term.
+            The candidate that the peer voted for in that term.
         changes : sequence of (int, sequence of entries)
-            For each change, the entries from that index on are replaced by the given ones.
+            The changes to the log. In each pair, the entries replace the log from that index onwards.
         snapshot : Snapshot or None
             A new snapshot, which replaces the entries up to its index.
         """
@@ -56,19 +64,22 @@ class LogStorage(Protocol):
         """Delete everything."""
 
     def claim(self, owner: str) -> None:
-        """Mark the disk as belonging to ``owner``, one peer of one group. Raises if it belongs to another one."""
+        """Mark the disk as belonging to ``owner``, one peer in one group. Raise an error if it has another owner."""
 
     def begin(self, least: int) -> int:
-        """Count a start of the peer. Returns its number: above ``least`` and all former ones, also after a wipe.
+        """Record that the peer is starting, and return a number for this start.
 
-        It is part of the identity of commands, so that they differ from those of an earlier start (diss. 6.3)."""
+        The number must be greater than ``least`` and than all numbers returned before, even after a ``wipe``. It
+        becomes part of the identity of the peer's commands, which distinguishes them from the commands of an earlier
+        start (Raft dissertation, section 6.3).
+        """
 
     def close(self) -> None:
         """Release the disk."""
 
 
 class DiskError(GroupkitError):
-    """The disk raised ``cause`` in one of its methods, ``call``."""
+    """Wraps the exception ``cause``, which was raised by the disk method named ``call``."""
 
     def __init__(self, call: str, cause: BaseException) -> None:
         super().__init__(call, cause)
@@ -78,7 +89,7 @@ class DiskError(GroupkitError):
 
 
 def ask(disk: LogStorage, call: str, *arguments: Any) -> Any:
-    """Call a method of the disk; whatever it raises becomes a ``DiskError``."""
+    """Call the disk method named ``call``, and wrap any exception in a ``DiskError``."""
     try:
         return getattr(disk, call)(*arguments)
     except Exception as error:
@@ -86,7 +97,7 @@ def ask(disk: LogStorage, call: str, *arguments: Any) -> Any:
 
 
 def checked_disk(disk: Any, taken: str) -> LogStorage:
-    """Returns ``disk`` if it has all methods of a disk. Otherwise raises a ``TypeError`` that begins with ``taken``."""
+    """Return ``disk`` if it implements ``LogStorage``, or raise a ``TypeError`` whose message starts with ``taken``."""
     if isinstance(disk, type):
         raise TypeError(f"{taken}, not the class {disk.__name__}: write {disk.__name__}(...), with brackets")
     if not all(callable(getattr(disk, name, None)) for name in vars(LogStorage) if not name.startswith("_")):
@@ -95,7 +106,9 @@ def checked_disk(disk: Any, taken: str) -> LogStorage:
 
 
 class MemoryLog:
-    """The default disk, in memory: fast, and kept over a kill, but not over a restart of the notebook.
+    """The default disk, which keeps its data in memory.
+
+    It is fast, and its data survives when the peer is killed, but not when the Python process or notebook kernel exits.
 
     >>> disks = {name: MemoryLog() for name in "abc"}
     >>> cluster = Cluster(3, machine=Counter, storage=disks.get)
@@ -115,7 +128,7 @@ class MemoryLog:
         self._lives = 0
 
     def write(self, term: int, vote: str | None, changes: Changes, snapshot: Snapshot | None) -> None:
-        """Keep term, vote, changes of the log and a new snapshot. See ``LogStorage.write``."""
+        """Store the term, the vote, changes to the log and an optional snapshot. See ``LogStorage.write``."""
         self._term, self._vote = term, vote
         entries = self._entries
         for first, new in changes:
@@ -124,7 +137,7 @@ class MemoryLog:
                 del entries[place:]
             entries.extend(new)
         if snapshot is not None:
-            # The entries after the snapshot stay only if the log has its last entry, with the same term (Raft 7).
+            # Keep the entries after the snapshot only if the log has the snapshot's last index and term (Raft 7).
             replaced = snapshot.index - self._base
             if 0 < replaced <= len(entries) and entries[replaced - 1][0] == snapshot.index_term:
                 del entries[:replaced]
@@ -137,7 +150,7 @@ class MemoryLog:
         return self._term, self._vote, self._base, list(self._entries), self._snapshot
 
     def wipe(self) -> None:
-        """Delete term, vote, log and snapshot. The owner stays, and so does the number of starts."""
+        """Delete the term, vote, log and snapshot. The owner and the number of starts are kept."""
         self._term, self._vote, self._base, self._entries, self._snapshot = 0, None, 0, [], None
 
     def claim(self, owner: str) -> None:
@@ -147,19 +160,19 @@ class MemoryLog:
         self._owner = owner
 
     def begin(self, least: int) -> int:
-        """Count a start of the peer. Returns its number, which is above ``least`` and all former ones."""
+        """Record that the peer is starting, and return a number greater than ``least`` and all earlier results."""
         self._lives = max(self._lives, least) + 1
         return self._lives
 
     def close(self) -> None:
-        """Do nothing: a ``MemoryLog`` holds nothing open."""
+        """Do nothing, because a ``MemoryLog`` has no resources to release."""
 
     def __repr__(self) -> str:
         return f"MemoryLog({len(self._entries)} entries, term {self._term})"
 
 
 class FailingDisk:
-    """A wrapper of ``disk`` for ``fail_disk``: after ``writes`` more writes it is full. It can still be read."""
+    """Wraps ``disk`` for the ``fail_disk`` fault. It is full after ``writes`` more writes, but remains readable."""
 
     def __init__(self, disk: LogStorage, writes: int) -> None:
         self.disk = disk
@@ -172,7 +185,7 @@ class FailingDisk:
         self.disk.write(term, vote, changes, snapshot)
 
     def begin(self, least: int) -> int:
-        """Count a start of the peer. That is a write, too."""
+        """Record that the peer is starting. This counts as a write."""
         self._count_write()
         return self.disk.begin(least)
 
@@ -184,54 +197,61 @@ class FailingDisk:
 
 # -- the disk in a file ------------------------------------------------------------------------------------------------
 
-APPLICATION: Final = 0x67726B74  # "grkt": SQLite's own mark of whose file it is, at byte 68
+APPLICATION: Final = 0x67726B74  # "grkt": the SQLite application ID, at byte 68, which marks the file as groupkit's
 MAGIC: Final = b"SQLite format 3\0"
-# hard: ``last`` is the last index of the log, and ``lives`` the number of the peer's last start.
-# entries: ``client`` and ``serial`` are the command's identity, if it has one. ``leader`` is NULL unless the term is a
-#   ``Stamp``: a term with the name of its leader, for groups in which one term can have two leaders (bonded quorum).
-# snapshot: ``stamp`` is the pickled term at ``idx``, and ``data`` the state of the machine. ``latest`` is a pickled
-#   tuple of the last arguments of ``Snapshot``: (latest, round, past), then the voters if it has any. The round is 0.
+# The tables of the file:
+#
+# - hard: ``last`` is the last index of the log, and ``lives`` is the number of the peer's latest start.
+# - entries: ``client`` and ``serial`` are the command's identity, if it has one. ``leader`` is NULL unless the term is
+#   a ``Stamp``, which also names the leader because a term can have two leaders under bonded quorum.
+# - snapshot: ``stamp`` is the pickled term at ``idx``, and ``data`` is the state of the state machine. ``latest`` is a
+#   pickled tuple of the last arguments of ``Snapshot``: (latest, round, past), followed by the voters if there are any.
+#   The round is stored as 0.
 SCHEMA: Final = """
 CREATE TABLE hard (term INTEGER, vote TEXT, owner TEXT, last INTEGER, lives INTEGER, sum INTEGER);
 CREATE TABLE entries (idx INTEGER PRIMARY KEY, term INTEGER, command BLOB, client TEXT, serial INTEGER, leader TEXT,
   sum INTEGER);
 CREATE TABLE snapshot (idx INTEGER, stamp BLOB, data BLOB, latest BLOB, sum INTEGER);
-"""  # every row ends with a checksum of the rest: SQLite itself keeps none
+"""  # each row ends with a checksum of its other columns, because SQLite does not keep checksums itself
 
 
 class DamagedLog(GroupkitError):
-    """A file cannot be used as a peer's disk. The text has its path and what is wrong; the file was left as it is."""
+    """A file cannot be used as a peer's disk.
+
+    The message contains the path and describes the problem. The file has not been modified.
+    """
 
 
 class SqliteLog:
-    """A peer's disk in an SQLite file. It is kept when the Python process is killed.
+    """A peer's disk, stored in an SQLite file. The data survives even if the Python process is killed.
 
-    Term, vote, entries and snapshot that belong together are written in one transaction.
+    Each write stores the term, the vote, the entries and the snapshot in a single transaction.
 
     Parameters
     ----------
     path : str or path
-        The file. It is made if it is not there.
+        The path of the file, which is created if it does not exist.
     trusted : bool, optional
-        Commands and snapshots are kept as pickles. By default they may hold objects of all packages that the program
-        has imported, but nothing like ``os.system`` or ``eval``. That is no protection from a stranger's file.
-        ``trusted=False`` opens only data and objects of your own classes; ``trusted=True`` opens any pickle.
+        Which pickles to accept when opening an existing file. Commands and snapshots are stored as pickles. By default,
+        they may contain objects from the packages that your program has imported, but not functions such as
+        ``os.system`` or ``eval``. This does not protect you from a malicious file. ``trusted=False`` accepts only data
+        and instances of your own classes. ``trusted=True`` accepts any pickle.
 
     Attributes
     ----------
     release : str or None
-        The version of groupkit that has made the file. None for 0.5.0 and earlier.
+        The version of groupkit that created the file, or None for 0.5.0 and earlier.
 
     Raises
     ------
     DamagedLog
-        If the file is damaged, of something else, or in use. It is left untouched.
+        If the file is damaged, is not a groupkit disk, or is in use. The file is left untouched.
 
     Notes
     -----
-    ``trusted=False`` opens usual values and containers, arrays, frames, and objects of your own classes. The file still
-    chooses their attributes, can refer to your functions, and can use up the memory. With ``trusted=True``, the file
-    can run any code.
+    ``trusted=False`` accepts common values and containers, arrays, DataFrames, and instances of your own classes. Even
+    then, the file controls the attributes of those objects, can refer to your functions, and can exhaust the memory.
+    With ``trusted=True``, the file can run arbitrary code.
 
     Examples
     --------
@@ -254,7 +274,7 @@ class SqliteLog:
         elif not self.path.parent.is_dir():
             raise FileNotFoundError(f"the folder of {self.path} does not exist: make it first")
         self._db = self._open()
-        weakref.finalize(self, self._db.close)  # or Python 3.13 warns when a cluster is dropped without close()
+        weakref.finalize(self, self._db.close)  # otherwise Python 3.13 warns if a cluster is never closed
         hard = self._db.execute("SELECT * FROM hard").fetchone()
         self._term, self._vote, self._owner, self._last, self._lives, _ = hard
         (release,) = self._db.execute("PRAGMA user_version").fetchone()
@@ -265,7 +285,7 @@ class SqliteLog:
     # -- the methods of ``LogStorage`` -----------------------------------------------------------------------------
 
     def write(self, term: int, vote: str | None, changes: Changes, snapshot: Snapshot | None) -> None:
-        """Write term, vote, changes of the log and a new snapshot in one transaction. See ``LogStorage.write``."""
+        """Write the term, vote, log changes and optional snapshot in one transaction. See ``LogStorage.write``."""
         db, last = self._db, self._last
         with self._transaction():
             for first, entries in changes:
@@ -285,23 +305,26 @@ class SqliteLog:
             yield
             self._db.execute("COMMIT")
         except BaseException:
-            with suppress(sqlite3.Error):  # a full disk has ended the transaction already
+            with suppress(sqlite3.Error):  # if the disk is full, SQLite may already have rolled back
                 self._db.execute("ROLLBACK")
             raise
 
     def _set_hard(self, term: int, vote: str | None, owner: str | None, last: int, lives: int) -> None:
-        """Write the one row of the table ``hard``: Raft's hard state, and what belongs to the whole disk."""
+        """Update the single row of the ``hard`` table, which holds the term, the vote and the disk's metadata."""
         row = term, vote, owner, last, lives
         change = "UPDATE hard SET term = ?, vote = ?, owner = ?, last = ?, lives = ?, sum = ?"
         self._db.execute(change, (*row, _sum(row)))
 
     def _write_snapshot(self, snapshot: Snapshot) -> bool:
-        """Replace the entries up to the snapshot's index by it. Returns whether the later ones fit it, and stay."""
+        """Store the snapshot, and delete the entries that it covers. Returns whether the later entries were kept.
+
+        They are kept only if the log matches the snapshot at the snapshot's last index.
+        """
         db = self._db
         entry = db.execute("SELECT term, leader FROM entries WHERE idx = ?", (snapshot.index,)).fetchone()
         fits: bool = entry == (int(snapshot.index_term), getattr(snapshot.index_term, "leader", None))
         db.execute("DELETE FROM entries WHERE idx <= ? OR NOT ?", (snapshot.index, fits))
-        voters = () if snapshot.voters is None else (snapshot.voters,)  # version 0.1.0 has none
+        voters = () if snapshot.voters is None else (snapshot.voters,)  # version 0.1.0 does not store voters
         latest = to_bytes((snapshot.latest, 0, snapshot.past, *voters))
         row = (snapshot.index, to_bytes(snapshot.index_term), snapshot.data, latest)
         db.execute("DELETE FROM snapshot")
@@ -324,7 +347,7 @@ class SqliteLog:
         return term, vote, 0 if snapshot is None else snapshot.index, entries, snapshot
 
     def wipe(self) -> None:
-        """Delete term, vote, log and snapshot. The owner stays, and so does the number of starts."""
+        """Delete the term, vote, log and snapshot. The owner and the number of starts are kept."""
         with self._transaction():
             self._db.execute("DELETE FROM entries")
             self._db.execute("DELETE FROM snapshot")
@@ -343,14 +366,14 @@ class SqliteLog:
             )
 
     def begin(self, least: int) -> int:
-        """Count a start of the peer. Returns its number, which is above ``least`` and all former ones."""
+        """Record that the peer is starting, and return a number greater than ``least`` and all earlier results."""
         number: int = max(self._lives, least) + 1
         self._set_hard(self._term, self._vote, self._owner, self._last, number)
         self._lives = number
         return number
 
     def close(self) -> None:
-        """Close the file. Twice is harmless."""
+        """Close the file. It is safe to call this more than once."""
         self._db.close()
         if _in_use.get(self._identity) is self:
             del _in_use[self._identity]
@@ -392,14 +415,17 @@ class SqliteLog:
         return db
 
     def _inspect(self) -> None:
-        """Check, before the file is opened for writing, whose it is, and (on a copy) whether it is undamaged."""
+        """Check that the file is an undamaged groupkit disk, before it is opened for writing.
+
+        The header is read from the file itself. The other checks use a temporary copy.
+        """
         if not self.path.is_file():
             self._refuse("it is not a file")
-        if _identity(self.path) in _in_use:  # to open and close it here would release the lock
+        if _identity(self.path) in _in_use:  # check this first: opening and closing the file would release its lock
             raise DamagedLog(f"{self.path} cannot be used: another peer of this notebook is using it, close that first")
         with self.path.open("rb") as file:
             head = file.read(72)
-        # SQLite's header has the page size at byte 16, and at byte 18 two ones if the file has no write-ahead log.
+        # In SQLite's header, the page size is at byte 16. Bytes 18 and 19 are both 1 unless a write-ahead log is used.
         if head[:16] != MAGIC:
             self._refuse("it is not an SQLite file")
         if int.from_bytes(head[68:72], "big") != APPLICATION or head[18:20] != b"\1\1":
@@ -455,7 +481,7 @@ class SqliteLog:
                 check_pickle(blob)
             from_bytes(blob)
         except NeedsOwner:
-            pass  # the pickle refers to its state machine, so it cannot be loaded without one. That is no damage
+            pass  # the pickle refers to its state machine and cannot be loaded without one, but it is not damaged
         except NotData as error:
             raise DamagedLog(
                 f"{self.path} was not opened: {subject} in it has {error}, which is not plain data and could run code. "
@@ -475,7 +501,7 @@ _in_use: weakref.WeakValueDictionary[tuple[int, int], SqliteLog] = weakref.WeakV
 
 
 def _identity(path: Path) -> tuple[int, int]:
-    """Returns what identifies a file under any of its names."""
+    """Return the device and inode numbers, which identify a file regardless of the path used to reach it."""
     status = path.stat()
     return status.st_dev, status.st_ino
 

@@ -1,22 +1,25 @@
-"""The timers of a Raft peer: for elections, heartbeats, retries of requests, and a transfer of the leadership.
+"""The timers of a Raft peer, for elections, heartbeats, request retries and leadership transfers.
 
-A timer is an event in the world's queue. It calls the protocol, and then ``host.settle``. An event is never removed
-from the queue, since that means to search a heap. It carries a *token*, and does nothing if a newer token exists.
+A timer is an event in the world's queue, which calls the protocol and then ``host.settle``. Cancelled events are not
+removed from the queue, because that would mean searching a heap. Instead, each event carries a *token*, and does
+nothing if the timer has since been given a newer one.
 
-If the host is not running, the event goes to ``host.queue_or_drop``: it waits for a slow disk, and is otherwise
-dropped. A restart starts the timers anew. A freeze must lose none, and each timer has its own way to survive one:
+If a timer expires while the host is not running, the event is passed to ``host.queue_or_drop``. It is queued if the
+host is waiting for a slow disk, and dropped otherwise. A restart starts the timers afresh. A freeze must not lose any
+timers, and each kind handles this differently:
 
-=========  ====================================================================
-election   ``thaw`` schedules it again, for its old deadline or for now.
-heartbeat  ``thaw`` lets a leader send one at once.
-retry      It sends nothing in a frozen peer, but starts again.
-transfer   It waits in ``process.held``, as the messages to a frozen peer do.
-=========  ====================================================================
+=========  ==========================================================================================
+election   ``thaw`` reschedules it for its old deadline, or for now if the deadline has passed.
+heartbeat  ``thaw`` makes a leader send heartbeats immediately.
+retry      It sends nothing while the peer is frozen, but restarts itself.
+transfer   It waits in ``process.held``, like the messages to a frozen peer.
+=========  ==========================================================================================
 
-Saved runs count events, also those that do nothing. So a change in which events are scheduled or queued, or in when a
-random number is drawn, keeps old runs from replaying: see ``cluster/old_rules/``.
+Saved runs count events, including those that do nothing. If you change which events are scheduled or queued, or when a
+random number is drawn, existing recordings will therefore fail to replay. See ``cluster/old_rules/``.
 
-All times are virtual seconds of the world. A duration on the peer's own clock is divided by ``process.rate``.
+All times are in the world's virtual seconds. Durations on the peer's own clock are converted by dividing them by
+``process.rate``.
 """
 
 from __future__ import annotations
@@ -33,13 +36,14 @@ if TYPE_CHECKING:
 
 
 class ElectionTimer:
-    """The two deadlines of a peer that hears nothing (Raft 5.2, dissertation 6.2).
+    """Tracks the two deadlines that apply when a peer stops receiving messages (Raft 5.2, dissertation 6.2).
 
-    - At ``lease_end`` a follower stops counting its leader as alive, so it may vote for another peer.
-    - At ``due``, a random time later, it stands for election. A leader that has heard from no majority steps down.
+    - At ``lease_end``, a follower stops regarding its leader as alive, so it may vote for another peer.
+    - At ``due``, a random time later, the follower starts an election. For a leader, ``due`` is the time at which it
+      steps down unless a majority has replied.
 
-    Each heartbeat moves both. To schedule an event each time would be slow, so one event serves both deadlines. It
-    comes early or in time, and if it is early, it schedules the next one.
+    Each heartbeat postpones both deadlines. Scheduling a new event every time would be slow, so a single event serves
+    both. That event fires at or before the next deadline. If it is early, it schedules another event.
     """
 
     __slots__ = ("_event_time", "_record_time", "_reluctance", "_token", "due", "lease_end")
@@ -47,25 +51,25 @@ class ElectionTimer:
     def __init__(self, host: RaftHost) -> None:
         self.lease_end = 0.0
         self.due = 0.0
-        self._event_time: float | None = None  # When the event with the newest token comes; None if there is none.
+        self._event_time: float | None = None  # When the event with the newest token fires, or None if there is none.
         self._token = 0
-        self._reluctance = host.replica.machine.leadership.factor  # The peer waits longer by this factor.
+        self._reluctance = host.replica.machine.leadership.factor  # Multiplies the time until ``due``.
 
-        # Pictures show the timer. For them this is called twice: with the time when it is set, and then with ``due``.
+        # Records the timer for plots. It is called twice each time: with the current time, and then with ``due``.
         self._record_time: Callable[[float], None] | None = None
         if host.recorder is not None:
             self._record_time = host.recorder.waits_of(host.id, self._reluctance)
 
     def restart(self, host: RaftHost, delay: float = 0.0) -> None:
-        """Wait a whole election timeout again, and ``delay`` seconds more."""
+        """Restart the timer with a full election timeout, plus ``delay`` seconds."""
         world, node, config = host.world, host.node, host.spec.config
         now, rate = world.now, host.process.rate
         lease_end = now + (config.election_timeout + delay) / rate
 
         if node.role == LEADER:
-            due = lease_end  # A leader competes with no other timer, so it needs no random part.
+            due = lease_end  # A leader's timer does not compete with other peers' timers, so it needs no jitter.
         else:
-            # The random part is drawn again each time. So two peers that have split a vote hardly do so again.
+            # The jitter is drawn afresh each time, so two peers that have split a vote are unlikely to do so again.
             fraction = world.timer_random() if host.spec.rules.timers_randomised else 0.5
             due = lease_end + config.election_timeout_jitter * fraction / rate
             if self._reluctance != 1.0:
@@ -77,12 +81,12 @@ class ElectionTimer:
 
         self.lease_end = lease_end
         self.due = due
-        deadline = lease_end if node.fresh else due  # This is ``_next_deadline``, without the cost of a call.
+        deadline = lease_end if node.fresh else due  # ``_next_deadline``, inlined for speed.
         if self._event_time is None or deadline < self._event_time:
             self._schedule(host, deadline)
 
     def set_due(self, host: RaftHost, due: float) -> None:
-        """Let the timer run out at ``due``, which must be neither before now nor before ``lease_end``."""
+        """Make the timer expire at ``due``, which must not be earlier than the current time or ``lease_end``."""
         self.due = due
         if self._record_time is not None:
             self._record_time(host.world.now)
@@ -92,16 +96,16 @@ class ElectionTimer:
             self._schedule(host, due)
 
     def cancel(self) -> None:
-        """Let the scheduled event do nothing."""
+        """Invalidate the scheduled event."""
         self._token += 1
         self._event_time = None
 
     def resume(self, host: RaftHost) -> None:
-        """Go on after a freeze. A deadline that has passed meanwhile is reached now."""
+        """Resume after a freeze. If a deadline has passed in the meantime, the timer expires now."""
         self._schedule(host, max(self._next_deadline(host), host.world.now))
 
     def on_event(self, host: RaftHost, token: int) -> None:
-        """Tell the protocol which deadline is reached, or wait on if the deadlines have moved."""
+        """Tell the protocol which deadline has been reached, or keep waiting if the deadlines have been postponed."""
         if token != self._token:
             return
         self._event_time = None
@@ -123,23 +127,23 @@ class ElectionTimer:
             node.election_timeout()
         host.settle()
 
-        # Mostly ``settle`` has restarted this timer. It has not if only the lease has ended, for example.
+        # Usually ``settle`` has restarted this timer, but not always: for example, not if only the lease has ended.
         if self._event_time is None and host.awake:
             self._schedule(host, max(self.due, now))
 
     def _next_deadline(self, host: RaftHost) -> float:
-        """Returns ``lease_end`` while the peer counts a leader as alive (``node.fresh``), and otherwise ``due``."""
+        """Return ``lease_end`` while the peer regards its leader as alive (``node.fresh``), and otherwise ``due``."""
         return self.lease_end if host.node.fresh else self.due
 
     def _schedule(self, host: RaftHost, time: float) -> None:
-        """Schedule the event for ``time``, in place of the one that was scheduled."""
+        """Schedule the event for ``time``, replacing any event that is already scheduled."""
         self._token += 1
         self._event_time = time
         host.world.at(time, self.on_event, host, self._token)
 
 
 class HeartbeatTimer:
-    """Lets a leader send heartbeats. It runs out once: the protocol asks for each further one."""
+    """Triggers a leader's heartbeats. This is a one-shot timer, which the protocol restarts after each round."""
 
     __slots__ = ("_token", "pause_range")
 
@@ -148,7 +152,7 @@ class HeartbeatTimer:
         self._token = 0
 
     def restart(self, host: RaftHost) -> None:
-        """Schedule the next heartbeat after a random pause, in place of the one that was scheduled."""
+        """Schedule the next heartbeat after a random interval, replacing any that is already scheduled."""
         world = host.world
         shortest, longest = self.pause_range
         pause = longest
@@ -159,11 +163,11 @@ class HeartbeatTimer:
         world.at(world.now + pause / host.process.rate, self._on_event, host, self._token)
 
     def cancel(self) -> None:
-        """Let the scheduled event do nothing."""
+        """Invalidate the scheduled event."""
         self._token += 1
 
     def resume(self, host: RaftHost) -> None:
-        """Go on after a freeze: a leader sends its heartbeats now."""
+        """Resume after a freeze. A leader sends its heartbeats immediately."""
         if host.node.role == LEADER:
             self._token += 1
             host.world.at(host.world.now, self._on_event, host, self._token)
@@ -182,16 +186,18 @@ class HeartbeatTimer:
 
 
 class Retry(Enum):
-    """What a retry timer sends again."""
+    """The kinds of request that have their own retry timer."""
 
-    COMMANDS = auto()  # Also the requests for other voters or another leader.
+    COMMANDS = auto()  # Also covers membership changes and leadership transfers.
     READS = auto()  # Strong queries.
 
 
 class RetryTimers:
-    """Sends the unanswered requests of the peer's own clients again, with one timer for each kind of ``Retry``.
+    """Resends the unanswered requests of the peer's own clients, using one timer for each kind of ``Retry``.
 
-    Their token is ``process.boots``, so a timer from before a restart does nothing. They ignore the clock's rate."""
+    The token of these timers is ``process.boots``, so a timer from before a restart does nothing. They are not affected
+    by the rate of the peer's clock.
+    """
 
     __slots__ = ("commands_scheduled", "reads_scheduled")
 
@@ -200,7 +206,7 @@ class RetryTimers:
         self.reads_scheduled = False
 
     def start(self, host: RaftHost) -> None:
-        """Start each timer that has unanswered requests, unless it runs already."""
+        """Start the timer for each kind of request that is still unanswered, unless it is already running."""
         world, config, requests = host.world, host.spec.config, host.requests
         if (requests.pending or requests.admin) and not self.commands_scheduled:
             self.commands_scheduled = True
@@ -230,13 +236,14 @@ class RetryTimers:
 
         if host.running:
             retry()
-        host.settle()  # This starts the timer again if requests are left, also in a frozen peer.
+        host.settle()  # Restarts the timer if requests remain, even while the peer is frozen.
 
 
 def start_transfer_timer(host: RaftHost) -> None:
-    """Give the present transfer of the leadership one election timeout to succeed (dissertation 3.10).
+    """Allow the current leadership transfer one election timeout to succeed (dissertation 3.10).
 
-    The token is the identity of the request for the transfer, which the protocol checks."""
+    The identity of the transfer request serves as the token, and the protocol checks it.
+    """
     transfer = host.node.transfer_request()
     if transfer is not None:
         due = host.world.now + host.spec.config.election_timeout / host.process.rate

@@ -1,4 +1,4 @@
-"""The values of the public interface: groups, keys, indexes, terms, cursors and ranges."""
+"""The value types of the public API: group IDs and keys, indexes, terms, cursors, ranges and two enums."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from groupkit.raft.errors import ResultUnknown
 
 
 class GroupId(str):
-    """The identity of a group, 64 hex digits, derived from key, configuration and machine signature."""
+    """A group's ID: 64 hex digits derived from its key, configuration, rules and state machine signature."""
 
     __slots__ = ()
 
@@ -28,7 +28,7 @@ class GroupId(str):
 
 
 class GroupKey:
-    """The shared secret of a group. A peer needs it to join. The repr does not show it.
+    """The shared secret that a peer needs in order to join a group. The ``repr`` does not reveal it.
 
     >>> GroupKey.from_secret("demo") == GroupKey.from_secret("demo")
     True
@@ -49,7 +49,7 @@ class GroupKey:
 
     @classmethod
     def from_secret(cls, text: str) -> GroupKey:
-        """Returns the key derived from ``text``. Equal texts give equal keys."""
+        """Return a key derived from ``text``. The same text always produces the same key."""
         if not isinstance(text, str):
             raise TypeError(f"GroupKey.from_secret takes a str, not {type(text).__name__}")
         if not text:
@@ -63,7 +63,7 @@ class GroupKey:
         return hmac.new(self._secret, b"\0".join(parts), hashlib.sha256).digest()
 
     def group_id(self, configuration: str, signature: str) -> GroupId:
-        """Returns the id of the group with this key, consensus configuration and machine signature."""
+        """Return the ID of the group with this key, consensus configuration and state machine signature."""
         return _group_id(self, configuration, signature)
 
     def __eq__(self, other: object) -> bool:
@@ -76,7 +76,7 @@ class GroupKey:
         return "GroupKey(…)"
 
 
-@lru_cache(maxsize=16)  # all peers of a cluster ask for the same
+@lru_cache(maxsize=16)  # all peers of a cluster compute the same ID
 def _group_id(key: GroupKey, configuration: str, signature: str) -> GroupId:
     return GroupId(key.prove(b"group", configuration.encode(), signature.encode()).hex())
 
@@ -104,15 +104,15 @@ class _Count(int):
         return self == 0
 
     def prev(self) -> Self:
-        """Returns the number before this one; 0 stays 0."""
+        """Return the previous number, or 0 if this is already 0."""
         return type(self)(max(0, int(self) - 1))
 
     def next(self) -> Self:
-        """Returns the number after this one; 2**64-1 stays."""
+        """Return the next number, or ``2**64 - 1`` if this is already that maximum."""
         return type(self)(min(LARGEST, int(self) + 1))
 
     def distance(self, other: int) -> int:
-        """Returns the absolute difference to ``other``."""
+        """Return the absolute difference between this number and ``other``."""
         return abs(int(self) - whole(other, type(self).__name__))
 
     def __repr__(self) -> str:
@@ -129,28 +129,29 @@ class _Count(int):
 
 
 class Index(_Count):
-    """A place in the log, from 1; 0 means nothing yet. Compares and hashes as a plain int.
+    """The index of a log entry. Indexes start at 1, and 0 means that there is no entry yet.
 
-    The index that ``execute`` gives also has the ``result`` of its command.
+    An ``Index`` compares and hashes like a plain ``int``. One that comes from ``Group.execute`` also provides the
+    command's ``result``.
 
     >>> Index(3).next(), Index(3) == 3, Index(3).distance(5)
     (Index(4), True, 2)
     """
 
-    # Set only on an index from ``execute``. Its one item is what ``apply`` returned. It is empty if the peer never
-    # applied the command, because it received a snapshot instead.
+    # Set only on an index that comes from ``execute``. Its single item is the return value of ``apply``. It is empty if
+    # the peer never applied the command, because it received a snapshot instead.
     results: Sequence[Any]
 
     @classmethod
     def _with_results(cls, index: int, results: Sequence[Any]) -> Self:
-        """Returns an index with the result of its command. Pickles name this method."""
-        instance = int.__new__(cls, index)  # an index of the log needs no check
+        """Return an index that carries its command's result. Do not rename this method: pickles refer to it."""
+        instance = int.__new__(cls, index)  # skip validation, since the index comes from the log
         instance.results = results
         return instance
 
     @property
     def result(self) -> Any:
-        """What ``apply`` returned for the command at this peer."""
+        """The value that the state machine's ``apply`` returned for the command on this peer."""
         if "results" not in self.__dict__:
             raise AttributeError("this Index has no result: only the one that group.execute(command) gives has one")
         return _checked_results(self.results, 1)[0]
@@ -171,7 +172,9 @@ def _checked_results(results: Sequence[Any], count: int) -> Sequence[Any]:
 
 
 class Term(_Count):
-    """A term of the protocol, from 1; 0 means no election yet. Compares and hashes as a plain int.
+    """A Raft term. Terms start at 1, and 0 means that there has been no election yet.
+
+    A ``Term`` compares and hashes like a plain ``int``.
 
     >>> Term(3).next(), Term.zero().is_zero()
     (Term(4), True)
@@ -194,7 +197,9 @@ class _Frozen:
 
 @total_ordering
 class Cursor(_Frozen):
-    """A position in a log, ordered by term, then index. Compared with an int, only the index counts. Immutable.
+    """An immutable position in a log, consisting of a term and an index.
+
+    Cursors are ordered by term, and then by index. When you compare a cursor with an ``int``, only the index is used.
 
     Parameters
     ----------
@@ -210,7 +215,7 @@ class Cursor(_Frozen):
     """
 
     __slots__ = ("index", "term")
-    term: Term  # of the entry there
+    term: Term  # the term of the entry at ``index``
     index: Index
 
     def __init__(self, term: int = 0, index: int = 0) -> None:
@@ -232,7 +237,7 @@ class Cursor(_Frozen):
         return NotImplemented
 
     def __hash__(self) -> int:
-        return hash(int(self.index))  # equal to the int it compares equal to
+        return hash(int(self.index))  # must match the hash of the int that this cursor equals
 
     def __int__(self) -> int:
         return int(self.index)
@@ -245,14 +250,14 @@ class Cursor(_Frozen):
 
 
 class IndexRange(_Frozen):
-    """The indexes from ``start`` to ``end``, both included.
+    """A range of log indexes, from ``start`` to ``end`` inclusive.
 
     Parameters
     ----------
     start : int
         The first index.
     end : int
-        The last index, not before ``start``.
+        The last index. It must not be less than ``start``.
 
     Examples
     --------
@@ -274,7 +279,7 @@ class IndexRange(_Frozen):
 
     @property
     def results(self) -> list[Any]:
-        """After ``execute_many``: what ``apply`` returned for each command at this peer, in order."""
+        """For a range from ``execute_many``, the values that ``apply`` returned on this peer, in command order."""
         results = list(self._found)  # type: ignore[attr-defined]
         if len(results) < len(self):
             raise ResultUnknown(
@@ -308,7 +313,9 @@ class IndexRange(_Frozen):
 
 
 class Consistency(enum.Enum):
-    """How current the answer to a query is. WEAK: the state of this peer. STRONG: linearizable.
+    """How up to date the answer to a query must be.
+
+    A ``STRONG`` query is linearizable. A ``WEAK`` query is answered from the peer's own state, which may be stale.
 
     >>> group = Cluster(3, machine=Counter)["a"].group
     >>> (await group.query(Counter.Value(), Consistency.WEAK)).result  # or "weak"
@@ -320,7 +327,10 @@ class Consistency(enum.Enum):
 
 
 class Quorum(enum.Enum):
-    """Whose majority counts. MEMBERS: the voters in the configuration. BONDED: the peers that are connected now.
+    """Which peers are counted when a group needs a majority.
+
+    ``MEMBERS`` counts the named voters, as in standard Raft. ``BONDED`` counts only the peers that are currently
+    connected, so both sides of a network partition can commit, and committed commands can be lost when it heals.
 
     >>> Cluster(3, quorum="bonded").quorum
     <Quorum.BONDED: 'bonded'>

@@ -1,4 +1,4 @@
-"""A write-back cache for the disk of a Raft peer (the fault ``unsynced_disk``): a crash loses its newest writes."""
+"""A write-back cache for a Raft peer's disk (the ``unsynced_disk`` fault). A crash loses the most recent writes."""
 
 from __future__ import annotations
 
@@ -16,16 +16,17 @@ if TYPE_CHECKING:
 
 
 class UnsyncedDisk:
-    """A cache in front of ``disk``: it passes writes on in their order, once they are old enough.
+    """A cache in front of ``disk``, which passes writes on in order once they are ``process.sync_delay`` seconds old.
 
-    The other methods bypass the cache. They are called only before a peer starts, when the cache is empty.
+    ``read``, ``wipe``, ``claim`` and ``begin`` bypass the cache. They are called only before a peer starts or restarts,
+    when the cache is empty.
     """
 
     def __init__(self, disk: LogStorage, world: World, process: Process) -> None:
         self.disk = disk
         self._world = world
         self._process = process
-        # (time of the sync, arguments of the write), the oldest first
+        # (time at which to sync, arguments of the write), oldest first
         self._cache: deque[tuple[float, tuple[int, str | None, Changes, Snapshot | None]]] = deque()
         self.read, self.wipe, self.claim, self.begin = disk.read, disk.wipe, disk.claim, disk.begin
 
@@ -35,7 +36,7 @@ class UnsyncedDisk:
         self._cache.append((self._world.now + self._process.sync_delay, (term, vote, changes, snapshot)))
 
     def sync(self, until: float = inf) -> None:
-        """Pass on the writes that are due up to this time."""
+        """Pass on to the disk the cached writes that are due by the time ``until``."""
         while self._cache:
             due, arguments = self._cache[0]
             if due > until:
@@ -44,15 +45,15 @@ class UnsyncedDisk:
             self._cache.popleft()
 
     def crash(self) -> int:
-        """Lose what is not synced. Returns the number of these writes."""
-        with suppress(Exception):  # what the disk refuses is lost, too
+        """Discard the writes that are not yet due to be synced, and return how many were lost."""
+        with suppress(Exception):  # writes that the disk rejects are lost too
             self.sync(self._world.now)
         lost = len(self._cache)
         self._cache.clear()
         return lost
 
     def close(self) -> None:
-        """Sync all writes and close the disk: an orderly end loses nothing."""
+        """Sync all writes and close the disk, so that an orderly shutdown loses nothing."""
         try:
             self.sync()
         finally:

@@ -1,4 +1,7 @@
-"""What the checks in ``safety.py`` and ``machine_comparison.py`` see of a peer, and how they report a violation."""
+"""Records and reports the violations that ``safety.py`` and ``machine_comparison.py`` find.
+
+``Watched`` describes the view that those checks have of a peer.
+"""
 
 from __future__ import annotations
 
@@ -17,10 +20,10 @@ if TYPE_CHECKING:
 
 
 class Watched(Protocol):
-    """The part of a ``RaftHost``, which runs one peer, that the checks use."""
+    """The attributes of a ``RaftHost`` that the safety checks use."""
 
     id: str
-    left: bool  # Whether the peer has left the group for good.
+    left: bool  # Whether the peer has left the group permanently.
     node: Raft  # The state of the protocol: role, term, vote and log.
     process: Process
     replica: Replica  # The state machine, and the index up to which it has applied the log.
@@ -31,7 +34,7 @@ class Watched(Protocol):
 
 
 class Violations:
-    """Records the violations of one group, and calls ``report`` with each of them at once."""
+    """Records the violations in one group, and immediately passes each one to the ``report`` callback."""
 
     __slots__ = ("_report",)
 
@@ -48,12 +51,14 @@ class Violations:
         peers: tuple[str, ...] = (),
         closer_look: tuple[str, ...] = (),
     ) -> None:
-        """Record and report that a change in ``host`` has broken ``property``.
+        """Record and report that a change in ``host`` has violated ``property``.
 
-        ``reason`` is a code followed by values, of which ``timeline/sentences.py`` makes a sentence. Saved runs hold
-        it, so neither the code nor the order of the values may change. ``index`` is the place in the log, if the
-        violation has one. ``peers`` are all who are involved, by default only ``host``. ``closer_look`` is reported,
-        and not recorded.
+        ``reason`` is a code followed by values, which ``timeline/sentences.py`` turns into a sentence. It is stored in
+        saved runs, so neither the code nor the order of the values may change.
+
+        ``index`` is the log index of the violation, if it has one. ``peers`` lists the peers involved, and defaults to
+        just ``host``. ``closer_look`` describes more precisely where two state machines differ. It is reported, but not
+        recorded.
         """
         peers = peers or (host.id,)
         reason = with_cause(host.world, reason)
