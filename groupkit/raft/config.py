@@ -52,7 +52,8 @@ class ConsensusConfig:
     election_timeout_jitter : float, default 0.5
         The maximum random time that is added to each election timeout.
     bootstrap_delay : float, default 3.0
-        Extra time that is added to a new peer's first election timeout. In a ``Cluster``, the default is 0.
+        Extra time that is added to a peer's first election timeout. In a ``Cluster``, the default is 0, and the delay
+        applies only to the initial peers, not to those from ``add_peer``.
     forward_timeout : float, default 2.0
         How long a peer waits for a response before it forwards a command to the leader again.
     query_timeout : float, default 2.0
@@ -61,8 +62,8 @@ class ConsensusConfig:
         Which peers are counted for a majority. The default is ``Quorum.MEMBERS`` if you pass ``voters``, and
         ``Quorum.BONDED`` otherwise. In a ``Cluster``, the default is the cluster's own ``quorum``.
     voters : sequence of str, optional
-        The names of the initial voters. Any other peer is an observer (a learner), which receives the log but does not
-        vote.
+        The names of the initial voters. Any other peer starts as an observer (a learner), which receives the log but
+        does not vote.
     snapshot_every : int, optional
         Enables log compaction: once a peer has applied at least this many entries since its last snapshot, it replaces
         them with a new snapshot (Raft paper, section 7). Entries without a command count too. By default, peers take no
@@ -280,7 +281,7 @@ class Rules:
     own_term_commit : bool, default True
         A leader commits an entry by counting replicas only if the entry is from its own term (Raft 5.4.2, figure 8).
     log_matching : bool, default True
-        A follower accepts entries only if its log matches the leader's up to those entries (Raft 5.3).
+        A follower accepts entries only if its log matches the leader's up to the preceding entry (Raft 5.3).
     conflicts_removed : bool, default True
         A follower removes an entry that conflicts with the leader's, and all entries after it (Raft 5.3).
     matched_before_ack : bool, default True

@@ -11,6 +11,8 @@ from groupkit.internal.bases import GroupkitError
 class CommandError(GroupkitError):
     """The base class of errors for commands that were not executed, or may not have been.
 
+    Its subclasses also cover membership changes and leadership transfers that failed.
+
     The ``commands`` attribute holds the commands as they were passed to the call.
     """
 

@@ -18,7 +18,7 @@ Entry = tuple[int, Any, Ident | None]  # (term, command, identity); hot paths re
 Changes = Sequence[tuple[int, Sequence[Entry]]]  # changes to a log, each as (index of the first entry, entries)
 Known = tuple[int, int, int]  # (serial number, index, term) of a client's last command
 Runs = tuple[tuple[int, int], ...]  # the terms of a log: (index of the last entry with that term, term), ascending
-NO_VOTERS: Final = Voters(Names(), Names())  # used under bonded quorum, which has no list of voters
+NO_VOTERS: Final = Voters(Names(), Names())  # an empty set of voters, as under bonded quorum
 MOST_ENTRIES: Final = 1024  # per message, so that a peer that is far behind catches up in visible steps
 
 

@@ -41,7 +41,7 @@ LONG_LOG: Final = 256  # From this index onwards, checkpoints are ``LONG_LOG_FAC
 LONG_LOG_FACTOR: Final = 16
 BATCH_FACTOR: Final = 16  # A batch of entries is split for a comparison only at one checkpoint in this many.
 MAX_CHECKPOINTS: Final = 4096  # When there are more checkpoints than this, the older half is discarded.
-MAX_COMPARED_QUERIES: Final = 32  # At most this many queries trigger a comparison between two checkpoints.
+MAX_COMPARED_QUERIES: Final = 32  # From one checkpoint to the next, at most this many queries trigger a comparison.
 FIRST_IDLE_HEARTBEATS: Final = 2  # The initial number of heartbeats without a new entry that makes a group idle.
 
 
