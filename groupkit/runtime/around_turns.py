@@ -1,16 +1,17 @@
-"""What surrounds each turn of a pump: where its events print, which clock they see, and their exceptions.
+"""Sets up the environment for each turn of a pump, and handles any exception that escapes from the turn.
 
-The *pump* (``pump.py``) runs the events of a simulation in batches, called *turns*. For each turn it schedules one of
-the callbacks of ``AroundTurns`` on the event loop. Both call ``_run_turn``, which wraps ``Pump.turn``.
+The *pump* (``pump.py``) runs a simulation's events in batches, called *turns*. For each turn, it schedules one of the
+two callbacks in ``AroundTurns`` on the event loop. Both call ``_run_turn``, which wraps ``Pump.turn`` in these layers,
+from the outermost to the innermost:
 
-The wrappers, from the outside in:
+1. A copy of ``event_context``, which determines where the events' output appears. This context never belongs to an
+   *app* (a user coroutine that runs on a peer).
+2. ``indivisibly``, which defers Ctrl-C so that no event is left partly executed.
+3. The simulated ``time`` and ``random`` modules, but only if the cluster has a ``VirtualTime`` and is checking
+   invariants or conditions.
+4. A replacement for ``sys.stdout``, but only if the cluster runs users' ``Node`` classes, whose output is recorded.
 
-1. Always a copy of ``event_context``. It belongs to no *app* (a user's coroutine on a peer).
-2. Always ``indivisibly``, which delays a Ctrl-C so that no event is left half done.
-3. Simulated ``time`` and ``random``, if the cluster has a ``VirtualTime`` and checks invariants or conditions.
-4. A stand-in for ``sys.stdout``, if the cluster runs users' ``Node`` classes, whose printed text is recorded.
-
-The last two are set up once for the whole turn, which saves doing so for each event.
+The last two layers are set up here, once per turn, to avoid the cost of doing so for each event.
 """
 
 from __future__ import annotations
@@ -31,29 +32,32 @@ if TYPE_CHECKING:
 
 
 class AroundTurns:
-    """The callbacks with which the event loop calls ``Pump.turn``, and the context in which that runs."""
+    """The callbacks through which the event loop calls ``Pump.turn``, and the context in which a turn runs."""
 
     __slots__ = ("callback", "captures", "context", "event_context", "idle_callback")
 
     def __init__(self, pump: Pump) -> None:
-        # Their reference is weak, so that a planned turn does not keep a forgotten network in memory.
+        # The callbacks use weak references, so that a scheduled turn does not keep a forgotten network in memory.
         self.callback = TurnCallback(_run_turn, weakref.ref(pump))
-        # For a turn that is planned although no event is due. Code that asks whether the loop still has work ignores a
-        # ``CheckCallback``, so an idle pump does not look busy.
+        # Used for a turn that is scheduled even though no event is due. Code that checks whether the loop has any work
+        # left ignores a ``CheckCallback``, so an idle pump does not look busy.
         self.idle_callback = CheckCallback(_run_turn, weakref.ref(pump))
-        # In Jupyter, the context decides below which cell printed text appears.
-        self.context = copy_context()  # of the cell that made the network; a failed ``post()`` is logged there
-        self.event_context = outside_apps(copy_context)  # events run in it
-        self.captures = False  # whether events capture what they print, as the handlers of users' nodes do
+        # In Jupyter, the context determines which cell printed text appears under.
+        self.context = copy_context()  # From the cell that created the network. A failed ``post()`` is logged there.
+        self.event_context = outside_apps(copy_context)  # The context in which events run.
+        self.captures = False  # Whether events capture their output, as the handlers of users' nodes do.
 
     def note_caller(self) -> None:
-        """Lets events run in the caller's context, so that they print below the last cell that has caused some."""
+        """Makes events run in the caller's context, unless the caller is an app.
+
+        As a result, their output appears under the cell that most recently caused events.
+        """
         if current_app.get() is None:
             self.event_context = copy_context()
 
 
 def _run_turn(pump_ref: weakref.ref[Pump]) -> None:
-    """Runs one turn of a pump that still exists. This is what the event loop calls."""
+    """Runs one turn, unless the pump has been garbage collected. This is the function that the event loop calls."""
     pump = pump_ref()
     if pump is None:
         return
@@ -61,16 +65,17 @@ def _run_turn(pump_ref: weakref.ref[Pump]) -> None:
         turn: Callable[[], None] = pump.turn
         if pump.around.captures:
             turn = partial(printing.with_stand_in, turn)
-        # ``given`` is the ``VirtualTime`` of ``Cluster(app_time=...)``. ``after_event`` is set while there are
-        # invariants or conditions. ``watched=False`` leaves out the slow profiler that finds calls of the real clock.
+        # ``given`` is the ``VirtualTime`` passed as ``Cluster(app_time=...)``. ``after_event`` is set while there are
+        # invariants or conditions to check. ``watched=False`` omits the slow profiler that detects use of the real
+        # clock.
         if pump.clocks.given is not None and pump.world.after_event is not None:
             turn = partial(pump.clocks.outside_apps().call, turn, watched=False)
         pump.around.event_context.copy().run(indivisibly, pump, turn)
-    except Stopped:  # a repeated Ctrl-C inside an event
-        pass  # ``indivisibly`` has already ended the simulation
+    except Stopped:  # A repeated Ctrl-C aborted an event.
+        pass  # ``indivisibly`` has already shut the simulation down.
     except (KeyboardInterrupt, SystemExit):
-        # Usually a Ctrl-C that was delayed to the end of the turn. The simulation goes on, so it needs a next turn. If
-        # the exception came from inside an event, ``indivisibly`` has ended the simulation.
+        # This is usually a Ctrl-C that was deferred until the end of the turn. The simulation survives it, and so needs
+        # another turn. If the exception came from inside an event, ``indivisibly`` has shut the simulation down.
         pump.plan_turn_again()
         raise
     except BaseException as error:

@@ -1,15 +1,15 @@
-"""``Errors``: brings the errors of one simulation to the code that waits for it.
+"""``Errors``: delivers a simulation's exceptions to the code that is waiting on it.
 
-The *world* is the simulation, and the *pump* runs its events. A *main task* runs the user's script or test.
+The *pump* (``pump.py``) runs simulated events from an event loop callback, so there is no user code on the stack to
+catch their exceptions. Instead, an exception is set on every future that is being awaited. If none is, it is kept for
+the next future or API call. There are two kinds of error:
 
-An event has no caller who could catch its exception. So the exception is raised in the futures that are awaited, or
-else in the next one. There are two kinds:
+- The simulation survives an error passed to ``raise_in_waiters``, such as a failed app or a safety violation.
+- The pump shuts the simulation down after ``note_close`` (a normal close), ``note_failure`` (an exception inside an
+  event) and ``note_tear`` (a repeated interrupt that aborted an event). Later API calls then raise an error.
 
-- After ``raise_in_waiters`` (a failed app, a violation) the world goes on.
-- After ``note_close``, ``note_failure`` (an exception inside an event) and ``note_tear`` (a repeated interrupt inside
-  an event), the pump ends the world. Later calls are refused.
-
-No error may get lost, or a failed test would pass. ``diagnostics/pending_errors.py`` keeps it until a main task has it.
+If an error were lost, a failing test could pass. So an error that must fail the run stays *pending* until it has been
+raised in a *main task*, a task that runs the user's script or test (see ``diagnostics/pending_errors.py``).
 """
 
 from __future__ import annotations
@@ -39,32 +39,33 @@ _log = logging.getLogger("groupkit")
 
 
 class Errors:
-    """The errors of one simulation that users have not received yet, and the one that has ended it."""
+    """Holds the errors that user code has not received yet, and the error that shut the simulation down, if any."""
 
     def __init__(self, world: World, waiters: Waiters) -> None:
         self._world = world
         self._waiters = waiters
 
-        # An error of ``raise_in_waiters`` that came while nothing was awaited. The next future gets it (``deliver``).
+        # An error passed to ``raise_in_waiters`` while no future was awaited. ``deliver`` sets it on the next future.
         self.undelivered: BaseException | None = None
-        self._pending: PendingError | None = None  # the first error that has to reach a main task
-        # In a script: a weak reference to the task that made the network. It counts as a main task.
+        self._pending: PendingError | None = None  # The first error that has yet to reach a main task.
+        # In a script, this is a weak reference to the task that created the network, which counts as a main task.
         self.creator: Callable[[], asyncio.Task[Any] | None] = lambda: None
         task = asyncio.current_task() if running_loop() is not None and in_script() else None
         if task is not None:
             self.creator = weakref.ref(task)
 
-        self.ended_by: BaseException | None = None  # why it has ended; all pending futures have got this error
-        self.failure = ""  # the text for later calls if an exception inside an event has ended it
-        self._failure_unseen = False  # no future was awaited then, so the next call raises that exception itself
+        self.ended_by: BaseException | None = None  # Why the simulation shut down. Waiting futures get this error.
+        self.failure = ""  # The message for later calls, if the simulation shut down because an event failed.
+        self._failure_unseen = False  # True if no future was awaited then; the next call raises the original error.
 
-    # -- errors after which the world goes on
+    # -- errors that the simulation survives
 
     def raise_in_waiters(self, error: BaseException, fails_run: bool = False) -> None:
-        """Raises ``error`` in all awaited futures, or else in the next future. The world goes on.
+        """Sets ``error`` on all awaited futures, or on the next future if none is awaited. The simulation continues.
 
-        If the error ``fails_run``, is a failed assertion, or comes while nothing is awaited, it has to reach the main
-        task. Unless it has done so, the end of ``async with`` or of ``run`` raises it."""
+        The error must also reach a main task if ``fails_run`` is true, if it is a failed assertion, or if no future is
+        awaited. If it never does, it is raised at the end of the ``async with`` block or of ``groupkit.run``.
+        """
         is_assertion = isinstance(error, AssertionError) or isinstance(error.__cause__, AssertionError)
         if fails_run or is_assertion or not self._waiters.awaited:
             self._keep_pending(error)
@@ -74,23 +75,23 @@ class Errors:
             wait._interrupt(error)
 
     def _keep_pending(self, error: BaseException) -> None:
-        """Makes ``error`` the pending error, unless there is one: the first is enough to fail the run."""
+        """Makes ``error`` the pending error, unless there already is one. One error is enough to fail the run."""
         if self.pending is None:
             self._pending = PendingError(error)
         self._track_delivery(error)
 
     def _track_delivery(self, error: BaseException) -> None:
-        """Lets the pending error see whether ``error``, which is about to be raised, reaches a main task."""
+        """Watches whether ``error``, which is about to be raised, reaches a main task and so clears the pending one."""
         if self._pending is not None:
             self._pending.track_delivery(error, self.creator())
 
     @property
     def pending(self) -> BaseException | None:
-        """The error of ``raise_in_waiters`` or of an event, if the main task has not received it yet."""
+        """The error from ``raise_in_waiters`` or from an event that no main task has received yet, or None."""
         return None if self._pending is None else self._pending.error
 
     def deliver(self, wait: Wait[Any]) -> None:
-        """Lets ``wait`` fail with the ``undelivered``, if there is one."""
+        """Fails ``wait`` with the ``undelivered`` error, if there is one."""
         error, self.undelivered = self.undelivered, None
         if error is not None:
             self._track_delivery(error)
@@ -102,32 +103,34 @@ class Errors:
         if self._pending is not None:
             self._pending.forget()
 
-    # -- errors that end it
+    # -- errors that shut the simulation down
 
     def note_close(self, error: BaseException) -> None:
-        """Notes that the simulation is closed. Pending futures and later calls get ``error``."""
+        """Records that the simulation was closed normally. ``error`` is for waiting futures and later calls."""
         self.ended_by, self.failure = error, ""
         pending = self.pending
         if pending is None:
-            self.forget()  # the traceback of an error that was raised refers to the pump
+            self.forget()  # Once an error has been raised, its traceback would keep the pump alive.
         else:
-            self._track_delivery(pending)  # ``await network.close()`` raises it
+            self._track_delivery(pending)  # ``await network.close()`` is about to raise it.
 
     def note_failure(self, error: BaseException) -> BaseException:
-        """Notes that an event has raised ``error``. Returns the error for the awaited futures.
+        """Records that an event raised ``error``, and returns the exception to set on the awaited futures.
 
-        Without any, the next caller gets it. Later calls raise an error that names it.
+        If no future is awaited, the next API call raises that exception instead. Any later call raises a
+        ``RuntimeError`` that refers to it.
         """
-        # These are wrapped: a future cannot raise StopIteration, and CancelledError, for example, would cancel a task.
+        # Wrap these exceptions: a future cannot hold a StopIteration, and a CancelledError, for example, would look to
+        # the awaiting task like a cancellation.
         if isinstance(error, StopIteration) or not isinstance(error, Exception):
             cause, error = error, RuntimeError(f"a simulated event raised {type(error).__name__}")
             error.__cause__ = cause
         text = traceback.format_exception_only(error)[0].strip()
         stopped = f"the simulation stopped at {self._world.now:.3f} s"
-        with suppress(Exception):  # an exception may refuse notes
+        with suppress(Exception):  # Some exceptions do not accept notes.
             error.add_note(f"This was raised inside a simulated event, and {stopped}. {WAY_OUT}")
         self._failure_unseen = not self._waiters.awaited
-        if self._failure_unseen:  # there may be no next call
+        if self._failure_unseen:  # There may never be another call to raise it.
             self._keep_pending(error)
             if not printing.silenced():
                 _log.error("%s while nobody was waiting", stopped, exc_info=error)
@@ -135,7 +138,10 @@ class Errors:
         return error
 
     def note_tear(self, cause: BaseException) -> BaseException:
-        """Notes that the interrupt ``cause`` has left an event or a call half done. Returns the error for futures."""
+        """Records that the interrupt ``cause`` aborted an event or API call partway through.
+
+        Returns the exception to set on the awaited futures.
+        """
         now = self._world.now
         what = str(cause) if isinstance(cause, Stopped) else f"{type(cause).__name__} ended it in the midst of an event"
         self.failure = (
@@ -144,7 +150,7 @@ class Errors:
         )
         self.ended_by = RuntimeError(self.failure)
         for recorder in self._world.recorders:
-            recorder.meta[TORN] = float(now)  # marks the recording: its event at this time is only half done
+            recorder.meta[TORN] = float(now)  # Tells readers of the recording that this event is incomplete.
         if isinstance(cause, Stopped):
             _log.warning("%s", self.failure)
         else:
@@ -152,8 +158,8 @@ class Errors:
         return self.ended_by
 
     def refuse_after_end(self, call: str, error: BaseException) -> NoReturn:
-        """Raises the error for a user's ``call`` after the simulation has ended with ``error``."""
-        if not self.failure:  # it was closed in the normal way, see ``note_close``
+        """Raises the exception for an API ``call`` that was made after the simulation shut down with ``error``."""
+        if not self.failure:  # The simulation was closed normally; see ``note_close``.
             raise type(error)(f"{call}: {error}")
         if self._failure_unseen:
             self._failure_unseen = False
@@ -163,7 +169,10 @@ class Errors:
 
 
 def other_thread_error(call: str, verbs: Collection[str]) -> RuntimeError:
-    """Returns the error for a user's ``call`` from a wrong thread. ``verbs`` are the names that ``post`` takes."""
+    """Returns the error for an API ``call`` made from the wrong thread.
+
+    ``verbs`` are the action names that ``network.post`` accepts. They are used to suggest a fix.
+    """
     inside_groupkit_run = run_seed.get() is not None
     if inside_groupkit_run and running_loop() is not None:
         hint = "groupkit.run and sweep have a thread and a loop of their own, so make the cluster inside, too"

@@ -1,6 +1,7 @@
-"""Base classes of the objects that users hold of a running network, such as a group or the clock.
+"""Base classes for *handles*: the objects through which users access a running network, such as a group or the clock.
 
-They raise helpful errors for a copy, for a name that does not exist, and for a wrong ``await``.
+These classes raise helpful errors when a user copies a handle, uses an attribute that does not exist, or awaits an
+object that is not a future.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from groupkit.internal.wrong_names import advice
 
 
 class Handle:
-    """A part of a running network, such as a group or the clock. It cannot be copied or pickled."""
+    """An object that gives access to part of a running network, such as a group. It cannot be copied or pickled."""
 
     __slots__ = ()
 
@@ -24,25 +25,26 @@ class Handle:
 
 
 class HelpfulHandle(Handle):
-    """A handle whose ``AttributeError`` names the right call, also for an assignment.
+    """A handle that suggests the correct call when a user gets or sets an attribute that does not exist.
 
-    Its ``__getattr__`` has a price: Python finds all attributes more slowly, and IPython without Jedi does not complete
-    the result of a method. So it is only for objects that users mistake for each other, such as cluster and group.
+    Defining ``__getattr__`` has a cost: every attribute lookup becomes slower, and IPython without Jedi cannot offer
+    completions for the result of a method. So use this class only for objects that users confuse with one another, such
+    as a cluster and a group.
     """
 
     __slots__ = ()
-    _main: ClassVar[Sequence[str]] = ()  # what the error lists if no name is close; by default all names
+    _main: ClassVar[Sequence[str]] = ()  # The names that the error lists if there is no close match. Empty means all.
 
     def _where(self, name: str) -> str:
-        """Returns the call that does what ``name`` suggests, such as "cluster.clock.now"; "" if none is known."""
+        """Returns the call that the user probably meant by ``name``, such as "cluster.clock.now", or "" if unknown."""
         return ""
 
     def _note_call(self) -> None:
-        """Calls ``Pump.note_call``, so that a notebook shows the typo that ends a task in the background."""
+        """Subclasses call ``Pump.note_call`` here, so that a notebook shows a typo that crashes a background task."""
 
     def _missing(self, name: str) -> AttributeError:
         text = f"{type(self).__name__!r} object has no attribute {name!r}"
-        if name.startswith("_"):  # pickle, IPython and others ask for such names all the time
+        if name.startswith("_"):  # pickle, IPython and other libraries often probe for such names.
             return AttributeError(text, name=name, obj=self)
         self._note_call()
         if place := self._where(name):
@@ -52,10 +54,10 @@ class HelpfulHandle(Handle):
     def __dir__(self) -> list[str]:
         return [name for name in super().__dir__() if not isinstance(getattr(type(self), name, None), Misplaced)]
 
-    if not TYPE_CHECKING:  # a type checker would accept every attribute
+    if not TYPE_CHECKING:  # If it saw ``__getattr__``, a type checker would accept any attribute.
 
         def __getattr__(self, name: str) -> Any:
-            if hasattr(type(self), name):  # a property has raised the error, which says more
+            if hasattr(type(self), name):  # A property raised the error, and its own message is more informative.
                 return object.__getattribute__(self, name)
             raise self._missing(name)
 
@@ -63,13 +65,16 @@ class HelpfulHandle(Handle):
             try:
                 object.__setattr__(self, name, value)
             except AttributeError:
-                if hasattr(type(self), name):  # it exists, and is read-only
+                if hasattr(type(self), name):  # The attribute exists, but is read-only.
                     raise
                 raise self._missing(name) from None
 
 
 class Misplaced:
-    """A descriptor that refuses to get or set an attribute of another handle, such as ``cluster.pace``."""
+    """A descriptor for an attribute that users look for on the wrong handle, such as ``cluster.pace``.
+
+    Getting or setting the attribute raises the handle's helpful ``AttributeError``.
+    """
 
     __slots__ = ("_name",)
 
@@ -86,11 +91,11 @@ class Misplaced:
 
 
 class Conditions(Handle):
-    """An object whose methods return futures, such as ``when()``. To await the object itself is an error."""
+    """An object whose methods return futures, such as the result of ``when()``. Awaiting it directly is an error."""
 
     __slots__ = ()
 
-    if not TYPE_CHECKING:  # a type checker finds that mistake by itself
+    if not TYPE_CHECKING:  # Without ``__await__``, a type checker reports this bug itself.
 
         def __await__(self) -> NoReturn:
             calls = ", ".join(f"{name}(...)" for name in dir(type(self)) if name[0] != "_" and name != "latest")

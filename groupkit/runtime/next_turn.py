@@ -1,8 +1,10 @@
-"""``NextTurn``: schedules the next turn of a pump on its event loop.
+"""``NextTurn``: schedules a pump's next turn on its event loop.
 
-A *turn* is one batch of simulated events, see ``pump.py``. At most one is scheduled: each ``plan`` method does nothing
-if there is one already, so ``cancel`` it first to get an earlier one. These methods also give the ``Pace`` the wall
-time at which the turn should begin. From that it finds out whether other code has blocked the event loop.
+A *turn* is one batch of simulated events (see ``pump.py``). At most one turn is scheduled at a time. The ``plan_*``
+methods do nothing if there already is one, so call ``cancel`` first if you need an earlier turn.
+
+Except for ``plan_retry``, these methods also tell the ``Pace`` at what wall time the turn should begin. This lets it
+detect that other code has blocked the event loop.
 """
 
 from __future__ import annotations
@@ -14,12 +16,12 @@ from groupkit.runtime.apps.context import outside_apps
 from groupkit.runtime.around_turns import AroundTurns
 from groupkit.runtime.pace import Pace
 
-# An event loop that sleeps for more seconds than this may not notice an interrupt.
+# The longest that the event loop may sleep, in seconds. During a longer sleep, it may not notice an interrupt.
 LONGEST_SLEEP: Final = 0.25
 
 
 class NextTurn:
-    """The one scheduled turn of a pump, if it has one."""
+    """Holds a pump's next scheduled turn, if there is one."""
 
     __slots__ = ("_around", "_loop", "_pace", "handle")
 
@@ -30,23 +32,23 @@ class NextTurn:
         self.handle: asyncio.Handle | None = None  # None if no turn is scheduled. A turn clears it when it begins.
 
     def start_on(self, loop: asyncio.AbstractEventLoop) -> None:
-        """Schedules all further turns on ``loop``, and drops one that a former loop has."""
+        """Uses ``loop`` for all future turns, and cancels any turn that was scheduled on the previous loop."""
         self.cancel()
         self._loop = loop
 
     def stop(self) -> None:
-        """Drops the scheduled turn, and schedules no further one."""
+        """Cancels the scheduled turn, and prevents any more from being scheduled."""
         self.cancel()
         self._loop = None
 
     def cancel(self) -> None:
-        """Drops the scheduled turn, if there is one."""
+        """Cancels the scheduled turn, if there is one."""
         if self.handle is not None:
             self.handle.cancel()
             self.handle = None
 
     def plan_soon(self) -> None:
-        """Schedules a turn after the callbacks that are ready on the event loop."""
+        """Schedules a turn to run after the callbacks that are already in the event loop's ready queue."""
         loop = self._loop
         if self.handle is not None or loop is None or loop.is_closed():
             return
@@ -56,12 +58,15 @@ class NextTurn:
         self.handle = loop.call_soon(self._around.callback)
 
     def plan_retry(self) -> None:
-        """Schedules a turn in place of one that has to yield. Its deadline stays, so the tasks' time is a delay."""
+        """Reschedules a turn that had to yield to other tasks.
+
+        The expected start time is unchanged, so the time that those tasks take counts as a delay.
+        """
         if self.handle is None and self._loop is not None:
             self.handle = self._loop.call_soon(self._around.callback)
 
     def plan_for_event(self, virtual_time: float) -> None:
-        """At a finite pace: schedules a turn for when an event is due, or in ``LONGEST_SLEEP`` if that is earlier."""
+        """Schedules a turn for ``virtual_time``, but at most ``LONGEST_SLEEP`` from now. Used at a finite pace."""
         if self.handle is not None or self._loop is None:
             return
 
@@ -69,11 +74,11 @@ class NextTurn:
         event_at = max(self._pace.wall(virtual_time), now)
         wake_at = min(event_at, now + LONGEST_SLEEP)
         self._pace.expect_turn(wake_at)
-        # We avoid ``call_at``, because a browser's event loop refuses a time that has just passed.
+        # We avoid ``call_at``, because a browser's event loop rejects a time that has just passed.
         self.handle = self._loop.call_later(wake_at - now, self._around.callback)
 
     def plan_idle(self) -> None:
-        """Schedules a turn in ``LONGEST_SLEEP``, although no event is due."""
+        """Schedules a turn ``LONGEST_SLEEP`` seconds from now, even though no event is due."""
         if self.handle is not None or self._loop is None:
             return
 

@@ -1,28 +1,29 @@
-"""Ctrl-C and the notebook's stop button: an interrupt takes effect between two events, and never inside one.
+"""Defers an interrupt (Ctrl-C or a notebook's stop button) so that it takes effect between two simulated events.
 
-Python raises ``KeyboardInterrupt`` at any line. Inside an event, that would leave a command applied on one peer only,
-or a client without its next write, and the run could not be replayed.
+Python can raise ``KeyboardInterrupt`` at any line. Inside an event, this could leave a command applied on only one
+peer, or a client without its next write, and the run could not be replayed.
 
 How it works
 ------------
-Three kinds of work change a simulation, and all of them run through ``indivisibly``:
+Three kinds of work modify a simulation, and ``indivisibly`` protects each of them:
 
-- a *turn*: a batch of events. The *pump* (``pump.py``) runs the simulation in turns, as callbacks of the event loop;
-- a *step* of an app: a user's coroutine on a peer runs up to its next ``await``;
-- a *call from outside*: the user's code calls a method such as ``execute``.
+- A *turn* is a batch of events, which the pump (``pump.py``) runs from an event loop callback.
+- A *step* runs an app (a user coroutine on a peer) up to its next ``await``.
+- An *API call* is a call from user code to a method such as ``execute``.
 
-If an interrupt comes meanwhile, the handler ``StopButton`` only counts it, and ends the turn after the present event.
-Then the interrupt is passed on to the handler that was installed before.
+If an interrupt arrives during such work, the ``StopButton`` signal handler only counts it, and makes the turn end after
+the current event. Once the work has finished, the interrupt is passed on to the handler that was installed before.
 
-A user's ``apply`` may never return. So a second interrupt raises ``Stopped`` inside the user's function. The event is
-then half done (*torn*), and the simulation ends. Inside groupkit's own code it takes a third interrupt, so that a
-double click does no harm.
+User code such as ``apply`` may never return, so a second interrupt raises ``Stopped`` inside the user's function. The
+event is then left partly executed (*torn*), and the simulation shuts down. If groupkit's own code is running, this
+takes a third interrupt, so that a double click does no harm.
 
-To exchange a handler takes as long as several events. So the handler is installed as seldom as possible:
+Swapping a signal handler takes as long as running several events, so the handler is installed as rarely as possible:
 
-- once for each cell of a notebook (``notebook/cells.py``), and once for each ``run_sync``;
-- never inside ``asyncio.run`` and ``groupkit.run``. There the first interrupt only cancels a task, or ends the run;
-- otherwise for each turn, step and call.
+- It is installed once for each notebook cell (``notebook/cells.py``), and once for each ``run_sync``.
+- It is not needed inside ``asyncio.run``, where the first interrupt only cancels a task, or inside ``groupkit.run``,
+  where it ends the run.
+- In other cases, it is installed for each turn, step and API call.
 """
 
 from __future__ import annotations
@@ -45,35 +46,36 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Any])
-_PACKAGE: Final = os.path.dirname(os.path.dirname(__file__)) + os.sep  # the folder groupkit/
+_PACKAGE: Final = os.path.dirname(os.path.dirname(__file__)) + os.sep  # The groupkit/ directory.
 
 
 class Stopped(BaseException):
-    """Raised by a repeated interrupt inside code that does not return. ``except Exception`` must not catch it."""
+    """Raised by a repeated interrupt, to abort code that does not return. ``except Exception`` must not catch it."""
 
 
 class _Presses:
-    """The state that all handlers share."""
+    """The state that all ``StopButton`` handlers share."""
 
     __slots__ = ("deferred", "handlers")
 
     def __init__(self) -> None:
-        self.handlers = 0  # how many are installed
-        self.deferred = 0  # the interrupts during the present turn, step or call
+        self.handlers = 0  # The number of handlers that are installed.
+        self.deferred = 0  # The number of interrupts during the current turn, step or API call.
 
 
 _presses: Final = _Presses()
 
 
 class StopButton(DeferringHandler):
-    """The handler of SIGINT from its creation until ``remove``. Create it on the main thread.
+    """A SIGINT handler that defers interrupts while a simulation is being modified.
 
-    It passes interrupts on to ``act``, or else to the handler before it.
+    It installs itself when it is created, which must happen on the main thread, and stays installed until ``remove`` is
+    called. It passes interrupts on to ``act`` if that is given, and otherwise to the previous handler.
     """
 
     def __init__(self, act: Callable[[], None] | None = None) -> None:
         self._act = act
-        self.before: Any = signal.SIG_IGN  # for an interrupt that comes before the next line has ended
+        self.before: Any = signal.SIG_IGN  # In case an interrupt arrives before the assignment below has finished.
         _presses.handlers += 1
         try:
             self.before = signal.signal(signal.SIGINT, self)
@@ -82,15 +84,15 @@ class StopButton(DeferringHandler):
             raise
 
     def remove(self) -> None:
-        """Installs the former handler again, unless other code has replaced this one meanwhile."""
+        """Restores the previous handler, unless other code has replaced this one in the meantime."""
         _presses.handlers -= 1
-        # None stands for a handler that a program in C has installed. Python cannot restore it.
+        # ``before`` is None if the previous handler was installed from C. Python cannot restore such a handler.
         present = signal.signal(signal.SIGINT, signal.SIG_DFL if self.before is None else self.before)
         if present is not self:
             signal.signal(signal.SIGINT, present)
 
     def pass_on(self, frame: FrameType | None) -> None:
-        """Lets an interrupt take effect, now that nothing is half done."""
+        """Lets an interrupt take effect. Called when no turn, step or API call is in progress."""
         if self._act is not None:
             self._act()
         elif callable(self.before):
@@ -100,27 +102,30 @@ class StopButton(DeferringHandler):
         if (pump := indivisible_work.owner) is None:
             self.pass_on(frame)
             return
-        pump.world.woken = True  # the turn ends after this event
+        pump.world.woken = True  # Makes the turn end after the current event.
         _presses.deferred += 1
         if _presses.deferred > 1 and ((where := _users_function(frame)) or _presses.deferred > 2):
             raise Stopped(f"the stop button ended it in the midst of {where or 'an event'}")
 
 
 def needs_handler() -> bool:
-    """Whether a simulation that begins to run here needs a ``StopButton`` while none is installed."""
+    """Whether a simulation that starts running here must install its own ``StopButton`` whenever none is installed."""
     handler = signal.getsignal(signal.SIGINT)
     inside_groupkit_run = run_seed.get() is not None
     if inside_groupkit_run or handler is signal.SIG_DFL or handler is None:
         return False
     may_raise = not (handler is signal.SIG_IGN or cancels_task(handler))
-    return may_raise or in_notebook()  # a kernel installs a handler for each cell, and that of a later cell may raise
+    return may_raise or in_notebook()  # A kernel installs a new handler for each cell, and a later one may raise.
 
 
 def indivisibly(pump: Pump, function: Callable[[], T], is_step: bool = False) -> T:
-    """Returns ``function()``, which changes the simulation of ``pump``. An interrupt waits for its end.
+    """Calls ``function``, which modifies the simulation of ``pump``, and defers interrupts until it has finished.
 
-    ``is_step``: the function is a step of an app. Its task must not get the interrupt, so the event loop passes that
-    on. And if the step is stopped, only its app fails.
+    Returns the function's result.
+
+    Pass ``is_step=True`` if the function is a step of an app. The app's task must not receive a deferred interrupt, so
+    the interrupt is passed on from a separate event loop callback. Also, if a repeated interrupt aborts the step, only
+    that app fails, rather than the whole simulation.
     """
     is_outermost = indivisible_work.owner is None and on_main_thread()
     button = None
@@ -155,20 +160,21 @@ def _pass_on() -> None:
 
 
 def indivisible(pump_path: str) -> Callable[[F], F]:
-    """Decorates a call from outside, so that an interrupt cannot come between its recording and its effect.
+    """Returns a decorator for API calls, which stops an interrupt from separating a call's recording from its effect.
 
-    ``pump_path`` has the attributes that lead from the first argument to the pump, such as "_run.pump"."""
+    ``pump_path`` is the dotted attribute path from the call's first argument to the pump, such as "_run.pump".
+    """
     pump_of = attrgetter(pump_path)
 
     def decorate(function: F) -> F:
         @wraps(function)
         def call(*arguments: Any, **named: Any) -> Any:
             pump = pump_of(arguments[0])
-            # ``repeating``: a replay or a fork makes this call from a recording. That needs no protection: either the
-            # turn around the call has it already, or an interrupt discards the whole replay.
+            # ``repeating`` means that a replay or fork is reissuing this call from a recording. Such a call needs no
+            # protection: either the enclosing turn is already protected, or an interrupt discards the whole replay.
             if (pump.needs_handler or _presses.handlers) and not pump.reactions.repeating:
                 return indivisibly(pump, partial(function, *arguments, **named))
-            try:  # the fast path, as inside ``asyncio.run`` and ``groupkit.run``
+            try:  # The fast path, which is taken inside ``asyncio.run`` and ``groupkit.run``, for example.
                 return function(*arguments, **named)
             except KeyboardInterrupt as cause:
                 if not pump.reactions.repeating:
@@ -181,7 +187,7 @@ def indivisible(pump_path: str) -> Callable[[F], F]:
 
 
 def _users_function(frame: FrameType | None) -> str:
-    """Returns the name of the user's function that groupkit has called on the way to ``frame``, or ""."""
+    """Returns the name of the outermost user function between ``indivisibly`` and ``frame``, or "" if there is none."""
     called = ""
     while frame is not None and frame.f_code is not indivisibly.__code__:
         package = str(frame.f_globals.get("__name__")).partition(".")[0]

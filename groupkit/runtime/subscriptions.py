@@ -1,7 +1,8 @@
-"""Subscriptions: the futures and iterators that wait for one kind of change, such as a new leader or a commit.
+"""Notifies the futures and iterators that are waiting for one kind of change, such as a new leader or a commit.
 
-``cluster/waits/changes.py`` owns the topics, and reports each change to them. A topic has only weak references to its
-subscribers, so it forgets a future or an iterator that the user has dropped.
+A *topic* holds the subscribers to one kind of change. ``cluster/waits/changes.py`` owns the topics, and reports each
+change to them. A topic has only weak references to its subscribers, so it forgets any future or iterator that the user
+no longer refers to.
 """
 
 from __future__ import annotations
@@ -19,29 +20,29 @@ if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
 
 NOT_YET: Final = object()
-Check = Callable[..., Any]  # called with the change; returns the result of the future, or NOT_YET
-# Futures that are done or dropped are removed from a list when it has doubled, and has grown by so many more.
+Check = Callable[..., Any]  # Called with the change. Returns the future's result, or NOT_YET to keep waiting.
+# A list is purged of finished and garbage-collected futures once it exceeds twice its last purged length plus SLACK.
 SLACK: Final = 64
 
 
 class Topic:
-    """The futures that wait for one kind of change."""
+    """The futures that are waiting for one kind of change."""
 
     __slots__ = ("_clean_waits_at", "waits")
 
     def __init__(self) -> None:
         self.waits: list[tuple[weakref.ref[Wait[Any]], Check]] = []
-        self._clean_waits_at = SLACK  # above this length, futures that are done or dropped are removed
+        self._clean_waits_at = SLACK  # ``waits`` is purged when it grows beyond this length.
 
     def add(self, wait: Wait[Any], check: Check) -> None:
-        """Resolves ``wait`` at the first change for which ``check(*change)`` returns a result."""
+        """Subscribes ``wait``. It resolves to the first result of ``check(*change)`` that is not ``NOT_YET``."""
         self.waits.append((weakref.ref(wait), check))
         if len(self.waits) > self._clean_waits_at:
             self.waits = [(ref, its_check) for ref, its_check in self.waits if _is_pending(ref)]
             self._clean_waits_at = 2 * len(self.waits) + SLACK
 
     def notify(self, *change: Any) -> None:
-        """Resolves the futures that have waited for this change."""
+        """Resolves the futures that were waiting for this change."""
         if not self.waits:
             return
         still_waiting = []
@@ -57,20 +58,20 @@ class Topic:
         self.waits = still_waiting
 
     def fail(self, error: BaseException) -> None:
-        """Lets all futures raise ``error``, since there will be no more changes."""
+        """Fails all subscribed futures with ``error``. Call this when there will be no more changes."""
         waits, self.waits = self.waits, []
         _fail_all([ref for ref, _ in waits], error)
 
 
 class PositionTopic(Topic):
-    """The futures and iterators that wait for a position in the log: the committed index, or the last entry."""
+    """The futures and iterators that are watching a log position: either the commit index or the last entry."""
 
     __slots__ = ("_clean_targets_at", "_serial", "streams", "targets")
 
     def __init__(self) -> None:
         super().__init__()
         self.streams: list[weakref.ref[Stream]] = []
-        # A heap of (index, serial number, future). Futures for one index are resolved in the order of their calls.
+        # A heap of (index, serial number, future). Futures for the same index resolve in the order they were added.
         self.targets: list[tuple[int, int, weakref.ref[Wait[Any]]]] = []
         self._clean_targets_at = SLACK
         self._serial = 0
@@ -80,7 +81,7 @@ class PositionTopic(Topic):
         return bool(self.targets or self.waits or self.streams)
 
     def add_target(self, index: int, wait: Wait[Any]) -> None:
-        """Resolves ``wait`` when the position is at least ``index``."""
+        """Subscribes ``wait``, which resolves once the position is at least ``index``."""
         self._serial += 1
         heapq.heappush(self.targets, (index, self._serial, weakref.ref(wait)))
         if len(self.targets) > self._clean_targets_at:
@@ -89,14 +90,15 @@ class PositionTopic(Topic):
             self._clean_targets_at = 2 * len(self.targets) + SLACK
 
     def add_stream(self, stream: Stream) -> None:
-        """Pushes every position from now on into ``stream``."""
+        """Subscribes ``stream``, which receives every new position from now on."""
         self.streams.append(weakref.ref(stream))
 
     def moved(self, position: Any, index: int, back: bool) -> None:
-        """Passes a new ``position``, which has the log index ``index``, to the subscribers.
+        """Notifies the subscribers of a new ``position``, whose log index is ``index``.
 
-        ``back`` says that the committed index has fallen, or that log entries were removed."""
-        while self.targets and self.targets[0][0] <= index:  # the lowest target is reached
+        ``back`` is true if the commit index has decreased, or if log entries were removed.
+        """
+        while self.targets and self.targets[0][0] <= index:  # The lowest target has been reached.
             _, _, target = heapq.heappop(self.targets)
             wait = target()
             if wait is not None:
@@ -110,7 +112,7 @@ class PositionTopic(Topic):
                 stream.push(position)
 
     def fail(self, error: BaseException) -> None:
-        """Lets all futures and iterators raise ``error``, since there will be no more changes."""
+        """Fails all subscribed futures and iterators with ``error``. Call this when there will be no more changes."""
         super().fail(error)
         targets, self.targets = self.targets, []
         _fail_all([*(ref for _, _, ref in targets), *self.streams], error)
@@ -129,21 +131,21 @@ def _is_pending(ref: weakref.ref[Wait[Any]]) -> bool:
 
 
 class Stream:
-    """The iterator behind ``async for value in watcher``: every change since it was made, in order.
+    """The iterator behind ``async for value in watcher``. It yields every change since its creation, in order.
 
-    ``what`` describes it in errors. If the present value is given as ``last``, repeated values are left out.
+    ``what`` describes the stream in error messages. To skip consecutive duplicates, pass the current value as ``last``.
     """
 
     def __init__(self, pump: Pump, what: str, last: Any = None) -> None:
         self._pump = pump
         self._what = what
         self._last = last
-        self._values: deque[Any] = deque()  # pushed, and not taken yet
-        self._waits: list[Wait[None]] = []  # one for each task that waits in ``__anext__``
+        self._values: deque[Any] = deque()  # Values that have been pushed but not yet consumed.
+        self._waits: list[Wait[None]] = []  # One for each task that is waiting in ``__anext__``.
         self._error: BaseException | None = None
 
     def push(self, value: Any) -> None:
-        """Adds a value, and wakes the tasks that wait for one."""
+        """Adds a value, and wakes the tasks that are waiting for one."""
         if self._last is not None:
             if value == self._last:
                 return
@@ -153,7 +155,7 @@ class Stream:
             wait.resolve(None)
 
     def fail(self, error: BaseException) -> None:
-        """Ends the stream: it raises ``error`` after its last value."""
+        """Ends the stream. It raises ``error`` once its remaining values have been consumed."""
         self._error = error
         for wait in self._waits:
             wait.resolve(None)

@@ -1,13 +1,14 @@
-"""Runs an app, which is a user's async function, as a part of a simulated process. Start with ``tasks.py``.
+"""Runs *apps*: user coroutines that run as part of a peer's simulated process. Start with ``tasks.py``.
 
-``cluster/apps.py`` decides on which peers an app runs, and shows its failures.
+``cluster/apps.py`` decides which peers an app runs on, and reports its failures. An app runs in *steps*: each step is
+either a coroutine running up to its next ``await``, or a single callback.
 
-- ``tasks.py``: the tasks of an app on one peer, which stand still and end with their process.
-- ``context.py``: which app the running code belongs to.
-- ``callbacks.py``: runs the callbacks that an app plans as steps of that app.
-- ``threads.py``: which app has started a thread.
-- ``task_errors.py``: notes whether an app reads the exception of one of its tasks.
-- ``timers.py``: asyncio's timers on the clock of a peer, for ``app_time="virtual"``.
-- ``time_and_random.py``: the modules ``time`` and ``random`` of a peer, for ``app_time="virtual"``.
-- ``virtual_time.py``: where these clocks begin, and which code besides apps sees them.
+- ``tasks.py``: an app's tasks on one peer, which are paused and stopped along with the peer's process.
+- ``context.py``: tracks which app the running code belongs to.
+- ``callbacks.py``: runs the callbacks that an app schedules as steps of that app.
+- ``threads.py``: finds the app that started a thread.
+- ``task_errors.py``: detects whether an app retrieves the exception of one of its tasks.
+- ``timers.py``: runs asyncio's timers on a peer's clock, for ``app_time="virtual"``.
+- ``time_and_random.py``: simulates the ``time`` and ``random`` modules on a peer, for ``app_time="virtual"``.
+- ``virtual_time.py``: sets the start times of these clocks, and determines which code other than apps sees them.
 """

@@ -1,10 +1,11 @@
-"""Makes the callbacks of an app a part of it: those of ``call_soon``, ``call_later`` and ``add_done_callback``.
+"""Makes the callbacks that an app schedules, as with ``call_soon`` or ``add_done_callback``, run as part of that app.
 
-An *app* is a user's coroutine on a simulated peer. Its code runs in *steps* (``tasks.py``): what a step prints, the
-tasks that it creates and its exception belong to the app. A plain callback of the event loop would escape that.
+An *app* is a user coroutine on a simulated peer. Its code runs in *steps* (see ``tasks.py``), and a step's output, its
+exception and the tasks that it creates all belong to the app. An ordinary event loop callback would bypass this.
 
-A loop that runs apps gets stand-ins for the methods that plan a callback. The context of a callback shows whether an
-app has planned it. If so, it runs as a step of that app. All others reach the loop's own method unchanged.
+So on a loop that runs apps, we wrap the methods that schedule callbacks. A callback's context shows whether an app
+scheduled it. If so, the callback runs as a step of that app. All other callbacks are passed to the loop's own method
+unchanged.
 """
 
 from __future__ import annotations
@@ -19,13 +20,14 @@ from groupkit.runtime import asyncio_internals
 from groupkit.runtime.apps.context import current_app, unwatched
 from groupkit.runtime.apps.threads import context_of_thread
 
-NOT_OF_APPS: Final = ("asyncio.", "groupkit.", "groupkit_widgets.")  # they plan callbacks in the context of an app, too
-# The position of the callback among the arguments of each method.
+# These also schedule callbacks in an app's context.
+NOT_OF_APPS: Final = ("asyncio.", "groupkit.", "groupkit_widgets.")
+# The index of the callback among the positional arguments of each method.
 CALLBACK_POSITIONS: Final = {"call_soon": 0, "call_soon_threadsafe": 0, "call_later": 1, "call_at": 1}
 
 
 def install(loop: asyncio.AbstractEventLoop) -> None:
-    """Gives ``loop`` the stand-ins, unless it has them."""
+    """Wraps the scheduling methods of ``loop``, unless they are already wrapped."""
     if getattr(loop.call_soon, "func", None) is not _plan:
         for name, position in CALLBACK_POSITIONS.items():
             setattr(loop, name, partial(_plan, loop, name, vars(loop).get(name), position))
@@ -35,9 +37,10 @@ def install(loop: asyncio.AbstractEventLoop) -> None:
 def _plan(
     loop: Any, name: str, replaced: Any, position: int, /, *arguments: Any, context: Context | None = None, **named: Any
 ) -> Any:
-    """Stands in for the method ``name``, whose argument at ``position`` is the callback.
+    """Replaces the loop's method ``name``, whose positional argument at ``position`` is the callback.
 
-    ``replaced`` is the attribute of this name that the loop object had before, if any."""
+    ``replaced`` is the instance attribute that the loop previously had under this name, if any.
+    """
     if name == "call_soon_threadsafe" and context is None and current_app.get() is None:
         context = context_of_thread(loop)
     app = current_app.get() if context is None else context.get(current_app)
@@ -46,15 +49,18 @@ def _plan(
         arguments = (*arguments[:position], app.run_callback, partial(callback, *its_arguments))
     if replaced is not None:
         return replaced(*arguments, context=context, **named)
-    # Looked up at each call: nest-asyncio may change the class later.
+    # Look up the method on each call, because nest-asyncio may patch the class later.
     return getattr(type(loop), name)(loop, *arguments, context=context, **named)
 
 
 def _is_of_app(callback: Callable[..., object]) -> bool:
-    """Whether ``callback`` is the app's own code. The callback of a task is not: ``_Steps`` makes that a step."""
+    """Whether ``callback`` is the app's own code, and so must be wrapped in a step.
+
+    A callback that resumes a task does not count, because ``_Steps`` already turns it into a step.
+    """
     if asyncio_internals.task_of(callback) is not None:
         return False
-    if getattr(callback, "__qualname__", "").startswith("run_coroutine_threadsafe."):  # it creates a task of the app
+    if getattr(callback, "__qualname__", "").startswith("run_coroutine_threadsafe."):  # It creates a task for the app.
         return True
     module = getattr(getattr(callback, "func", callback), "__module__", "")
     return not str(module).startswith(NOT_OF_APPS)

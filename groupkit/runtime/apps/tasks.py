@@ -1,31 +1,33 @@
-"""The asyncio tasks of an app on one peer: they stand still and end together with their process.
+"""Runs an app's asyncio tasks on one peer, and pauses and stops them along with the peer's process.
 
-An *app* is a user's async function that runs on a simulated peer. ``cluster/apps.py`` makes an ``AppTasks`` each time
-it starts one. A fault can kill the peer's process, or *freeze* it until a *thaw*. The *pump* runs the simulation.
+An *app* is a user coroutine that runs on a simulated peer. ``cluster/apps.py`` creates an ``AppTasks`` each time it
+starts one. A fault can kill the peer's process, or *freeze* (pause) it until it is *thawed*.
 
 How it works
 ------------
-An app runs in *steps*: a coroutine up to its next ``await``, or a callback. Its tasks are ordinary asyncio tasks, but
-each has a ``_Steps`` object in place of the user's coroutine. Whenever asyncio continues the task, ``_Steps.send``
-decides what happens:
+An app runs in *steps*: each step is either a coroutine running up to its next ``await``, or a single callback. The
+app's tasks are ordinary asyncio tasks, but each one wraps the user's coroutine in a ``_Steps`` object. Whenever asyncio
+resumes the task, ``_Steps.send`` decides what happens:
 
 - If the process is frozen, the task waits for the thaw, and the user's code does not run.
-- Otherwise ``AppTasks.step`` runs the user's code. What happens meanwhile belongs to the app: the tasks that it
-  creates, what it prints and logs, and with virtual time its calls of ``time`` and ``random``.
-- If the app has ended, the task is cancelled again at each ``await``, so that its ``finally`` blocks come to an end.
-- If the app is *halted*, the task waits as during a freeze. It has ended, but its ``finally`` blocks run only later.
-  That happens when the peer of an app with ``cleanup=False`` is killed.
+- Otherwise, ``AppTasks.step`` runs the user's code. Any tasks that the step creates, and anything that it prints or
+  logs, belong to the app. With virtual time, the step also sees the peer's simulated ``time`` and ``random``.
+- If the app has ended, the task is cancelled again at each ``await``, so that its ``finally`` blocks cannot keep it
+  alive.
+- If the app is *halted*, the task waits as if it were frozen. The app has ended, but its ``finally`` blocks are
+  postponed. This happens to an app with ``cleanup=False`` when its peer is killed.
 
-The callbacks that an app plans reach ``step`` through ``callbacks.py`` and ``timers.py``.
+Callbacks that an app schedules reach ``step`` through ``callbacks.py`` and ``timers.py``.
 
-What always holds
------------------
-- No task of an app takes a step while its process is frozen.
-- Once an app has ended, it stays so, and its calls of groupkit have no effect (``context.app_has_ended``). After a
-  restart, the peer gets a new ``AppTasks``.
-- After each step, virtual time stands still until all tasks wait.
-- An exception fails the app if the app does not read it. Nothing can read that of the app's own function or of a
-  callback, so these fail it at once. That of a task is a ``TaskError`` until it is read, dropped, or the app ends.
+Invariants
+----------
+- Until an app has ended, none of its tasks takes a step while its process is frozen.
+- An app that has ended never resumes, and its calls to groupkit have no effect (``context.app_has_ended``). When the
+  peer restarts, it gets a new ``AppTasks``.
+- After each step, virtual time does not advance until every task is blocked.
+- An exception fails the app unless the app *reads* (retrieves) it. Nothing can read an exception from the app's main
+  function or from a callback, so these fail the app immediately. An exception from any other task is tracked as a
+  ``TaskError`` until the app reads it, discards the task, or ends.
 """
 
 from __future__ import annotations
@@ -51,20 +53,22 @@ if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
     from groupkit.sim.process import Process
 
-LAST_STEPS: Final = 100  # of a task after its end, for ``finally`` blocks that await
-MOST_CALLS: Final = 50_000  # of groupkit in one step; more are taken for an endless loop
-# The frames of these files surround the user's code.
+# The most steps that a task may take after its app has ended, for ``finally`` blocks that await.
+LAST_STEPS: Final = 100
+MOST_CALLS: Final = 50_000  # More calls to groupkit than this in a single step are treated as an infinite loop.
+# The files whose stack frames wrap the user's code during a step.
 STEP_FILES: Final = (__file__, printing.__file__, stop_button.__file__, threads.__file__, time_and_random.__file__)
 
 
 class EndlessLoop(BaseException):
-    """Raised in an app that never lets anything else run. ``except Exception`` in its loop must not catch this."""
+    """Raised in an app that never lets anything else run. An ``except Exception`` in its loop must not catch this."""
 
 
 def guard(pump: Pump) -> asyncio.Task[None]:
-    """Returns a new task that waits for ever, to notice the end of the event loop.
+    """Returns a new task that waits forever, and is used to detect that the event loop is shutting down.
 
-    A loop that ends cancels all its tasks. So once the guard is cancelled, the apps count as ended."""
+    When a loop shuts down, all its tasks are cancelled. So once the guard is cancelled, the apps count as ended.
+    """
 
     async def wait() -> None:
         await PassiveWait(pump, "the end of the event loop")
@@ -77,13 +81,13 @@ def guard(pump: Pump) -> asyncio.Task[None]:
 
 
 def belongs_to_apps(task: asyncio.Task[Any]) -> bool:
-    """Whether ``task`` is a task of an app, or a ``guard``."""
+    """Whether ``task`` belongs to an app, or was created by ``guard``."""
     coroutine: Any = task.get_coro()
     return isinstance(coroutine, _Steps) or getattr(coroutine, "__qualname__", "").startswith("guard.")
 
 
 def traceback_of_app(error: BaseException) -> TracebackType | None:
-    """Returns the traceback of ``error`` without the frames that run a step."""
+    """Returns the traceback of ``error``, without the leading frames in which groupkit runs the step."""
     entry = error.__traceback__
     while entry is not None and entry.tb_frame.f_code.co_filename in STEP_FILES:
         entry = entry.tb_next
@@ -97,19 +101,21 @@ class AppObserver(Protocol):
         """Called for each line that the app on ``peer`` has printed or logged."""
 
     def raised(self, peer: str, raised: TaskError) -> None:
-        """Called when a task of the app has raised an exception, which the app may still read."""
+        """Called when one of the app's tasks has raised an exception that the app may still read."""
 
     def left_unread(self, peer: str, raised: TaskError) -> None:
-        """Called when the app was stopped while it could still have read this exception. It is no failed ``assert``."""
+        """Called when the app was stopped before it had read this exception. Never called for a failed ``assert``."""
 
     def failed(self, peer: str, error: BaseException) -> None:
-        """Called when the app has not handled this exception, and ends."""
+        """Called when the app ends because it did not handle this exception."""
 
 
 class AppTasks:
-    """One call of an app's function on one peer, with all tasks that it creates.
+    """One invocation of an app's function on one peer, together with all the tasks that it creates.
 
-    With ``virtual_time``, the app sees asyncio's timers, ``time`` and ``random`` as those of its process."""
+    If ``virtual_time`` is true, asyncio's timers and the ``time`` and ``random`` modules are simulated for the app, and
+    follow the clock of its process.
+    """
 
     def __init__(
         self, pump: Pump, process: Process, guard: asyncio.Task[Any], observer: AppObserver, virtual_time: bool
@@ -117,23 +123,24 @@ class AppTasks:
         self.pump = pump
         self.process = process
         self.loop = guard.get_loop()
-        # The tasks that have not finished, by their ``_Steps``. A step finds its task here, because
-        # ``asyncio.current_task()`` is None on Python 3.14 after nest-asyncio was applied.
+        # The unfinished tasks, keyed by their ``_Steps``. A step looks up its task here, because
+        # ``asyncio.current_task()`` returns None on Python 3.14 once nest-asyncio has been applied.
         self.tasks: dict[_Steps, asyncio.Task[Any]] = {}
-        self._main_task: asyncio.Task[Any] | None = None  # the task of the app's own function, until it finishes
-        self._guard = guard  # it is cancelled when the event loop ends
+        self._main_task: asyncio.Task[Any] | None = None  # The task of the app's main function, until it finishes.
+        self._guard = guard  # Cancelled when the event loop shuts down.
         self._observer = observer
-        self._context = Context()  # of the code that defined the app, so that failures appear below its cell
-        self._ended = False  # whether ``end`` was called; it never becomes False again
-        self._halted = False  # whether it has ended without cleanup, and ``clean_up`` has not been called yet
-        self._crashed = False  # whether it was ever halted. A real server would not run its code any more
-        self._calls = 0  # of groupkit in the current step, see ``count_call``
-        # One future for each task that was woken during a freeze. The thaw resolves them in this order.
+        self._context = Context()  # The context in which the app was defined, so failures appear under that cell.
+        self._ended = False  # Set permanently by ``end``.
+        self._halted = False  # True from ``halt`` until ``clean_up``.
+        self._crashed = False  # Whether it was ever halted. A real server would run no more of its code after that.
+        self._calls = 0  # The number of calls to groupkit in the current step; see ``count_call``.
+        # One future for each task that was woken while the process was frozen. The thaw resolves them in this order.
         self._thaw_waits: list[PassiveWait[None]] = []
-        # The exceptions of its tasks, the oldest first. Some may have been read since, see ``unread``.
+        # The exceptions of the app's tasks, oldest first. Some may have been read since they were added; see
+        # ``unread``.
         self._task_errors: list[TaskError] = []
-        callbacks.install(self.loop)  # before the timers, which run their callbacks as steps themselves
-        # Both are None without virtual time.
+        callbacks.install(self.loop)  # Install this before the timers, which run their callbacks as steps themselves.
+        # Both are None unless the app uses virtual time.
         self.timers = AppTimers(self, self.loop) if virtual_time else None
         self._time_and_random: TimeAndRandom | None = None
         if self.timers is not None:
@@ -142,37 +149,38 @@ class AppTasks:
 
     @property
     def active(self) -> bool:
-        """Whether the app has a task or a timer."""
+        """Whether the app has an unfinished task or a pending timer."""
         return bool(self.tasks or (self.timers is not None and self.timers.pending))
 
     @property
     def frozen(self) -> bool:
-        """Whether the app has to stand still. One that has ended does so only while it is halted."""
+        """Whether the app's tasks must be paused. Once the app has ended, this is true only while it is halted."""
         if self._halted:
             return not self._guard.cancelling()
         return self.process.frozen and not self.ended
 
     @property
     def ended(self) -> bool:
-        """Whether the app has ended, by ``end`` or with its event loop. Its calls have no effect then."""
+        """Whether the app has ended, through ``end`` or with its event loop. If so, its calls have no effect."""
         return self._ended or self._guard.cancelling() > 0
 
     @property
     def unread(self) -> list[TaskError]:
-        """The exceptions of its tasks that the app has not read yet, the oldest first."""
+        """The exceptions of the app's tasks that it has not read yet, oldest first."""
         return [raised for raised in self._task_errors if raised.unread]
 
     def start(self, coroutine: Coroutine[Any, Any, Any], context: Context) -> None:
-        """Starts the app's ``coroutine`` in a copy of ``context``. Its first step comes before the next event."""
+        """Starts the app's ``coroutine`` in a copy of ``context``. Its first step runs before the next event."""
         self._context, context = context, context.copy()
         context.run(current_app.set, self)
         self._main_task = self._create_task(coroutine, context=context)
         self.pump.let_tasks_run()
 
     def follow(self) -> None:
-        """Adapts to the state of the process, after each event.
+        """Updates the app to match the state of its process. Called after each event.
 
-        Timers follow a drift or a freeze. After a thaw, the tasks continue that were woken during the freeze."""
+        Timers are adjusted for clock drift or a freeze. After a thaw, tasks that were woken during the freeze resume.
+        """
         if self.timers is not None:
             self.timers.follow_rate()
         while self._thaw_waits and not self.process.frozen:
@@ -180,7 +188,10 @@ class AppTasks:
             self.pump.let_tasks_run()
 
     def end(self, by_fault: bool = False) -> None:
-        """Ends the app, and cancels its tasks and timers. ``by_fault``: its peer was killed, or no longer leads."""
+        """Ends the app, and cancels its tasks and timers.
+
+        ``by_fault`` is true if the app is ending because its peer was killed or is no longer the leader.
+        """
         if by_fault and self.active:
             for raised in self.unread:
                 raised.excuse()
@@ -194,9 +205,9 @@ class AppTasks:
             self.pump.let_tasks_run()
 
     def halt(self) -> None:
-        """Ends the app as a crash does: none of its code runs until ``clean_up``, or the end of the event loop."""
+        """Ends the app as a crash would: none of its code runs until ``clean_up``, or until the loop shuts down."""
         self._halted = True
-        self.end(by_fault=True)  # the futures that its tasks await are cancelled at once
+        self.end(by_fault=True)  # This immediately cancels the futures that the app's tasks are awaiting.
         self._crashed = True
 
     def clean_up(self) -> None:
@@ -207,9 +218,9 @@ class AppTasks:
     # -- steps
 
     def _create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
-        """Creates a task of this app. During a step, this stands in for ``loop.create_task``."""
+        """Creates a task that belongs to this app. This method replaces ``loop.create_task`` during a step."""
         if not asyncio.iscoroutine(coro):
-            raise TypeError(f"a coroutine was expected, got {coro!r}")  # as in asyncio, which sees only ``_Steps``
+            raise TypeError(f"a coroutine was expected, got {coro!r}")  # asyncio would see only the ``_Steps`` wrapper.
         options.pop("eager_start", None)
         steps = _Steps(self, coro)
         task = self.tasks[steps] = asyncio.Task(steps, loop=self.loop, **options)
@@ -219,15 +230,16 @@ class AppTasks:
         return task
 
     def wait_for_thaw(self) -> Any:
-        """Returns what a task has to yield to asyncio in order to stand still until the thaw."""
+        """Returns the object that a task must yield to asyncio in order to block until the thaw."""
         thaw: PassiveWait[None] = PassiveWait(self.pump, f"the thaw of {self.process.id}")
         self._thaw_waits.append(thaw)
         return next(thaw.__await__())
 
     def count_call(self, call: str) -> None:
-        """Counts a ``call`` of groupkit, and raises ``EndlessLoop`` after too many in one step.
+        """Counts a ``call`` to groupkit, and raises ``EndlessLoop`` if there have been too many in this step.
 
-        A loop around a future that is done at once would block the event loop for ever."""
+        Without this limit, a loop that keeps awaiting futures that are already done would block the event loop forever.
+        """
         self._calls += 1
         if self._calls > MOST_CALLS:
             raise EndlessLoop(
@@ -244,10 +256,10 @@ class AppTasks:
             function, arguments = threads.noting_threads, (self.loop, self._time_and_random.call, function, *arguments)
         output = printing.Capture(logs=True)
         loop_attributes = vars(self.loop)
-        outer_create_task = loop_attributes.get("create_task")  # steps are nested during ``run_sync``
+        outer_create_task = loop_attributes.get("create_task")  # ``run_sync`` can cause steps to be nested.
         self._calls = 0
-        self.pump.catch_up()  # if the wall clock has woken the app
-        loop_attributes["create_task"] = self._create_task  # with a task factory, Pyodide's own method raises
+        self.pump.catch_up()  # Virtual time may be out of date if a wall-clock timer woke the app.
+        loop_attributes["create_task"] = self._create_task  # Pyodide's method raises if a task factory is used instead.
         try:
             return output.call(function, arguments, {})
         finally:
@@ -261,7 +273,7 @@ class AppTasks:
             self.pump.let_tasks_run()
 
     def run_callback(self, callback: Callable[[], object]) -> None:
-        """Runs a callback as a step. Its exception fails the app."""
+        """Runs a callback as a step. If the callback raises an exception, the app fails."""
         if self._halted and self.frozen:
             return
         try:
@@ -269,7 +281,7 @@ class AppTasks:
         except KeyboardInterrupt:
             raise
         except asyncio.CancelledError:
-            pass  # it has asked a cancelled task for its result, or has called groupkit after the end
+            pass  # It asked a cancelled task for its result, or called groupkit after the app had ended.
         except BaseException as error:
             if not (self.ended and is_excusable(error)):
                 self.fail(error)
@@ -277,20 +289,20 @@ class AppTasks:
     # -- failures
 
     def task_finished(self, steps: _Steps, error: BaseException) -> None:
-        """Handles the end of the task of ``steps``. ``error`` is a ``StopIteration`` if it has returned."""
+        """Handles the end of the task that runs ``steps``. ``error`` is a ``StopIteration`` if it returned normally."""
         task = self.tasks.pop(steps)
         is_main = task is self._main_task
         if is_main:
             self._main_task = None
-        # Nothing has cancelled the app, so its function has awaited something cancelled, as in ``child.cancel();
-        # await child``. Without a failure, the function would stop in silence.
+        # Nothing cancelled the app, so its main function must have awaited something that was cancelled, as in
+        # ``child.cancel(); await child``. Unless we report this as a failure, the function stops silently.
         if is_main and isinstance(error, asyncio.CancelledError) and not (self.ended or task.cancelling()):
             error.add_note("The app was not cancelled itself: catch this where it awaits what was cancelled.")
             self.fail(error)
         if isinstance(error, StopIteration | asyncio.CancelledError | KeyboardInterrupt):
             return
-        # Do not wait for a read where none can come (the main task, an app that was halted), or where the exception
-        # must end the whole app. ``Stopped`` comes from the stop button.
+        # Fail immediately if nothing can read the exception (it comes from the main task, or the app was halted), or if
+        # it must end the whole app. ``Stopped`` is raised by the stop button.
         if is_main or self._crashed or isinstance(error, SystemExit | EndlessLoop | Stopped):
             task.add_done_callback(keep_from_log)
             self.fail(error)
@@ -298,20 +310,21 @@ class AppTasks:
             self._expect_reading(task, error)
 
     def thread_finished(self, future: asyncio.Future[Any]) -> None:
-        """Handles the end of a ``run_in_executor``. Its exception counts as that of a task."""
+        """Handles the end of a ``run_in_executor`` call. Its exception is treated like that of a task."""
         if not (self._crashed or future.cancelled()) and (error := asyncio_internals.exception_of(future)) is not None:
             self._expect_reading(future, error)
 
     def _expect_reading(self, task: asyncio.Future[Any], error: BaseException) -> None:
-        """Keeps the exception of ``task`` as a ``TaskError``, since the app may still read it."""
-        # ``lost``: this Python lacks private names of asyncio that ``TaskError`` needs to notice a read. The app may
-        # handle the exception unnoticed, so only the like of a failed ``assert`` fails it.
+        """Tracks the exception of ``task`` as a ``TaskError``, because the app may still read it."""
+        # ``lost`` is set if this Python lacks the private asyncio names that ``TaskError`` needs to detect a read. The
+        # app might then handle the exception without our noticing, so only a failed ``assert`` or similar fails it.
         if asyncio_internals.CALLBACKS.lost or asyncio_internals.GATHER.lost:
             if not is_excusable(error):
                 self.fail(error)
             return
         raised = TaskError(task, error, self.pump.world.now, self._error_dropped)
-        others = [earlier for earlier in self.unread if earlier.error is not error]  # it may pass from task to task
+        # An exception can pass between tasks.
+        others = [earlier for earlier in self.unread if earlier.error is not error]
         self._task_errors = [*others, raised]
         if self.ended:
             raised.excuse()
@@ -320,9 +333,11 @@ class AppTasks:
             self._observer.raised(self.process.id, raised)
 
     def _error_dropped(self, raised: TaskError) -> None:
-        """Plans the failure for an exception that can no longer be read: Python has freed its last future.
+        """Schedules the app's failure for an exception that can no longer be read, because its last future was freed.
 
-        That happens in the middle of any code and on any thread, so the failure has to wait for the event loop."""
+        Python can free the future in the middle of any code and on any thread, so the failure is deferred to the event
+        loop.
+        """
         if raised.unread and not self.loop.is_closed():
             self.loop.call_soon_threadsafe(self._fail_if_unread, raised, context=self._context.copy())
 
@@ -331,10 +346,12 @@ class AppTasks:
             self.fail(raised.reported())
 
     def report_unread(self, strict: bool = False) -> None:
-        """Reports the unread exceptions, when the app reads nothing more.
+        """Reports any unread exceptions. Call this once the app will not read any more.
 
-        A failed ``assert`` fails the app, and if ``strict`` any exception. Otherwise the observer gets the oldest."""
-        for raised in self.unread:  # the app may have handed its task to a ``gather`` after it had raised
+        A failed ``assert`` fails the app, and so does any other exception if ``strict`` is true. If the app does not
+        fail, the oldest exception is passed to the observer's ``left_unread``.
+        """
+        for raised in self.unread:  # The app may have passed the task to ``gather`` after the task had failed.
             raised.excuse_if_expected(self.tasks.values())
         unread, self._task_errors = self.unread, []
         failures = [raised for raised in unread if strict or not is_excusable(raised.error)]
@@ -345,19 +362,19 @@ class AppTasks:
 
     def fail(self, error: BaseException) -> None:
         """Reports ``error`` to the observer, and ends the app."""
-        self._task_errors = []  # one failure is enough
+        self._task_errors = []  # One failure is enough.
         if not self._crashed:
             self._observer.failed(self.process.id, error)
         self.end()
 
 
 class _Steps(Coroutine[Any, Any, Any]):
-    """Stands between a task and the user's coroutine, and decides when it takes a step."""
+    """Wraps the user's coroutine inside a task, and decides when the coroutine may take a step."""
 
     def __init__(self, app: AppTasks, coroutine: Coroutine[Any, Any, Any]) -> None:
         self.app = app
         self._coroutine: Any = coroutine
-        self._error: Any = None  # from ``throw``, such as a cancellation; it is raised at the next step
+        self._error: Any = None  # Set by ``throw``, for example to a cancellation, and raised in the next step.
         self._steps_after_end = 0
 
     def send(self, value: None) -> Any:
@@ -365,7 +382,7 @@ class _Steps(Coroutine[Any, Any, Any]):
         app = self.app
         if app.frozen:
             return app.wait_for_thaw()
-        if app.ended:  # by the end of the event loop: what a ``finally`` reads now must not hide a failure
+        if app.ended:  # If the event loop is shutting down, a read in a ``finally`` block must not hide a failure.
             app.report_unread()
         error, self._error = self._error, None
         try:
@@ -373,13 +390,13 @@ class _Steps(Coroutine[Any, Any, Any]):
             if app.ended:
                 self._cancel_again()
             elif awaited is not None and app.timers is None and self._sleeps():
-                app.pump.waiters.wall_clock.app_sleeps()  # warns that this ``asyncio.sleep`` takes wall time
+                app.pump.waiters.wall_clock.app_sleeps()  # Warns that this ``asyncio.sleep`` uses wall time.
         except BaseException as raised:
             app.task_finished(self, raised)
-            if isinstance(raised, SystemExit):  # asyncio would end the real process
+            if isinstance(raised, SystemExit):  # asyncio would let it terminate the real process.
                 raise asyncio.CancelledError from None
             task = asyncio.current_task() if isinstance(raised, KeyboardInterrupt) else None
-            if task is not None:  # the interrupt leaves the event loop, so asyncio need not log it as never retrieved
+            if task is not None:  # The interrupt propagates out of the loop, so asyncio need not log it as unretrieved.
                 task.add_done_callback(lambda ended: ended.exception())
             raise
         return awaited
@@ -388,7 +405,7 @@ class _Steps(Coroutine[Any, Any, Any]):
         return "sleep" in asyncio_internals.awaited_functions(self._coroutine, asyncio.tasks)
 
     def _cancel_again(self) -> None:
-        """Cancels a task that awaits something after the end of its app. Gives up after ``LAST_STEPS`` times."""
+        """Cancels a task that awaits something after its app has ended. Gives up after ``LAST_STEPS`` attempts."""
         self._steps_after_end += 1
         if self._steps_after_end > LAST_STEPS:
             self._coroutine = None
@@ -396,12 +413,12 @@ class _Steps(Coroutine[Any, Any, Any]):
         self.app.tasks[self].cancel()
 
     def throw(self, error: Any, *_: Any) -> Any:
-        """Raises ``error`` in the coroutine: now, or after the thaw."""
+        """Raises ``error`` in the coroutine, either immediately or, if the app is frozen, after the thaw."""
         self._error = error
         return self.send(None)
 
     def __getattr__(self, name: str) -> Any:
-        return getattr(self._coroutine, name)  # anyio reads ``cr_running`` and the like
+        return getattr(self._coroutine, name)  # anyio reads attributes such as ``cr_running``.
 
     def close(self) -> None:
         self._coroutine.close()

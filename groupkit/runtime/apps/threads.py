@@ -1,8 +1,8 @@
-"""Finds the app that has started a thread, so that the callbacks which the thread schedules belong to that app.
+"""Finds the app that started a thread, so that callbacks scheduled from that thread can be attributed to the app.
 
-An app is a user's coroutine that runs on a peer, and a *step* is one callback or one resumption of its tasks. A new
-thread inherits no context variables. So a thread counts as the app's if it appears during one of the app's steps.
-This is needed only for apps with virtual time.
+An *app* is a user coroutine that runs on a peer, and a *step* is one of its callbacks or one resumption of one of its
+tasks. A new thread does not inherit context variables, so we assume that a thread belongs to an app if it appears
+during one of the app's steps. This is needed only for apps that use virtual time.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ from typing import Any, Final
 from groupkit.runtime.apps.context import current_app
 
 _app_contexts: Final[weakref.WeakKeyDictionary[threading.Thread, Context]] = weakref.WeakKeyDictionary()
-# For each event loop that is in a step of an app: the threads that existed before the step, and the app's context.
+# For each event loop that is running a step of an app: the threads that existed before the step, and the app's context.
 _running_steps: Final[dict[object, tuple[list[threading.Thread], Context]]] = {}
 
 
 def noting_threads(loop: object, function: Callable[..., Any], *arguments: Any) -> Any:
-    """Calls ``function``, a step of an app on ``loop``, and notes the threads that it starts."""
+    """Calls ``function``, which is a step of an app on ``loop``, and records the threads that it starts."""
     threads_before, context = threading.enumerate(), copy_context()
     _running_steps[loop] = threads_before, context
     try:
@@ -34,11 +34,14 @@ def noting_threads(loop: object, function: Callable[..., Any], *arguments: Any) 
 
 
 def context_of_thread(loop: object) -> Context | None:
-    """Returns the context of the app on ``loop`` that has started this thread. None if there is none, or it ended."""
+    """Returns a copy of the context of the app on ``loop`` that started the current thread.
+
+    Returns None if there is no such app, or if it has ended.
+    """
     thread = threading.current_thread()
     context: Context | None
-    # A new thread can get here before the step that has started it ends. It is not in ``_app_contexts`` yet, so it
-    # takes the context of the running step. If no step runs, the default ``[thread]`` leads to ``_app_contexts``.
+    # A new thread can get here before the step that started it has finished. It is not yet in ``_app_contexts``, so it
+    # uses the context of the running step. If no step is running, the default ``[thread]`` makes the test below true.
     threads_before, context = _running_steps.get(loop, ([thread], None))
     if thread in threads_before:
         context = _app_contexts.get(thread)

@@ -1,11 +1,13 @@
-"""Patches the modules ``time`` and ``random``, so that users' code sees virtual time and seeded random numbers.
+"""Patches the ``time`` and ``random`` modules, so that user code sees virtual time and seeded random numbers.
 
-That code is an *app* (a user's coroutine on a peer), a query, an invariant or a check. groupkit runs it through
-``TimeAndRandom.call`` or ``wait``. One such call is a *step*, for example an app up to its next ``await``.
+The user code may be an *app* (a user coroutine on a peer), a query, an invariant, a check, or a handler of an
+``Adapter``. groupkit runs it through ``TimeAndRandom.call``, ``step`` or ``wait``. Each such call is a *step*; for
+example, a step may run an app up to its next ``await``.
 
-During a step, the functions in the two modules are ``StandIn`` objects. Other threads share these modules, and a step
-calls code that needs the real clock, such as ``logging``. So a stand-in checks who calls it. A name that was imported
-earlier, as by ``from time import time``, keeps the real function.
+During a step, the functions listed in ``STAND_INS`` are replaced by ``StandIn`` objects. The modules are shared with
+other threads, and a step may call code that needs the real clock, such as ``logging``. So a stand-in checks who is
+calling it before it returns a simulated value. A name that was imported earlier, as with ``from time import time``,
+still refers to the real function.
 """
 
 from __future__ import annotations
@@ -26,32 +28,38 @@ from groupkit.runtime.apps.context import clock_watcher, current_app
 if TYPE_CHECKING:
     from groupkit.runtime.apps.virtual_time import Clocks
 
-# The packages that get the real functions, also during a step.
+# Code in these packages gets the real functions, even during a step.
 KEEP_REAL: Final = ("asyncio", "groupkit", "groupkit_widgets", "ipykernel", "logging")
-# Virtual time stands still during a step. So that a busy wait ends, each reading puts the peer's clock forward.
-READING: Final = 1e-6  # seconds for each reading
-MANY_READINGS: Final = 100_000  # in one step; each further one takes a millisecond
-LONG_STEP: Final = 1.0  # seconds of wall time; for a step that still polls after that, the clock has the real speed
-POLLS: Final = 10  # a step with more readings counts as polling
-TRUE_CLOCK: Final = ""  # the name of the clock that belongs to no peer
+# Virtual time does not advance during a step. So that a busy wait can finish, each reading moves the clock forward.
+READING: Final = 1e-6  # The seconds that each reading adds to the clock.
+MANY_READINGS: Final = 100_000  # After this many readings in one step, each further reading adds a millisecond.
+LONG_STEP: Final = 1.0  # If a step is still polling after this many wall seconds, its clock runs at real speed.
+POLLS: Final = 10  # A step counts as polling once it has read the clock more often than this.
+TRUE_CLOCK: Final = ""  # The name of the clock that belongs to no peer.
 _UNWATCHED: Final = nullcontext()
 
 
 class TimeAndRandom:
-    """The functions of ``time`` and ``random`` on the clock ``name``, mostly that of a peer. ``now`` reads it."""
+    """The simulated ``time`` and ``random`` functions for one clock.
+
+    ``name`` is the name of the peer that owns the clock, or ``TRUE_CLOCK``. ``now`` returns the clock's time, and
+    ``numbers`` is the random number generator to use.
+    """
 
     def __init__(self, clocks: Clocks, name: str, now: Callable[[], float], numbers: random.Random) -> None:
         self.random = numbers
-        self.used = False  # whether a stand-in has called one of these functions
+        self.used = False  # Whether a stand-in has called one of these functions.
         self._clocks, self._name, self._now = clocks, name, now
-        self._readings = 0  # in this step
-        self._first_reading = self._last_reading = 0.0  # the wall times of the first and the last reading
-        self._read_at = 0.0  # the virtual time of the last reading; only for ``TRUE_CLOCK``
+        self._readings = 0  # The number of times that the clock has been read in this step.
+        self._first_reading = self._last_reading = 0.0  # The wall times of the step's first and latest readings.
+        self._read_at = 0.0  # The virtual time of the latest reading. Used only for ``TRUE_CLOCK``.
 
     def call(self, function: Callable[..., Any], *arguments: Any, watched: bool = True) -> Any:
-        """Calls ``function`` as one step, with the stand-ins in place.
+        """Calls ``function`` as one step, with the stand-ins installed.
 
-        If ``watched``, it runs inside the ``clock_watcher``, if any: a profiler that finds calls of the real clock."""
+        If ``watched`` is true and a ``clock_watcher`` is set, the function runs under that profiler, which detects use
+        of the real clock.
+        """
         outer, step = _current.step, self._begin_step()
         try:
             _install_stand_ins(step)
@@ -66,7 +74,7 @@ class TimeAndRandom:
 
     @contextmanager
     def step(self) -> Iterator[None]:
-        """Runs a ``with`` block as one step, as ``call`` does with a function. It is not watched."""
+        """Runs a ``with`` block as one step, like ``call`` but without the ``clock_watcher``."""
         outer, step = _current.step, self._begin_step()
         try:
             _install_stand_ins(step)
@@ -77,7 +85,7 @@ class TimeAndRandom:
             _remove_stand_ins(step)
 
     async def wait(self, awaitable: Awaitable[Any]) -> Any:
-        """Awaits ``awaitable`` with the stand-ins in place. They serve this task, and the tasks that it creates."""
+        """Awaits ``awaitable`` with the stand-ins installed. They apply to this task and to any tasks it creates."""
         step = self._begin_step()
         token = _awaiting.set(step)
         try:
@@ -97,8 +105,9 @@ class TimeAndRandom:
     def place(self) -> object:
         """Identifies the running code by its thread, its app, and whether it is inside a simulated event.
 
-        A stand-in simulates only while this value is the same as at the start of the step. So if a step causes an
-        event, a state machine's ``apply`` in that event gets the real functions."""
+        A stand-in returns simulated values only while this result is the same as at the start of the step. So if a step
+        triggers an event, a state machine's ``apply`` in that event gets the real functions.
+        """
         return threading.get_ident(), current_app.get(), self._clocks.world.busy
 
     def time(self) -> float:
@@ -118,15 +127,18 @@ class TimeAndRandom:
         return round(self.monotonic() * 1e9)
 
     def sleep(self, seconds: float) -> None:
-        """Blocks for real. No virtual time passes, but this clock goes forward: an app may be waiting for it."""
+        """Blocks for ``seconds`` of real time, and moves this clock forward by the same amount.
+
+        The simulation's virtual time does not advance. This clock has to, because an app may be waiting for a deadline.
+        """
         time.sleep(seconds)
         self._spend(seconds)
 
     def _read_clock(self) -> float:
-        """Returns the time on this clock, after adding the time that this reading takes."""
+        """Moves this clock forward by the cost of one reading, and returns its time."""
         if self._name == TRUE_CLOCK and (passed := self._now() - self._read_at) > 0:
-            # Invariants read this clock after every event, and each reading puts it further ahead of the virtual time.
-            # So that this lead does not grow for ever, subtract the virtual time that has passed, down to a lead of 0.
+            # Invariants read this clock after every event, and each reading puts it further ahead of virtual time. To
+            # stop that lead from growing forever, subtract the virtual time that has passed, until the lead is 0.
             self._read_at, self._readings = self._now(), 0
             lead = self._clocks.ahead.get(TRUE_CLOCK, 0.0)
             self._spend(-min(passed, lead))
@@ -141,23 +153,25 @@ class TimeAndRandom:
         return self._spend(READING)
 
     def _spend(self, seconds: float) -> float:
-        """Puts this clock forward, and returns the time that it shows then."""
+        """Moves this clock forward by ``seconds``, and returns its new time."""
         ahead = self._clocks.ahead
         ahead[self._name] = ahead.get(self._name, 0.0) + seconds
         return self._now() + ahead[self._name]
 
 
 class StandIn:
-    """Takes the place of the function ``name`` of ``module``.
+    """Replaces the function ``name`` in ``module``, and calls either the simulated function or the real one.
 
-    It is an object, because a function would become a method when a class keeps it."""
+    This is a callable object rather than a function, because a function would turn into a method if it were stored as a
+    class attribute.
+    """
 
     def __init__(self, module: ModuleType, name: str) -> None:
         self.module, self.name = module, name
-        self.real: Any = self  # until ``adopts`` has seen the module's own function
+        self.real: Any = self  # A placeholder until ``adopts`` has seen the module's own function.
 
     def adopts(self, function: Any) -> bool:
-        """Whether ``function`` is the module's own, and no mock. If so, it becomes ``real``."""
+        """Whether ``function`` is the module's own function rather than a mock. If so, it is saved as ``real``."""
         owner = getattr(function, "__self__", None)
         if not (owner is time or type(owner) is random.Random) or function.__name__ != self.name:
             return False
@@ -180,28 +194,28 @@ class StandIn:
 
 
 def _real(module: str, name: str) -> Any:
-    """Returns the function that a pickled stand-in becomes."""
+    """Returns the function that takes the place of a stand-in when it is unpickled."""
     return getattr(sys.modules[module], name)
 
 
-_Step = tuple[TimeAndRandom, object]  # the functions that serve a step, and the ``place`` at which it began
+_Step = tuple[TimeAndRandom, object]  # The functions for a step, and the result of ``place()`` when the step began.
 
 
 class _Current(threading.local):
-    step: _Step | None = None  # that runs on this thread
+    step: _Step | None = None  # The step that is running on this thread.
 
 
 _current: Final = _Current()
-_awaiting: Final[ContextVar[_Step | None]] = ContextVar("groupkit_awaiting", default=None)  # see ``wait``
+_awaiting: Final[ContextVar[_Step | None]] = ContextVar("groupkit_awaiting", default=None)  # See ``wait``.
 _lock: Final = threading.Lock()
-# The ids of the steps on all threads; the stand-ins stay in place while there is one. This is no counter, because after
-# an interrupt ``_remove_stand_ins`` may run for a step that ``_install_stand_ins`` has not added.
+# The ids of the running steps on all threads. The stand-ins stay installed until this set is empty. A counter would not
+# work: after an interrupt, ``_remove_stand_ins`` may run for a step that ``_install_stand_ins`` never added.
 _running_steps: Final[set[int]] = set()
 STAND_INS: Final = [
     *[StandIn(time, name) for name in ("time", "time_ns", "monotonic", "monotonic_ns", "sleep")],
     *[StandIn(random, name) for name in random.__all__ if hasattr(random.Random, name)],
 ]
-# Looked up once, since each step goes through them twice.
+# Computed in advance, because each step iterates over these twice.
 _patch_targets: Final = [(vars(stand_in.module), stand_in.name, stand_in) for stand_in in STAND_INS]
 
 
@@ -211,7 +225,7 @@ def _install_stand_ins(step: _Step) -> None:
         if len(_running_steps) > 1:
             return
         for namespace, name, stand_in in _patch_targets:
-            if namespace[name] is stand_in.real or stand_in.adopts(namespace[name]):  # a mock of the user's stays
+            if namespace[name] is stand_in.real or stand_in.adopts(namespace[name]):  # Leave a user's mock in place.
                 namespace[name] = stand_in
 
 

@@ -1,11 +1,11 @@
-"""asyncio's timers on the clock of a peer, for apps with ``app_time="virtual"``.
+"""Runs asyncio's timers on a peer's clock, for apps (user coroutines on peers) with ``app_time="virtual"``.
 
-Every sleep and timeout of asyncio uses ``time``, ``call_at`` or ``call_later`` of the event loop. A loop that runs such
-apps gets stand-ins for these methods. They pass every caller but such an app on to the loop's own method.
+Every asyncio sleep and timeout relies on the event loop's ``time``, ``call_at`` or ``call_later`` method. On a loop
+that runs such apps, we wrap these methods. If the caller is not such an app, the wrapper calls the loop's own method.
 
-For such an app, a timer is an alarm of the simulated world. When it rings, the timer's callback runs as a *step* of the
-app, like each resumption of its tasks.
-A freeze holds timers back, and after a drift or a thaw all their alarms are set again.
+If it is, the timer is implemented as an *alarm*: an action that the simulation runs at a given virtual time. When the
+alarm goes off, the timer's callback runs as a *step* of the app (see ``tasks.py``), just as a resumed task does. Timers
+do not fire while the peer is frozen, and their alarms are rescheduled after a thaw or a change in clock drift.
 """
 
 from __future__ import annotations
@@ -25,11 +25,12 @@ if TYPE_CHECKING:
     from groupkit.runtime.apps.tasks import AppTasks
     from groupkit.sim.world import World
 
-MIN_DELAY: Final = 1e-6  # seconds: a loop that sleeps for a tiny remainder must still advance the time
-THREAD_WAIT: Final = 1.0  # seconds of wall time for a thread; not for ever, since the thread may wait for the cluster
+MIN_DELAY: Final = 1e-6  # In seconds. A loop that sleeps for a tiny remaining interval must still advance the clock.
+# The longest that we block for a thread, in wall seconds. It is limited because the thread may wait for the cluster.
+THREAD_WAIT: Final = 1.0
 # Methods of the event loop that ``AppTimers`` replaces for an app.
 SIMULATED: Final = ("time", "call_at", "call_later", "run_in_executor", "run_until_complete")
-# Methods that cannot be simulated. They work as usual, with a warning.
+# Methods that cannot be simulated. They work as usual, but trigger a warning.
 REAL: Final = (
     "create_connection", "create_unix_connection", "create_datagram_endpoint", "create_server", "sock_connect",
     "subprocess_exec", "subprocess_shell",
@@ -37,15 +38,15 @@ REAL: Final = (
 
 
 def _install(loop: asyncio.AbstractEventLoop) -> None:
-    """Gives ``loop`` the stand-ins, unless it has them."""
+    """Wraps the ``SIMULATED`` and ``REAL`` methods of ``loop``, unless they are already wrapped."""
     if getattr(loop.time, "func", None) is not _stand_in:
         for name in (*SIMULATED, *REAL):
             setattr(loop, name, partial(_stand_in, loop, name, vars(loop).get(name)))
 
 
-@unwatched  # for speed: turns off the profiling hook that looks for an app's calls of the real clock
+@unwatched  # For speed, this turns off the profiling hook that detects an app's use of the real clock.
 def _stand_in(loop: object, name: str, replaced: Any, /, *arguments: Any, **named: Any) -> Any:
-    """Stands in for the method ``name``. ``replaced`` is the attribute that the loop object had before, if any."""
+    """Replaces the loop's method ``name``. ``replaced`` is the loop's previous instance attribute, if it had one."""
     app = current_app.get()
     if app is not None and app.timers is not None and app.timers.loop is loop:
         if name in SIMULATED:
@@ -53,20 +54,21 @@ def _stand_in(loop: object, name: str, replaced: Any, /, *arguments: Any, **name
         app.pump.waiters.wall_clock.app_uses(f"a real connection or process ({name})")
     if replaced is not None:
         return replaced(*arguments, **named)
-    return getattr(type(loop), name)(loop, *arguments, **named)  # nest-asyncio may change the class later
+    return getattr(type(loop), name)(loop, *arguments, **named)  # nest-asyncio may patch the class later.
 
 
 class PeerClock:
-    """The clock of one peer, after all its drifts so far.
+    """One peer's clock, including all the drift that it has accumulated.
 
-    Like the clock of a real computer, it goes on while the process is frozen or down."""
+    Like the clock of a real computer, it keeps running while the process is frozen or down.
+    """
 
     def __init__(self, world: World, peer: str) -> None:
         self._world, self._peer = world, peer
-        self._rows_read = 0  # of the world's history, which has the drifts
-        self._drift_time = 0.0  # the world's time at the last drift
-        self._drift_reading = 0.0  # what this clock showed then
-        self._rate = 1.0  # since then
+        self._rows_read = 0  # How many rows of ``world.history``, which records drift faults, have been processed.
+        self._drift_time = 0.0  # The virtual time at which the drift last changed.
+        self._drift_reading = 0.0  # This clock's reading at that time.
+        self._rate = 1.0  # This clock's speed since that time.
 
     def now(self) -> float:
         """Returns the time that this clock shows."""
@@ -83,16 +85,16 @@ class PeerClock:
 
 
 class AppTimers:
-    """The ``SIMULATED`` methods of the event loop, as one app on one peer sees them."""
+    """Implements the event loop's ``SIMULATED`` methods for one app on one peer."""
 
     def __init__(self, app: AppTasks, loop: asyncio.AbstractEventLoop) -> None:
         _install(loop)
         self.loop = loop
-        self.pending: dict[int, Timer] = {}  # by id, since handles with one time and one callback are equal
+        self.pending: dict[int, Timer] = {}  # Keyed by id, because handles with the same time and callback are equal.
         self._app = app
         self._clock = PeerClock(app.pump.world, app.process.id)
-        self._rate = app.process.rate  # for which the alarms are set; 0 during a freeze
-        # The latest time of a timer that has fired. In spite of rounding, the clock never shows less.
+        self._rate = app.process.rate  # The clock rate for which the alarms were set, or 0 while frozen.
+        # The latest due time of any timer that has fired. The clock never shows less, despite rounding errors.
         self._reached = 0.0
 
     def time(self) -> float:
@@ -101,35 +103,39 @@ class AppTimers:
 
     def call_later(self, delay: float, callback: Any, *arguments: Any, context: Context | None = None) -> Any:
         """Calls ``callback`` after ``delay`` seconds on the peer's clock."""
-        if delay <= 0 and pyodide.IN_BROWSER:  # there every call_soon arrives here
+        if delay <= 0 and pyodide.IN_BROWSER:  # In a browser, every ``call_soon`` arrives here.
             context = copy_context() if context is None else context
             return outside_apps(self.loop.call_soon, callback, *arguments, context=context)
-        delay = max(delay, MIN_DELAY) if delay > 0 else 0  # with 0, the timer fires at the present virtual time
+        delay = max(delay, MIN_DELAY) if delay > 0 else 0  # With 0, the timer fires at the current virtual time.
         return self._add_timer(self.time() + float(delay), callback, arguments, context)
 
     def call_at(self, when: float, callback: Any, *arguments: Any, context: Context | None = None) -> Timer:
         """Calls ``callback`` when the peer's clock shows ``when``.
 
-        Unlike ``call_later(0, ...)``, it always waits for at least ``MIN_DELAY``. A tiny delay can be rounded away in
-        ``time() + delay``, and a loop of such calls must still advance the time."""
+        Unlike ``call_later(0, ...)``, this always waits for at least ``MIN_DELAY``. A tiny delay can be lost to
+        rounding in ``time() + delay``, and a loop of such calls must still advance the clock.
+        """
         return self._add_timer(max(float(when), self.time() + MIN_DELAY), callback, arguments, context)
 
     def run_in_executor(self, executor: Any, func: Any, *arguments: Any) -> Any:
-        """Runs ``func`` on a thread, and blocks meanwhile. If virtual time passed, every timeout could end first."""
+        """Runs ``func`` in an executor, and blocks until it has finished or ``THREAD_WAIT`` has passed.
+
+        Blocking keeps virtual time from advancing. Otherwise, any timeout could expire before ``func`` had finished.
+        """
         if pyodide.IN_BROWSER:
             return outside_apps(self.loop.run_in_executor, executor, func, *arguments)
         executor = executor or concurrent.futures.ThreadPoolExecutor(1)
         if isinstance(executor, concurrent.futures.ThreadPoolExecutor):
             watcher = clock_watcher.get(None)
-            # As in ``asyncio.to_thread``: what the thread plans on the event loop belongs to the app.
+            # Copy the context, as ``asyncio.to_thread`` does, so that whatever the thread schedules belongs to the app.
             func = partial(copy_context().run, func if watcher is None else watcher.on_thread(func))
         work = executor.submit(func, *arguments)
         if concurrent.futures.wait([work], THREAD_WAIT).not_done:
             thread = f"a thread that waits for the event loop, or takes more than {THREAD_WAIT:g} s"
             self._app.pump.waiters.wall_clock.app_uses(thread)
         future = asyncio.wrap_future(work)
-        # ``thread_finished`` has to note an exception before the app reads it. Newer Pythons return a future that is
-        # done already. Awaiting it does not suspend the app, so a done callback would run too late.
+        # ``thread_finished`` must record an exception before the app reads it. Newer versions of Python return a future
+        # that is already done. Awaiting it does not suspend the app, so a done callback would run too late.
         if future.done():
             self._app.thread_finished(future)
         else:
@@ -137,11 +143,11 @@ class AppTimers:
         return future
 
     def run_until_complete(self, future: Any) -> Any:
-        """Runs the loop inside a step, with the wall clock, which a nested loop needs."""
+        """Runs the loop from inside a step. The nested loop needs the real clock, so it runs outside the app."""
         return outside_apps(self.loop.run_until_complete, future)
 
     def follow_rate(self) -> None:
-        """Sets the alarms again if the rate of the process has changed: after a drift, or after a thaw."""
+        """Reschedules the alarms if the process's clock rate has changed, because of a drift fault or a thaw."""
         process = self._app.process
         rate = 0.0 if process.frozen else process.rate
         if rate != self._rate:
@@ -152,15 +158,15 @@ class AppTimers:
 
     def _add_timer(self, when: float, callback: Any, arguments: tuple[Any, ...], context: Context | None) -> Timer:
         timer = Timer(self, when, partial(callback, *arguments), copy_context() if context is None else context)
-        # The timer is set even if this app has ended. An object that the apps of several peers share, such as a rate
-        # limiter, may set its next timer in a callback of this app, and the other apps wait for that timer.
-        if when < math.inf:  # ``asyncio.sleep(math.inf)`` needs no alarm
+        # Set the timer even if this app has ended. Apps on several peers may share an object, such as a rate limiter.
+        # That object may set its next timer from one of this app's callbacks, and the other apps depend on that timer.
+        if when < math.inf:  # ``asyncio.sleep(math.inf)`` needs no alarm.
             self.pending[id(timer)] = timer
             self._set_alarm(timer)
         return timer
 
     def _set_alarm(self, timer: Timer) -> None:
-        """Sets an alarm of the world for ``timer``. Its earlier alarms no longer count."""
+        """Sets an alarm in the simulation for ``timer``. Any earlier alarms for this timer will be ignored."""
         world, left = self._app.pump.world, timer.when() - self.time()
         timer.alarm += 1
         if left > 0:
@@ -170,25 +176,25 @@ class AppTimers:
             self._ring(timer, timer.alarm)
 
     def _ring(self, timer: Timer, alarm: int) -> None:
-        """Hands ``timer`` to the event loop: an app's code must not run inside an event of the world."""
+        """Schedules ``timer`` to fire from the event loop, because an app must not run inside a simulated event."""
         if id(timer) in self.pending and alarm == timer.alarm:
             self.loop.call_soon(self._fire, timer, context=timer.context)
             self._app.pump.let_tasks_run()
 
     def _fire(self, timer: Timer) -> None:
-        """Runs the callback of ``timer``. During a freeze the timer stays pending, and the thaw sets it again."""
+        """Runs the timer's callback. If the app is frozen, the timer stays pending and is rescheduled at the thaw."""
         if not self._app.frozen and self.pending.pop(id(timer), None) is not None:
             self._reached = max(self._reached, timer.when())
             self._app.run_callback(timer.function)
 
 
 class Timer(asyncio.TimerHandle):
-    """The handle of a timer on the clock of a peer."""
+    """The handle for a timer that runs on a peer's clock."""
 
     def __init__(self, timers: AppTimers, when: float, function: Callable[[], object], context: Context) -> None:
         super().__init__(when, function, (), timers.loop, context)
         self.function, self.context = function, context
-        self.alarm = 0  # the number of the one alarm that counts: the world cannot take an alarm back
+        self.alarm = 0  # The number of the latest alarm. Alarms cannot be cancelled, so earlier ones are ignored.
         self._pending = timers.pending
 
     def cancel(self) -> None:

@@ -1,7 +1,8 @@
-"""``VirtualTime``, and the clocks that users' code sees in one simulation: one for each peer, and the true one.
+"""``VirtualTime``, and the simulated clocks that user code sees.
 
-The clock of a peer can drift. The *true* clock belongs to no peer, and follows the simulation's virtual time.
-``time_and_random.py`` patches the modules ``time`` and ``random``, so that users' code reads these clocks.
+Each peer has its own clock, which can drift. There is also a *true* clock, which belongs to no peer and follows the
+simulation's virtual time. ``time_and_random.py`` patches the ``time`` and ``random`` modules, so that user code reads
+these clocks and gets seeded random numbers.
 """
 
 from __future__ import annotations
@@ -19,39 +20,39 @@ from groupkit.runtime.apps.timers import PeerClock
 if TYPE_CHECKING:
     from groupkit.sim.world import World
 
-# ``time.time()`` begins at this fraction of a second. At 0, str(datetime) would omit the microseconds.
+# By default, ``time.time()`` starts at this fraction of a second. At 0, str(datetime) would omit the microseconds.
 FRACTION: Final = 0.123457
 
 
 @dataclass(frozen=True)
 class VirtualTime:
-    """A value for ``Cluster(app_time=...)``: simulates the modules ``time`` and ``random`` for more of your code.
+    """A value for ``Cluster(app_time=...)`` that extends the simulated ``time`` and ``random`` to more of your code.
 
-    With ``app_time="virtual"``, only apps (your coroutines on peers) see the simulated modules. With a ``VirtualTime``,
-    a state machine's ``query``, invariants and conditions see them too, as they do in ``storm()``.
-    A state machine's ``apply`` and the handlers of a plain ``Node`` always see the real modules.
+    With ``app_time="virtual"``, only apps (your coroutines that run on peers) see the simulated modules. With a
+    ``VirtualTime``, a state machine's ``query`` method, invariants and conditions also see them, as they do in
+    ``storm()``. A state machine's ``apply`` method and the handlers of a plain ``Node`` always see the real modules.
 
     Parameters
     ----------
     time, monotonic : float, optional
-        What ``time.time()`` and ``time.monotonic()`` show at the virtual time 0. By default they begin at the real
-        time, so that a deadline such as ``time.time() + 60``, computed before the simulation, also works inside it.
+        The values of ``time.time()`` and ``time.monotonic()`` at virtual time 0. By default, they start at the real
+        time, so a deadline that you computed before the simulation, such as ``time.time() + 60``, also works inside it.
 
     Notes
     -----
-    ``cluster.clock.call(function)`` gives the simulated ``time`` and ``random`` to any other function. The rest of
-    these notes also holds for ``app_time="virtual"``.
+    To run any other function with the simulated modules, use ``cluster.clock.call(function)``. The remaining notes also
+    apply to ``app_time="virtual"``.
 
-    ``loop.time()`` begins at 0. Logging, threads and code outside apps keep the real clock, and so does
-    ``time.strftime(format)``. A mock of an external service sees the clock of the app that calls it, so read
-    ``cluster.clock.now`` there.
+    Inside an app, ``loop.time()`` counts from the start of the simulation. Logging, threads, ``time.strftime(format)``
+    and the top-level code of your cells and scripts still use the real clock. A mock of an external service sees the
+    clock of whichever app calls it, so the mock should read ``cluster.clock.now`` instead.
 
-    Virtual time stands still while your code runs, so ``while time.time() < end: pass`` would never end. Therefore each
-    reading moves the peer's clock forward by a microsecond. After such a loop, or after ``time.sleep``, that clock is
-    ahead of the others.
+    Virtual time does not advance while your code is running, so ``while time.time() < end: pass`` would never finish.
+    To prevent this, each reading moves the peer's clock forward by a microsecond. After such a loop, or after
+    ``time.sleep``, that peer's clock is ahead of the others.
 
-    ``asyncio.to_thread`` takes no virtual time. A loop that awaits nothing else differs from run to run, so put an
-    ``asyncio.sleep`` into it.
+    ``asyncio.to_thread`` takes no virtual time, provided that the function returns within a second of real time. A loop
+    that awaits nothing else behaves differently from run to run, so add an ``asyncio.sleep`` to it.
 
     Examples
     --------
@@ -76,27 +77,31 @@ class VirtualTime:
 
 
 class Clocks:
-    """The simulated ``time`` and ``random`` of one world.
+    """The state behind the simulated ``time`` and ``random`` modules of one simulation.
 
-    ``given`` is the cluster's ``VirtualTime``. Without one, only apps and ``clock.call`` use these clocks."""
+    ``given`` is the cluster's ``VirtualTime``. If it is None, only apps and ``clock.call`` use these clocks.
+    """
 
     def __init__(self, world: World, given: VirtualTime | None = None) -> None:
         self.world, self.given = world, given
-        self.start: dict[str, float] = {}  # what "time" and "monotonic" show at the virtual time 0; see ``begin``
-        self.ahead: dict[str, float] = {}  # by clock: the seconds that its readings and blocking sleeps have taken
-        self._outside_apps: dict[str, TimeAndRandom] = {}  # by clock
+        self.start: dict[str, float] = {}  # The values of "time" and "monotonic" at virtual time 0; see ``begin``.
+        self.ahead: dict[str, float] = {}  # For each clock, the seconds added by readings and blocking sleeps.
+        self._outside_apps: dict[str, TimeAndRandom] = {}  # Keyed by the name of the clock.
 
     def begin(self) -> None:
-        """Sets ``start``, when the first code is about to see these clocks."""
+        """Sets ``start``. Called just before any code sees these clocks for the first time."""
         given, now = self.given or VirtualTime(), self.world.now
-        # Rounded up, so that ``int(time.time())`` changes at the same moments in each run.
+        # Round up, so that ``int(time.time())`` changes at the same virtual times in every run.
         real_time = math.ceil(time.time() - now - FRACTION) + FRACTION
         real_monotonic = math.ceil((time.monotonic() - now) * 1000) / 1000
         self.start["time"] = real_time if given.time is None else float(given.time)
         self.start["monotonic"] = real_monotonic if given.monotonic is None else float(given.monotonic)
 
     def outside_apps(self, peer: str = TRUE_CLOCK) -> TimeAndRandom:
-        """Returns ``time`` and ``random`` for the queries of ``peer``, or without a peer for invariants and checks."""
+        """Returns the simulated ``time`` and ``random`` functions for code that is not part of an app.
+
+        Pass ``peer`` for a query on that peer. Omit it to get the true clock, which invariants and checks use.
+        """
         if peer not in self._outside_apps:
             world = self.world
             now = (lambda: world.now) if peer == TRUE_CLOCK else PeerClock(world, peer).now
@@ -104,10 +109,10 @@ class Clocks:
         return self._outside_apps[peer]
 
     def query(self, peer: str, function: Callable[[Any], Any], query: Any) -> Any:
-        """Returns ``function(query)``, which sees the clock of ``peer`` if the cluster has a ``VirtualTime``."""
+        """Returns ``function(query)``. If the cluster has a ``VirtualTime``, the function sees ``peer``'s clock."""
         return function(query) if self.given is None else self.outside_apps(peer).call(function, query)
 
     @property
     def used_outside_apps(self) -> bool:
-        """Whether a query, an invariant or a check has read these clocks, or has drawn a random number."""
+        """Whether a query, an invariant or a check has read these clocks or drawn a random number."""
         return any(functions.used for functions in self._outside_apps.values())

@@ -1,10 +1,12 @@
-"""Reports mistakes that would otherwise end in a silent hang or a silent pass. Each file can be read alone.
+"""Reports bugs in user code that would otherwise cause a silent hang, or let a failing test pass.
 
-- ``stuck_waits.py``: an error or a hint for a wait that cannot end.
-- ``wall_clock.py``: warnings for code that uses wall time where it needs virtual time.
-- ``pending_errors.py``: keeps an error until the main task has received it.
-- ``handed_errors.py``: whether an error has reached the main task, or only tasks in the background.
-- ``overlooked_by_tests.py``: failed storms, failed tasks and violations that a test has not looked at.
-- ``seed_run.py``: the test that the pytest plugin is running, and its seed.
-- ``seed_use.py``: whether the runs of a sweep depend on their seeds.
+Each of these files can be read on its own:
+
+- ``stuck_waits.py``: raises an error or logs a hint when a wait cannot finish.
+- ``wall_clock.py``: warns about code that uses wall time where it needs virtual time.
+- ``pending_errors.py``: keeps an error until the main task (the user's script or test) has received it.
+- ``handed_errors.py``: detects whether an error reached the main task, or only background tasks.
+- ``overlooked_by_tests.py``: collects failed storms, failed tasks and violations that a test never checked.
+- ``seed_run.py``: the state of the test that the pytest plugin is running, including its seed.
+- ``seed_use.py``: detects whether the runs of a sweep depend on their seeds.
 """

@@ -1,10 +1,10 @@
-"""What a test has not looked at: failed storms, failed tasks, violations, and waits that were not awaited.
+"""Collects problems that a test never checked: failed storms, failed tasks, violations, and unawaited futures.
 
-Such a test passes although something went wrong. For example, it has ``storm(...)`` in place of ``assert storm(...)``.
-A *storm* is a run with random faults, and a *violation* is a broken safety property or invariant.
+Such a test passes even though something went wrong, for example because it calls ``storm(...)`` instead of ``assert
+storm(...)``. A *storm* is a run with random faults, and a *violation* is a broken safety property or invariant.
 
-groupkit's code reports to ``oversights`` and ``unread_violations`` at any time. Both collect only while the pytest
-plugin runs a test, which turns what is left into warnings.
+groupkit can report to ``oversights`` and ``unread_violations`` at any time, but they collect reports only while the
+pytest plugin is running a test. At the end of the test, the plugin turns whatever is still unchecked into warnings.
 """
 
 from __future__ import annotations
@@ -21,18 +21,21 @@ from groupkit.runtime import asyncio_internals
 if TYPE_CHECKING:
     from groupkit.runtime.futures import RevealingWait
 
-MOST_WAITS: Final = 10  # earlier calls that ``must_end`` keeps
+MOST_WAITS: Final = 10  # The most unfinished earlier calls that ``must_end`` remembers.
 
 
 class UnreadErrors:
-    """The exceptions that asyncio would only log: of callbacks, and of tasks and gathers that are never awaited."""
+    """Collects the exceptions that asyncio would only log: those of callbacks, and of unawaited tasks and gathers."""
 
     def __init__(self) -> None:
         self._tasks: list[asyncio.Task[Any]] = []
         self._logged: list[BaseException] = []
 
     def watch(self, loop: asyncio.AbstractEventLoop) -> None:
-        """Collects the unread exceptions of ``loop``. Only for groupkit's own loops: it replaces two of their hooks."""
+        """Starts to collect the unretrieved exceptions on ``loop``.
+
+        This replaces the loop's task factory and exception handler, so use it only on loops that groupkit has created.
+        """
         loop.set_task_factory(self._create_task)
         loop.set_exception_handler(self._log)
 
@@ -50,14 +53,14 @@ class UnreadErrors:
         """Returns the exceptions that were collected since the last call, and forgets them."""
         raised = [error for task in self._tasks if (error := asyncio_internals.exception_of(task)) is not None]
         futures: list[asyncio.Future[Any]] = [*self._tasks]
-        # Only private attributes of a task show whether its exception was read. ``check_names`` sets
-        # ``FAILED_TASKS.lost`` if this Python lacks them. The test must not pass unchecked then.
+        # Only a task's private attributes show whether its exception was retrieved. If this Python lacks them,
+        # ``check_names`` sets ``FAILED_TASKS.lost``, and we raise an error rather than let the test pass unchecked.
         if raised:
             asyncio_internals.check_names()
         if raised and asyncio_internals.FAILED_TASKS.lost:
             loss = f"a task has raised {raised[0]!r}, and it is not known whether the test has seen that"
             raise RuntimeError(asyncio_internals.FAILED_TASKS.text(loss))
-        if raised:  # a ``gather`` marks its task's exception as read, so check the future of the ``gather``, too
+        if raised:  # ``gather`` marks its tasks' exceptions as retrieved, so check the future of the ``gather`` too.
             futures += [holder for holder in gc.get_referrers(*raised) if asyncio.isfuture(holder)]
         unread = [future.exception() for future in futures if asyncio_internals.has_unread_exception(future)]
         errors = [*unread, *self._logged]
@@ -67,25 +70,26 @@ class UnreadErrors:
 
 @dataclass(eq=False)
 class _Conditions:
-    """The waits with a timeout that a test has made in one step: no time has passed, and the cluster has got no call.
+    """A batch of waits with timeouts that a test created together, with no virtual time or recorded call in between.
 
-    A test may make several, such as one for each peer, and later need only one. Then it ``has_chosen``. But a wait that
-    it awaits at once does not excuse the line before it.
+    A test may create several waits in advance, such as one for each peer, and later need only one of them. So if it
+    checks one after the run has moved on, ``has_chosen`` is set and the others cause no warning. Awaiting one
+    immediately does not have this effect, because the test may have forgotten an ``await`` on the previous line.
     """
 
-    has_gone_on: Callable[[], bool]  # whether that step is over
-    unseen: dict[int, RevealingWait[Any]]  # by id
+    has_gone_on: Callable[[], bool]  # Whether virtual time has passed, or a call was recorded, since the batch began.
+    unseen: dict[int, RevealingWait[Any]]  # The waits that the test has not awaited or polled, keyed by id.
     has_looked: bool = False
     has_chosen: bool = False
 
     def look_at(self, wait: RevealingWait[Any]) -> None:
-        """Notes that the test awaits or polls ``wait`` for the first time."""
+        """Records that the test is awaiting or polling ``wait`` for the first time."""
         wait.on_look = None
         del self.unseen[id(wait)]
         self.has_looked, self.has_chosen = True, self.has_chosen or self.has_gone_on()
 
     def warnings(self) -> Iterator[str]:
-        """Yields a text for each wait that the test seems to have forgotten."""
+        """Yields a warning message for each wait that the test seems to have forgotten."""
         is_needed = not (self.has_looked or self.has_gone_on() or any(one.cancelled() for one in self.unseen.values()))
         for wait in [] if self.has_chosen else self.unseen.values():
             if wait._has_timed_out():
@@ -95,27 +99,32 @@ class _Conditions:
 
 
 class Oversights:
-    """The failed results, failed tasks and unfinished calls that the running test has not looked at.
+    """The failed results, failed tasks and unfinished calls that the running test has not checked.
 
-    It collects only while the pytest plugin runs a test; tasks and calls only if the test has the mark ``seeds``."""
+    Nothing is collected unless the pytest plugin is running a test. Tasks and calls are collected only if the test has
+    the ``seeds`` mark.
+    """
 
     def __init__(self) -> None:
         self.reset()
 
     def reset(self, in_test: bool = False, marked: bool = False) -> None:
-        """Forgets everything, at the beginning (``in_test``) or the end of a test."""
+        """Forgets everything. Called at the start of a test, with ``in_test=True``, and again at its end."""
         self._in_test, self._marked = in_test, marked
-        self._results: dict[int, tuple[object, str]] = {}  # by id: the unused results of ``failed``, with their texts
+        # The unused results from ``failed`` and their warnings, by id.
+        self._results: dict[int, tuple[object, str]] = {}
         self._unread = UnreadErrors()
-        self._waits: list[tuple[asyncio.Future[None], str]] = []  # of ``must_end``, with their calls
-        self._conditions: list[_Conditions] = []  # of ``must_look``
-        self._last_checks: dict[Callable[[], Iterator[str]], None] = {}  # an ordered set
+        self._waits: list[tuple[asyncio.Future[None], str]] = []  # The futures from ``must_end``, with their calls.
+        self._conditions: list[_Conditions] = []  # The futures from ``must_look``.
+        self._last_checks: dict[Callable[[], Iterator[str]], None] = {}  # An ordered set.
 
     def failed(self, result: object, text: str) -> None:
-        """Notes that the test gets a failed ``result``, such as a storm. ``text`` is the warning if it is never used.
+        """Records that the test is about to receive a failed ``result``, such as the result of a storm.
 
-        ``result.__class__`` becomes a subclass that intercepts the first access to an attribute. That access removes
-        the warning, and restores the class."""
+        ``text`` is the warning to issue if the test never uses the result. To detect use, we change
+        ``result.__class__`` to a subclass that intercepts the first attribute access. That access cancels the warning,
+        and restores the original class.
+        """
         if not self._in_test:
             return
         cls = type(result)
@@ -129,23 +138,25 @@ class Oversights:
         object.__setattr__(result, "__class__", type(cls.__name__, (cls,), {"__getattribute__": first_use}))
 
     def check_last(self, check: Callable[[], Iterator[str]]) -> None:
-        """Calls ``check`` when the test has passed. It raises an error, or yields warnings."""
+        """Registers ``check`` to be called once the test has passed. It may raise an error or yield warnings."""
         if self._in_test:
             self._last_checks[check] = None
 
     def must_end(self, wait: asyncio.Future[None], call: str) -> None:
-        """Notes the future of a ``call`` such as "advance(5)". ``report`` warns if the test has dropped it."""
+        """Tracks the future of a ``call`` such as "advance(5)", so that ``report`` can warn if it was never awaited."""
         if self._marked:
             dropped = [(earlier, its_call) for earlier, its_call in self._waits if _is_dropped(earlier)]
             self._waits = [*dropped[:MOST_WAITS], (wait, call)]
 
     def must_look(self, wait: RevealingWait[Any], has_gone_on: Callable[[], bool]) -> None:
-        """Notes the future of a condition with a timeout. ``report`` warns if the test never looks at it.
+        """Tracks the future of a condition with a timeout, so that ``report`` can warn if the test never checks it.
 
-        A test may make a wait before a fault, and then not need it. So one that has not timed out counts only if it
-        was the test's last step: ``has_gone_on`` says whether time has passed since, or the cluster has got a call.
+        A test may create a wait before injecting a fault, and then turn out not to need it. So a wait that has not
+        timed out is reported only if creating it was the last thing that the test did. ``has_gone_on`` returns whether
+        virtual time has passed, or the cluster has recorded a call, since the wait was created.
 
-        This keeps the future alive. Otherwise its condition would no longer be checked once the test has dropped it."""
+        This keeps the future alive. Otherwise, its condition would no longer be checked once the test had discarded it.
+        """
         if not self._marked:
             return
         if not self._conditions or self._conditions[-1].has_gone_on():
@@ -157,12 +168,12 @@ class Oversights:
         wait.on_look = partial(self._conditions[-1].look_at, wait)
 
     def watch_tasks(self, loop: asyncio.AbstractEventLoop) -> None:
-        """Collects the unread exceptions of the tasks on this new loop."""
+        """Starts to collect the unretrieved exceptions of the tasks on a newly created ``loop``."""
         if self._marked:
             self._unread.watch(loop)
 
     def report(self) -> Iterator[str]:
-        """Yields the texts of the warnings for this test. Raises an ``assert`` that has failed in a task."""
+        """Yields the warning messages for this test, or raises the error of an ``assert`` that failed in a task."""
         for check in list(self._last_checks):
             yield from check()
         for error in self._unread.take():
@@ -180,7 +191,7 @@ class Oversights:
 
 
 def _is_dropped(wait: asyncio.Future[None]) -> bool:
-    """Whether ``wait`` is pending and not awaited, or has an error that was never raised."""
+    """Whether ``wait`` is unfinished and not being awaited, or has failed with an error that was never raised."""
     if not wait.done():
         return not asyncio_internals.may_have_callbacks(wait)
     error = None if wait.cancelled() else wait.exception()
@@ -191,25 +202,25 @@ oversights: Final = Oversights()
 
 
 class UnreadViolations:
-    """The first violation of each property in each network that the running test has not read."""
+    """Collects the violations that the running test has not read, keeping the first for each property and network."""
 
     def __init__(self) -> None:
-        # By the id of a network's list of violations: that list, which keeps the id unique, and the first unread one
-        # of each property. None outside of tests.
+        # Keyed by the id of a network's list of violations. Each value holds that list, so that its id cannot be
+        # reused, and the first unread violation of each property. None outside tests.
         self._first: dict[int, tuple[list[Any], dict[str, Any]]] | None = None
 
     def begin(self) -> None:
-        """Begins to collect, for a new test."""
+        """Starts collecting for a new test."""
         self._first = {}
 
     def added(self, violations: list[Any]) -> None:
-        """Notes that the last of a network's ``violations`` is new."""
+        """Records that a new violation has been appended to a network's list of ``violations``."""
         if self._first is not None:
             _, by_property = self._first.setdefault(id(violations), (violations, {}))
             by_property.setdefault(violations[-1].property, violations[-1])
 
     def read(self, violations: list[Any]) -> None:
-        """Notes that all of a network's ``violations`` were read."""
+        """Records that the test has read all of a network's ``violations``."""
         if self._first is not None:
             self._first.pop(id(violations), None)
 

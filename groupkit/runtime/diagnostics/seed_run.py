@@ -1,7 +1,8 @@
-"""The test that the pytest plugin is running with one of its seeds.
+"""The state of the test that the pytest plugin is currently running with one of its seeds.
 
-This is no context variable: anyio's fixtures and ``IsolatedAsyncioTestCase`` run a test in a context from before its
-seed was chosen."""
+``running`` is a global rather than a context variable, because anyio's fixtures and ``IsolatedAsyncioTestCase`` run a
+test in a context that was created before its seed was chosen.
+"""
 
 from __future__ import annotations
 
@@ -16,15 +17,16 @@ if TYPE_CHECKING:
 
 @dataclass
 class SeedRun:
-    """The run of a marked test with one seed."""
+    """One run, with a single seed, of a test that has the ``seeds`` mark."""
 
     seed: int
-    warned: set[str]  # the subjects of the test's ``OversightWarning``s, with this seed or an earlier one
-    raised: bool = False  # whether the test or a fixture has raised an error, also an expected one (xfail)
-    errors: list[PendingError] = field(default_factory=list)  # the first that is still pending fails the test
-    use: SeedUse | None = None  # how its clusters use the seed; None once two runs of the test have differed
+    warned: set[str]  # What the test has already had an ``OversightWarning`` about, with this seed or an earlier one.
+    raised: bool = False  # Whether the test or a fixture has raised an error, even an expected one (xfail).
+    errors: list[PendingError] = field(default_factory=list)  # The first that is still pending fails the test.
+    # How its clusters use the seed. None once a run has used its seed, or two have differed.
+    use: SeedUse | None = None
 
 
-in_storm = ContextVar("groupkit_in_storm", default=False)  # the plugin leaves its logs to the storm's report
-terminal: TextIO | None = None  # for progress bars while pytest captures stderr
-running: SeedRun | None = None  # None outside of tests with the mark ``seeds``
+in_storm = ContextVar("groupkit_in_storm", default=False)  # The plugin omits a storm's logs from the test's report.
+terminal: TextIO | None = None  # The stream for progress bars while pytest is capturing stderr.
+running: SeedRun | None = None  # None outside tests that have the ``seeds`` mark.

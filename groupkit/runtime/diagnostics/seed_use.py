@@ -1,9 +1,11 @@
-"""Notes how one run of a sweep uses its seed, so that the sweep can warn if its seeds make no difference.
+"""Records how each run of a sweep uses its seed, so that the sweep can warn if its seeds make no difference.
 
-A *sweep* runs a user's scenario with many seeds. Two mistakes defeat that: ``Cluster(seed=7)`` in the scenario, and
-``random_faults()`` without a seed. ``experiments/sweep/runs.py`` puts a new ``SeedUse`` into ``seed_use`` for each run,
-and each new network (or cluster) calls ``add``. The sweep warns if all seeds give the same ``fingerprint``, or if
-several have ``default_faults``. The pytest plugin has one in its ``SeedRun``, for a line in the summary.
+A *sweep* runs a user's scenario with many seeds. Two bugs defeat its purpose: hard-coding a seed, as in
+``Cluster(seed=7)``, and calling ``random_faults()`` without a seed.
+
+For each run, ``experiments/sweep/runs.py`` stores a new ``SeedUse`` in ``seed_use``, and every new network or cluster
+calls its ``add`` method. The sweep warns if all seeds produce the same ``fingerprint``, or if several of them have
+``default_faults`` set. The pytest plugin also keeps a ``SeedUse`` in its ``SeedRun``, to add a line to its summary.
 """
 
 from __future__ import annotations
@@ -16,28 +18,28 @@ from groupkit.plain import full_repr
 
 
 class _Default(int):
-    """The default value of a parameter. ``is`` distinguishes it from an equal number that the caller has given."""
+    """An integer default for a parameter. ``is`` distinguishes it from an equal number that the caller passed."""
 
 
-FAULT_SEED: Final[int] = _Default(1)  # the default seed of ``random_faults()``
+FAULT_SEED: Final[int] = _Default(1)  # The default seed of ``random_faults()``.
 
 
 class SeedUse:
-    """Hashes the seeds and calls of the networks in the run that the sweep has given this ``seed``."""
+    """Hashes the seeds and calls of the networks in one run, to which the sweep has assigned ``seed``."""
 
     def __init__(self, seed: int) -> None:
-        self.default_faults = False  # whether the run has called ``random_faults()`` without a seed
+        self.default_faults = False  # Whether the run has called ``random_faults()`` without a seed.
         self._seed = seed
-        self._taken = False  # whether a network has got the seed of the run by default
+        self._taken = False  # Whether a network has used the run's seed as its default.
         self._digest = sha1()
-        # The ``Run`` of the newest network. It is hashed and dropped when the next one is made, to save memory.
+        # The ``Run`` of the newest network. To save memory, it is hashed and released when the next one is created.
         self._last: Any = None
 
     def add(self, run: Any, seed_given: bool) -> None:
-        """Notes a new network. ``run`` has its simulation and its recorded calls (``inputs``)."""
+        """Records a new network. ``run`` holds its simulation and its recorded calls (``inputs``)."""
         self._taken |= not seed_given and run.world.seeds.seed == self._seed
         self._hash_last_network()
-        self._last = None if self._taken else run  # a run that uses its seed needs no fingerprint
+        self._last = None if self._taken else run  # A run that uses its seed needs no fingerprint.
 
     def _hash_last_network(self) -> None:
         run, self._last = self._last, None
@@ -48,9 +50,10 @@ class SeedUse:
         self._digest.update(full_repr(value).encode(errors="replace"))
 
     def fingerprint(self, result: Any) -> str:
-        """Returns a text that is equal for runs with the same seeds of networks, the same calls and the same result.
+        """Returns a hash that is equal for runs with the same network seeds, the same calls and the same result.
 
-        It is "" if the run has no network, or one with the seed of the run by default."""
+        Returns "" if the run created no network, or if one of its networks used the run's seed as its default.
+        """
         if self._last is None:
             return ""
         self._hash_last_network()
@@ -58,10 +61,10 @@ class SeedUse:
         return self._digest.hexdigest()
 
 
-seed_use: Final[ContextVar[SeedUse | None]] = ContextVar("groupkit_seed_use", default=None)  # None outside of sweeps
+seed_use: Final[ContextVar[SeedUse | None]] = ContextVar("groupkit_seed_use", default=None)  # None outside sweeps.
 
 
 def note_default_faults() -> None:
-    """Notes that random faults were asked for without a seed, if this is a run of a sweep."""
+    """Records that random faults were requested without a seed. Does nothing outside a sweep."""
     if (use := seed_use.get()) is not None:
         use.default_faults = True

@@ -1,25 +1,28 @@
-"""Waits that cannot end: an error where that is certain, else a hint in the log.
+"""Detects waits that cannot finish. It fails them if that is certain, and otherwise logs a hint.
 
-A *wait* is a future of groupkit, such as that of ``leader_elected()``. The *pump* runs the simulation's events in
-batches, called *turns*, and calls one of the ``check_`` methods after a turn. A wait cannot end in three cases:
+A *wait* is a groupkit future, such as the result of ``leader_elected()``. The *pump* (``runtime/pump.py``) runs the
+simulation's events in batches, called *turns*, and calls the ``check_*`` methods at the end of a turn. A wait can be
+stuck for three reasons:
 
-- ``check_paused``: the clock is paused.
-- ``check_idle``: the simulated world has no event left.
-- ``check_stuck`` and ``check_waiting``: events run, but the group is in a state that it cannot leave by itself, for
-  instance without a majority. ``Wait.obstacle`` gives that reason.
+- The clock is paused (``check_paused``).
+- The simulation has no events left (``check_idle``).
+- Events are still running, but the group is in a state from which it cannot recover by itself, for example because it
+  has lost its majority (``check_stuck`` and ``check_waiting``). ``Wait.obstacle`` describes that state.
 
-A user, a task or another thread may still change any of this. So the futures fail only if nothing on the event loop can
-act (``_nothing_can_happen``), or if a script has waited for an hour of virtual time. Otherwise the waiting cell gets
-one hint, after about two seconds.
+The user, a task or another thread might still change any of these. So the futures fail only if nothing on the event
+loop can act (``_nothing_can_happen``), or if a script has waited for an hour of virtual time. Otherwise, the waiting
+cell gets a single hint after about two seconds.
 
-Often no reason is known why a wait goes on. Then a script logs once, after an hour of virtual time, what its main task
-waits for and which faults are in force. The wait fails only after an hour of *standstill*: nothing was planned or
-running, no other thread lived, and no group has made progress (``cluster/waits/standstill.py``).
+Often we do not know why a wait is taking so long. In that case, after an hour of virtual time, a script logs once what
+its main task is waiting for and which faults are in force. The wait fails only after an hour of *standstill*, in which
+nothing but Raft itself was scheduled or running, no other thread was alive, and no group made any progress (see
+``cluster/waits/standstill.py``).
 
-A wait has three methods that return a reason, or "": ``stuck`` gives only a certain one, ``_overdue`` also a likely
-one, and ``why`` the text for the user. A wait is ``timed`` if it ends at a known virtual time at the latest, as a sleep
-or a call with ``timeout=`` does. ``pump.waiters.awaited`` maps each wait that code outside the apps awaits to the
-virtual time of its first await, the oldest first.
+A wait has three methods that return either a reason or "". ``stuck`` returns only a reason that is certain,
+``_overdue`` also returns one that is merely likely, and ``why`` returns the explanation to show to the user. A wait is
+``timed`` if it is certain to finish by a known virtual time, like a sleep or a call with ``timeout=``.
+``pump.waiters.awaited`` maps each wait that is awaited outside apps to the virtual time of its first await, oldest
+first.
 """
 
 from __future__ import annotations
@@ -48,20 +51,20 @@ if TYPE_CHECKING:
     from groupkit.runtime.pump import Pump
     from groupkit.sim.world import World
 
-CHECK_EVERY: Final = 0.25  # seconds of wall time while events run; otherwise checks come every ``LONGEST_SLEEP``
-CHECKS_BEFORE_HINT: Final = 8  # about two seconds, which is longer than a menu of the dashboard pauses the clock
-MOST_ASKED: Final = 100  # only so many waits, the oldest, are checked for a hint: a gather may have thousands
-MOST_FAULTS: Final = 8  # that a text lists
-SETTLED: Final = 60.0  # virtual seconds: by then a group has reacted to its last fault
-OVERDUE: Final = 3600.0  # virtual seconds before a script gives up a wait that users' code or a client might still end
-POLL_EVERY: Final = 60.0  # virtual seconds between two looks for waits that are overdue
+CHECK_EVERY: Final = 0.25  # In wall seconds, while events are running. Otherwise, the interval is ``LONGEST_SLEEP``.
+CHECKS_BEFORE_HINT: Final = 8  # About two seconds, which is longer than a dashboard menu pauses the clock for.
+MOST_ASKED: Final = 100  # Only this many of the oldest waits are checked for a hint; a gather may have thousands.
+MOST_FAULTS: Final = 8  # The most faults that a message lists.
+SETTLED: Final = 60.0  # The virtual seconds that a group is given to react to its last fault.
+OVERDUE: Final = 3600.0  # Virtual seconds until a script gives up on a wait that user code or a client might still end.
+POLL_EVERY: Final = 60.0  # The interval between checks for overdue waits, in virtual seconds.
 AN_HOUR: Final = "has not ended within an hour of virtual time"
 HINTS: Final = PrivateNameGuard("Python", "a wait that cannot end may get no hint and no error")
 _log = logging.getLogger("groupkit")
 
 
 class StuckWaits:
-    """Looks for awaited futures of one network that cannot end."""
+    """Looks for awaited futures that cannot finish, in one network."""
 
     __slots__ = (
         "_cause", "_checks", "_named", "_next_check", "_next_poll", "_older_threads", "_oldest", "_oldest_since",
@@ -70,25 +73,25 @@ class StuckWaits:
 
     def __init__(self, pump: Pump) -> None:
         self._pump = weakref.ref(pump)
-        self._older_threads = weakref.WeakSet(threading.enumerate())  # they began before the network was made
-        # For each wait, the checks in a row that have found a reason why it does not end.
+        self._older_threads = weakref.WeakSet(threading.enumerate())  # The threads that started before this network.
+        # For each wait, the number of consecutive checks that have found a reason why it is not finishing.
         self._checks: weakref.WeakKeyDictionary[Wait[Any], int] = weakref.WeakKeyDictionary()
-        # What they were counted for: "paused", "stuck", or the number of events after which the world became idle.
+        # What those checks found: "paused", "stuck", or the number of events after which the simulation became idle.
         self._cause: object = None
-        self._oldest: Callable[[], Wait[Any] | None] = lambda: None  # a weak reference to the oldest awaited future
-        self._oldest_since = 0.0  # the virtual time at which a check first saw that future
-        self._next_check = 0.0  # the wall time before which ``check_waiting`` does nothing
+        self._oldest: Callable[[], Wait[Any] | None] = lambda: None  # A weak reference to the oldest awaited future.
+        self._oldest_since = 0.0  # The virtual time at which a check first saw that future.
+        self._next_check = 0.0  # Until this wall time, ``check_waiting`` skips everything but ``_log_overdue``.
 
-        self._next_poll = OVERDUE  # the virtual time before which ``_log_overdue`` does nothing
-        self._named: weakref.WeakSet[Wait[Any]] = weakref.WeakSet()  # the waits that ``_log_overdue`` has logged
-        # The network sets this function. Its result changes when a group makes progress, and is None while anything
-        # but Raft's own timers and messages could end a wait.
+        self._next_poll = OVERDUE  # ``_log_overdue`` is not called before this virtual time.
+        self._named: weakref.WeakSet[Wait[Any]] = weakref.WeakSet()  # The waits that ``_log_overdue`` has logged.
+        # The network sets this function. Its result changes whenever a group makes progress, and is None if anything
+        # other than Raft's own timers and messages could complete a wait.
         self.standstill: Callable[[], object] = lambda: None
-        self._state: object = None  # the last result of ``standstill``
-        self._state_since = 0.0  # the virtual time of the first check with that result
+        self._state: object = None  # The last result of ``standstill``.
+        self._state_since = 0.0  # The virtual time of the first check that had this result.
 
     def reset_pause(self) -> None:
-        """Counts the checks of a paused clock from 0 again: virtual time has passed, or a new pause begins."""
+        """Restarts the count of checks on a paused clock. Called when virtual time advances, or a new pause begins."""
         if self._cause == "paused":
             self._cause = None
 
@@ -106,7 +109,7 @@ class StuckWaits:
         self._count_for_hint(pump, "paused", ", and the clock is paused", lambda wait: way_out)
 
     def check_idle(self) -> None:
-        """Checks the awaited futures while the simulated world has no event left."""
+        """Checks the awaited futures when the simulation has no events left."""
         pump = self._pump()
         if pump is None or not pump.waiters.awaited:
             return
@@ -118,13 +121,13 @@ class StuckWaits:
         self._count_for_hint(pump, pump.world.events, ", and nothing happens any more", lambda wait: wait.why() or idle)
 
     def check_stuck(self) -> None:
-        """Checks the awaited futures after a turn whose events have woken no task. In a script they may fail."""
+        """Checks the awaited futures after a turn whose events woke no task. In a script, this may fail them."""
         pump = self._pump()
         if pump is None or pump.loop is None or not pump.waiters.awaited:
             return
-        # Count from the last fault, if one has come during the wait: the group needs time to react to it.
+        # If a fault occurred during the wait, measure from the last fault, because the group needs time to react.
         waited = min(self._longest_wait(pump), pump.world.now - pump.reactions.fault_at)
-        settled = waited > SETTLED and pump.pace.infinite and not pump.world.alarms  # alarms: sleeps and timeouts
+        settled = waited > SETTLED and pump.pace.infinite and not pump.world.alarms  # Alarms are sleeps and timeouts.
         if settled and in_script() and _nothing_can_happen(pump.loop, self._older_threads):
             _fail_if_stuck(pump, "cannot end, since nothing more can happen", Wait.stuck)
             if waited > OVERDUE:
@@ -135,9 +138,9 @@ class StuckWaits:
         self.check_waiting()
 
     def _fail_at_standstill(self, pump: Pump) -> None:
-        """Lets all awaited futures fail if they have waited for an hour in which the run stood still."""
+        """Fails all awaited futures if they have waited through an hour in which the run made no progress."""
         state, now, awaited = self.standstill(), pump.world.now, pump.waiters.awaited
-        if other_threads():  # any of them may call ``post`` later
+        if other_threads():  # Any of them might call ``post`` later.
             state = None
         if state is None or state != self._state:
             self._state, self._state_since = state, now
@@ -147,12 +150,12 @@ class StuckWaits:
                 wait.fail(RuntimeError(f"{wait.what} {AN_HOUR}: {text}. To wait longer, give timeout="))
 
     def _log_overdue(self, pump: Pump) -> None:
-        """In a script: logs one line for the main task's waits that have no timeout and have lasted for an hour."""
+        """In a script, logs a warning about the main task's waits that have no timeout and have lasted an hour."""
         now, awaited = pump.world.now, pump.waiters.awaited
         self._next_poll = now + POLL_EVERY
         overdue = [wait for wait, since in awaited.items() if now - since > OVERDUE and not wait.timed]
         overdue = [wait for wait in overdue if wait not in self._named]
-        if overdue and (mains := mains_of(pump.errors.creator())):  # tasks in the background may watch for ever
+        if overdue and (mains := mains_of(pump.errors.creator())):  # Background tasks may legitimately wait forever.
             overdue = [wait for wait in overdue if mains.intersection(asyncio_internals.all_waiting_for(wait))]
         if overdue and in_script() and not silenced():
             self._named.update(overdue)
@@ -160,7 +163,10 @@ class StuckWaits:
             _log.warning(text, first_few([wait.what for wait in overdue], text=str), _faults_in_force(pump.world))
 
     def check_waiting(self) -> None:
-        """Checks the awaited futures while events and perhaps tasks run, at most once in ``CHECK_EVERY`` seconds."""
+        """Checks the awaited futures while events, and possibly tasks, are running.
+
+        Most of the work is done at most once every ``CHECK_EVERY`` seconds.
+        """
         pump = self._pump()
         if pump is None or pump.loop is None or not pump.waiters.awaited:
             return
@@ -169,10 +175,10 @@ class StuckWaits:
         if pump.loop.time() < self._next_check:
             return
         self._next_check = pump.loop.time() + CHECK_EVERY
-        # An app that loops wakes its task again and again, so ``check_stuck`` may never get to fail a wait. Example: a
-        # script awaits ``leader_elected()`` without a majority, while an app polls each second. That wait fails here,
-        # after an hour. In a notebook the user can still act, so the cell only gets a hint.
-        may_have_apps = bool(pump.world.watchers)  # apps (users' coroutines on peers) register as a watcher
+        # An app that loops keeps waking its task, so ``check_stuck`` may never get the chance to fail a wait. For
+        # example, a script awaits ``leader_elected()`` without a majority, while an app polls once a second. That wait
+        # fails here, after an hour. In a notebook the user can still intervene, so the cell only gets a hint.
+        may_have_apps = bool(pump.world.watchers)  # Apps (user coroutines on peers) register themselves as watchers.
         overdue = pump.pace.infinite and may_have_apps and self._longest_wait(pump) > OVERDUE
         if overdue and in_script() and not any(wait.timed for wait in pump.waiters.awaited):
             _fail_if_stuck(pump, AN_HOUR, Wait._overdue)
@@ -190,10 +196,12 @@ class StuckWaits:
         return pump.world.now - self._oldest_since
 
     def _count_for_hint(self, pump: Pump, cause: object, state: str, reason_of: Callable[[Wait[Any]], str]) -> None:
-        """Counts one check for the first wait of the running cell that has a reason not to end.
+        """Counts one check towards a hint, for the first of the running cell's waits that has a reason not to finish.
 
-        After ``CHECKS_BEFORE_HINT`` checks in a row with one ``cause``, logs a hint with ``state`` and that reason."""
-        with HINTS:  # turns an exception, as from a changed private name of asyncio, into one warning
+        After ``CHECKS_BEFORE_HINT`` consecutive checks with the same ``cause``, this logs a hint that includes
+        ``state`` and the reason.
+        """
+        with HINTS:  # Turns an exception, for example from a changed private asyncio name, into a single warning.
             self._count(pump, cause, state, reason_of)
 
     def _count(self, pump: Pump, cause: object, state: str, reason_of: Callable[[Wait[Any]], str]) -> None:
@@ -212,14 +220,14 @@ class StuckWaits:
 
 
 def _fail_if_stuck(pump: Pump, text: str, reason_of: Callable[[Wait[Any]], str]) -> None:
-    """Lets all awaited futures fail with their reasons, if ``reason_of`` gives one for each."""
+    """Fails all awaited futures, but only if ``reason_of`` returns a reason for every one of them."""
     if all(map(reason_of, pump.waiters.awaited)):
         for wait in list(pump.waiters.awaited):
             wait.fail(RuntimeError(f"{wait.what} {text}: {wait.why() or reason_of(wait)}"))
 
 
 def _faults_in_force(world: World) -> str:
-    """Returns a sentence, without its full stop, that lists the faults which have not been undone."""
+    """Returns a sentence, without its full stop, that lists the faults that have not been undone."""
     faults = Faults(world.processes, world.built)
     history = FaultHistory(faults)
     for row in world.history:
@@ -234,16 +242,16 @@ def _faults_in_force(world: World) -> str:
 
 
 def other_threads() -> set[threading.Thread]:
-    """Returns the threads besides this one. The monitor of tqdm is left out: each progress bar leaves it behind."""
+    """Returns all other live threads, except for tqdm's monitor thread, which progress bars leave running."""
     threads = {thread for thread in threading.enumerate() if type(thread).__name__ != "TMonitor"}
     return threads - {threading.current_thread()}
 
 
 def _nothing_can_happen(loop: Any, older_threads: Collection[threading.Thread]) -> bool:
-    """Whether ``loop`` has no callback, no connection and no signal handler, and no other thread can act.
+    """Whether ``loop`` has no callbacks, connections or signal handlers, and no other thread can act.
 
-    Threads that are older than the network are taken not to use it; but a task may wait for one of them. False if the
-    loop is not one of asyncio's own.
+    Threads that are older than the network are assumed not to use it, although a task may be waiting for one of them.
+    Returns False if the loop cannot be inspected, as with uvloop.
     """
     with HINTS:
         if may_have_work(loop) or asyncio_internals.is_connected(loop):
@@ -255,5 +263,5 @@ def _nothing_can_happen(loop: Any, older_threads: Collection[threading.Thread]) 
 
 
 def _awaits_network(future: Any) -> bool:
-    """Whether a task that awaits ``future`` awaits only futures of groupkit, or other tasks."""
+    """Whether a task that awaits ``future`` is waiting only for groupkit futures or for other tasks."""
     return all(isinstance(part, Wait) or asyncio_internals.is_task(part) for part in asyncio_internals.parts_of(future))

@@ -1,7 +1,8 @@
-"""A thread for work that needs its own event loop while another loop runs, as ``run`` and ``sweep`` do in a notebook.
+"""A thread for work that needs its own event loop while another loop is running.
 
-The caller calls ``start()``, and then waits with ``over()``. Python raises ``KeyboardInterrupt`` only in the main
-thread, so the caller catches it and calls ``pass_on_interrupt()`` to stop the work.
+``run`` and ``sweep`` need such a thread in a notebook. The caller calls ``start()``, and then waits with ``over()``.
+Python raises ``KeyboardInterrupt`` only in the main thread, so the caller has to catch it and call
+``pass_on_interrupt()`` to stop the work.
 """
 
 from __future__ import annotations
@@ -15,18 +16,19 @@ from contextvars import copy_context
 from groupkit.runtime import asyncio_internals
 from groupkit.runtime.event_loop import nesting
 
-STOP_WITHIN = 1.0  # seconds of wall time that cancelled work has to end by itself
+STOP_WITHIN = 1.0  # How long cancelled work is given to finish by itself, in seconds of wall time.
 
 
 class BackgroundThread:
-    """Calls ``work(self)`` on a thread of its own after ``start()``, in a copy of the caller's context."""
+    """Calls ``work(self)`` on a new thread once ``start()`` is called, in a copy of the creator's context."""
 
     def __init__(self, work: Callable[[BackgroundThread], object], name: str) -> None:
-        nesting.show_tasks()  # repairs ``asyncio.current_task``, which nest_asyncio breaks from Python 3.14 on
-        self.failure: BaseException | None = None  # the exception that the work has raised
-        self.stopped = False  # the work checks this before it begins something new
-        self._over = threading.Event()  # after an interrupted join(), Python 3.11 takes a running thread for ended
-        self._task: asyncio.Task[object] | None = None  # the task that ``stop`` cancels
+        nesting.show_tasks()  # Repairs ``asyncio.current_task``, which nest_asyncio breaks from Python 3.14 on.
+        self.failure: BaseException | None = None  # The exception that the work raised, if any.
+        self.stopped = False  # The work should check this before it starts anything new.
+        # Used instead of join(): after an interrupted join(), Python 3.11 reports a running thread as finished.
+        self._over = threading.Event()
+        self._task: asyncio.Task[object] | None = None  # The task that ``stop`` cancels.
         self._thread = threading.Thread(
             target=copy_context().run, args=(self._run, work), name=f"groupkit.{name}", daemon=True
         )
@@ -36,28 +38,29 @@ class BackgroundThread:
         self._thread.start()
 
     def over(self, within: float | None = None) -> bool:
-        """Waits for the end of the work, at most so many seconds of wall time. Returns whether it has ended."""
+        """Waits up to ``within`` seconds of wall time for the work to finish, and returns whether it has finished."""
         return self._over.wait(within)
 
     def register_task(self) -> None:
-        """Makes the current asyncio task the one that ``stop`` cancels. The work calls this inside that task."""
+        """Registers the current asyncio task as the one that ``stop`` cancels. The work calls this from that task."""
         task = self._task = asyncio.current_task()
         assert task is not None
         if self.stopped:
             task.cancel()
 
     def stop(self) -> None:
-        """Sets ``stopped``, and cancels the registered task of the work."""
+        """Sets ``stopped``, and cancels the task that the work has registered."""
         self.stopped = True
         task = self._task
         if task is not None and not task.get_loop().is_closed():
-            with suppress(RuntimeError):  # the loop was closed meanwhile
+            with suppress(RuntimeError):  # The loop has been closed in the meantime.
                 task.get_loop().call_soon_threadsafe(task.cancel)
 
     def pass_on_interrupt(self) -> None:
-        """Cancels the work after an interrupt. If it does not end, raises ``KeyboardInterrupt`` in its thread.
+        """Cancels the work after an interrupt, and raises ``KeyboardInterrupt`` in its thread if it does not finish.
 
-        After a second interrupt, and if the thread does not react (in a long ``time.sleep``, say), it is left alone.
+        The thread is left running if it still does not respond (during a long ``time.sleep``, for example), or if the
+        user interrupts a second time.
         """
         with suppress(KeyboardInterrupt):
             self.stop()

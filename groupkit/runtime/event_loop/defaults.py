@@ -1,4 +1,4 @@
-"""The default seed and pace of a new network, and whether code runs as a script or in a notebook."""
+"""Chooses the default seed and pace of a new network, and detects whether code is running as a script."""
 
 from __future__ import annotations
 
@@ -9,24 +9,27 @@ from typing import Any
 from groupkit.runtime.diagnostics import seed_run
 from groupkit.runtime.notebook import interrupts
 
-# The seed of the ``groupkit.run``, or of the run of a sweep, around this code. None outside of these.
+# The seed of the enclosing ``groupkit.run`` call or sweep run, or None if there is none.
 run_seed: ContextVar[int | None] = ContextVar("groupkit_run_seed", default=None)
-# The list in which ``rerun`` collects the networks that its scenario makes. None outside of ``rerun``.
+# The list in which ``rerun`` collects the networks that its scenario creates. None outside ``rerun``.
 rerun_networks: ContextVar[list[Any] | None] = ContextVar("groupkit_reopening", default=None)
 
 
 def in_script() -> bool:
-    """Whether this code runs to its end without a user in between: outside a notebook, or in ``groupkit.run``."""
+    """Whether this code runs to completion without user interaction.
+
+    This is true outside notebooks, inside ``groupkit.run``, and in a test that has the ``seeds`` mark.
+    """
     return run_seed.get() is not None or seed_run.running is not None or not interrupts.in_notebook()
 
 
 def default_seed() -> int:
-    """Returns the seed of the ``run`` around this call, or else that of the running test, or else 0."""
+    """Returns the seed of the enclosing ``run``, or else the seed of the running test, or else 0."""
     if (seed := run_seed.get()) is not None:
         return seed
     return 0 if seed_run.running is None else seed_run.running.seed
 
 
 def default_pace() -> float:
-    """Returns the pace of a new network: 1.0 in a notebook; ``math.inf`` elsewhere and inside ``groupkit.run``."""
+    """Returns the default pace of a new network: ``math.inf`` if ``in_script()``, and otherwise 1.0 (real time)."""
     return math.inf if in_script() else 1.0

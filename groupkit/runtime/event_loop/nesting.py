@@ -1,7 +1,8 @@
-"""Works beside nest-asyncio, which lets an event loop run inside one of its own callbacks.
+"""Support for nest-asyncio, a library that lets an event loop run inside one of its own callbacks.
 
-Users apply it at any time, before or after they import groupkit. It comes as two packages: ``nest_asyncio``, which is
-no longer maintained, and its successor ``nest_asyncio2``. This file has the private names of both that groupkit uses.
+A *nested run* is a call to ``run_until_complete`` while the loop is already running. Users may apply nest-asyncio at
+any time, before or after they import groupkit. It is available as two packages: ``nest_asyncio``, which is no longer
+maintained, and its successor ``nest_asyncio2``. This module wraps the private names that groupkit uses from both.
 """
 
 from __future__ import annotations
@@ -14,9 +15,9 @@ from typing import Any, Final
 
 from groupkit.internal.borrowed import PrivateNameGuard
 
-AWAITED: Final = "f"  # the local variable in which nest-asyncio's ``run_until_complete`` keeps its future
-# A ``PrivateNameGuard`` gives up a feature if a library lacks a private name. Its text says what users lose then. A
-# "nested wait" is ``run_until_complete`` inside a running loop; "hints" say why a wait does not end.
+AWAITED: Final = "f"  # The local variable in which nest-asyncio's ``run_until_complete`` keeps its future.
+# A ``PrivateNameGuard`` disables a feature if a library lacks a private name, and its text tells users what they lose.
+# In this text, a "nested wait" is a nested run, and "hints" are the messages that explain why a wait is not finishing.
 _LOSS: Final = "a nested wait gets no hints, and only run_sync lets virtual time pass in it"
 NESTED: Final = {name: PrivateNameGuard(name, _LOSS) for name in ("nest_asyncio", "nest_asyncio2")}
 HIDDEN_TASKS: Final = PrivateNameGuard(
@@ -25,7 +26,7 @@ HIDDEN_TASKS: Final = PrivateNameGuard(
 
 
 def apply(loop: asyncio.AbstractEventLoop) -> None:
-    """Allows nested runs of ``loop``, unless the user has done so."""
+    """Applies nest-asyncio to ``loop``, unless it has already been applied."""
     if not can_nest(loop):
         try:
             import nest_asyncio2 as nest
@@ -40,24 +41,25 @@ def apply(loop: asyncio.AbstractEventLoop) -> None:
 
 
 def can_nest(loop: asyncio.AbstractEventLoop) -> bool:
-    """Whether nest-asyncio is applied to ``loop``."""
+    """Whether nest-asyncio has been applied to ``loop``."""
     return hasattr(loop, "_nest_patched")
 
 
-# -- what a nested run waits for
+# -- finding the future that a nested run is waiting for
 
 
 def nested_wait() -> Any:
-    """Returns the future for which nest-asyncio runs the event loop around this call, the innermost one; or None."""
+    """Returns the future that the innermost nested run on the call stack is waiting for, or None if there is none."""
     frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
     return next((frame.f_locals.get(AWAITED) for frame in frames if _is_nested_run(frame)), None)
 
 
 def called_by_nested_run() -> bool:
-    """Whether nest-asyncio's ``run_until_complete`` has called the caller, with only asyncio in between.
+    """Whether the caller was called by nest-asyncio's ``run_until_complete``, directly or through asyncio's own code.
 
-    This counts only until ``run_until_complete`` has set its variable ``AWAITED``. After that it runs the loop, and is
-    on the stack of every callback, also of those that have nothing to do with its future."""
+    This is true only until ``run_until_complete`` has set the local variable named by ``AWAITED``. After that, it runs
+    the loop, and so is on the stack of every callback, including those that have nothing to do with its future.
+    """
     frames = (frame for frame, _ in traceback.walk_stack(sys._getframe(2)))
     caller = next((frame for frame in frames if not str(frame.f_globals.get("__name__")).startswith("asyncio")), None)
     return caller is not None and _is_nested_run(caller) and AWAITED not in caller.f_locals
@@ -74,14 +76,15 @@ _may_hide_tasks = sys.version_info >= (3, 14)
 
 
 def show_tasks() -> None:
-    """Lets ``asyncio.current_task`` and ``all_tasks`` find the tasks again, if ``nest_asyncio`` has hidden them.
+    """Patches ``asyncio.current_task`` and ``all_tasks`` if ``nest_asyncio`` has hidden tasks from them.
 
-    asyncio has two ``Task`` classes, one in C and one in Python, and ``nest_asyncio`` switches to the one in Python.
-    From Python 3.14 on, the two functions find only tasks of the C class. So apps (users' coroutines on peers), ``run``
-    and ``asyncio.timeout`` would find no task at all. The replacements below look for both classes."""
+    asyncio has two implementations of ``Task``, one in C and one in Python, and ``nest_asyncio`` switches to the Python
+    one. From Python 3.14 on, the two functions find only tasks of the C class. As a result, apps (user coroutines on
+    peers), ``run`` and ``asyncio.timeout`` would find no task at all. The replacements below look for both classes.
+    """
     global _may_hide_tasks
     tasks: Any = asyncio.tasks
-    if not _may_hide_tasks or not isinstance(tasks.Task.get_coro, FunctionType):  # the class is still the one in C
+    if not _may_hide_tasks or not isinstance(tasks.Task.get_coro, FunctionType):  # ``Task`` is still the C class.
         return
     _may_hide_tasks = False
     if not HIDDEN_TASKS.needs(tasks, "_py_current_task", "_py_all_tasks"):

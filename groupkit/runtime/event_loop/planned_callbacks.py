@@ -1,6 +1,6 @@
-"""Whether an event loop has any work left, apart from groupkit's own periodic checks.
+"""Checks whether an event loop has any work left, apart from groupkit's own periodic checks.
 
-groupkit marks its callbacks with the two classes below, so that it can recognise them in the queues of a loop.
+groupkit wraps its callbacks in the two classes below, so that it can recognise them in a loop's queues.
 """
 
 from __future__ import annotations
@@ -13,28 +13,29 @@ from groupkit.runtime import asyncio_internals
 
 
 class TurnCallback(partial[None]):
-    """The callback on the event loop that runs events of a network: a turn of its pump."""
+    """An event loop callback that runs a batch of a network's events (a *turn* of its pump; see ``pump.py``)."""
 
 
 class CheckCallback(partial[None]):
-    """A callback on the event loop that only checks something. If no others are planned, nothing will ever happen."""
+    """An event loop callback that only checks something. A loop with only these scheduled has no work left."""
 
 
 def planned_work(loop: asyncio.AbstractEventLoop) -> list[Callable[..., object]]:
-    """Returns the callbacks that ``loop`` is going to call, without groupkit's own checks."""
+    """Returns the callbacks that are scheduled on ``loop``, except for groupkit's own checks."""
     callbacks = asyncio_internals.planned_callbacks(loop)
     return [callback for callback in callbacks if not isinstance(callback, CheckCallback)]
 
 
 def may_have_work(loop: asyncio.AbstractEventLoop) -> bool:
-    """Whether ``loop`` is going to call more than groupkit's own checks. True if it is not one of asyncio's loops."""
+    """Whether anything other than groupkit's checks is scheduled on ``loop``. True if the loop cannot be inspected."""
     return not asyncio_internals.can_inspect(loop) or bool(planned_work(loop))
 
 
 def nothing_left(loop: asyncio.AbstractEventLoop) -> bool:
-    """Whether ``loop``, which does not run, is as good as a new one: nothing on it could act when it runs again.
+    """Whether the stopped ``loop`` is as good as new, with nothing left on it that could act if it ran again.
 
-    False if it is not one of asyncio's own loops."""
+    Returns False if the loop cannot be inspected, as with uvloop.
+    """
     if may_have_work(loop) or asyncio_internals.is_connected(loop):
         return False
     return not (asyncio_internals.needs_shutdown(loop) or asyncio.all_tasks(loop))

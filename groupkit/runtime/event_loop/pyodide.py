@@ -1,4 +1,8 @@
-"""Python in a browser (Pyodide), where no thread can be started: an event loop inside the running one."""
+"""Support for Python in a browser (Pyodide).
+
+Threads are not available there, so a second event loop has to run in the same thread as the one that is already
+running.
+"""
 
 from __future__ import annotations
 
@@ -16,9 +20,10 @@ IN_BROWSER: Final = sys.platform == "emscripten"
 
 @contextmanager
 def suspend_running_loop() -> Iterator[None]:
-    """Lets another event loop run in this thread, although one runs already. Its tasks wait meanwhile.
+    """Lets another event loop run in this thread, while the tasks of the running loop wait for the block to end.
 
-    Pyodide patches ``time.sleep`` so that it runs the outer loop's tasks. So the unpatched one is used meanwhile."""
+    Pyodide patches ``time.sleep`` to run the outer loop's tasks, so the unpatched function is used inside the block.
+    """
     sleep, time.sleep = time.sleep, unwrap(time.sleep)
     try:
         with asyncio_internals.no_running_loop():

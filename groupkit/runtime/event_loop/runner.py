@@ -1,7 +1,8 @@
-"""``groupkit.run``: runs an async function to its end on a new event loop.
+"""``groupkit.run``: runs an async function to completion on a new event loop.
 
-A thread can run only one loop. Where one runs already, as in a notebook, the new loop gets a ``BackgroundThread``. A
-browser has no threads, so there the running loop is suspended instead (``pyodide.py``).
+A thread can run only one loop at a time. If a loop is already running, as in a notebook, the new loop runs on a
+``BackgroundThread``. Threads are not available in a browser, so there the running loop is suspended instead (see
+``pyodide.py``).
 """
 
 from __future__ import annotations
@@ -27,21 +28,24 @@ T = TypeVar("T")
 
 
 def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int | None = None) -> T:
-    """Runs ``async def main(*arguments)`` to its end on an event loop of its own, and returns its result.
+    """Runs the async function ``main(*arguments)`` to completion on a new event loop, and returns its result.
 
-    This works anywhere, also in a running notebook, where it blocks the cell. Inside, networks have pace ``inf``,
-    unless they name their own. An interrupt (Ctrl-C, the stop button) ends the run. A failure that ``main`` has not
-    received, such as that of an app or a violation with ``strict=True``, is raised at the end.
+    You can call this even if an event loop is already running. In a notebook, it blocks the cell until ``main`` has
+    finished. Networks that are created inside the run have a default pace of ``inf`` (as fast as possible). An
+    interrupt (Ctrl-C or the stop button) ends the run.
+
+    If a failure was never raised in ``main``, such as a failed app or a safety violation with ``strict=True``, ``run``
+    raises it at the end.
 
     Parameters
     ----------
     main : async function
-        The function to run. Give the function itself, without brackets.
+        The function to run. Pass the function itself, without calling it.
     *arguments
-        The arguments for ``main``.
+        The arguments to pass to ``main``.
     seed : int, optional
-        The seed of the networks inside that name none. By default it is the seed of the test or run around this call,
-        or else 0.
+        The default seed for networks that are created inside the run. If omitted, it is the seed of the enclosing run
+        or test, or 0 if there is none.
 
     Returns
     -------
@@ -74,23 +78,24 @@ def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int 
 
 
 def needs_thread() -> bool:
-    """Whether a new event loop needs a thread of its own, because one runs in this thread."""
+    """Whether a new event loop needs its own thread, because a loop is already running in this one."""
     return not pyodide.IN_BROWSER and asyncio_internals.running_loop() is not None
 
 
 def run_here(main: Callable[[], Coroutine[Any, Any, T]], context: Context) -> T:
-    """Runs ``main()`` to its end on a new event loop in this thread, and returns its result."""
+    """Runs ``main()`` to completion on a new event loop in this thread, and returns its result."""
     if pyodide.IN_BROWSER:
         with pyodide.suspend_running_loop(), asyncio.Runner(loop_factory=asyncio_internals.InnerLoop) as runner:
             return runner.run(_as_main_task(main), context=context)
-    # Not asyncio.run: nest-asyncio, once applied by run_sync, replaces it by one that fails in other threads.
+    # Avoid asyncio.run: once run_sync has applied nest-asyncio, it is replaced by a version that fails in other
+    # threads.
     with asyncio.Runner() as runner:
         oversights.watch_tasks(runner.get_loop())
         return runner.run(_as_main_task(main), context=context)
 
 
 async def _as_main_task(main: Callable[[], Coroutine[Any, Any, T]]) -> T:
-    """Awaits ``main()`` in a task that counts as a main task, see ``pending_errors.py``."""
+    """Registers the current task as a main task (see ``pending_errors.py``), and awaits ``main()``."""
     coroutine = main()
     if not asyncio.iscoroutine(coroutine):
         raise ValueError(f"run takes a function made by 'async def', not one that returns {coroutine!r}")
@@ -100,7 +105,7 @@ async def _as_main_task(main: Callable[[], Coroutine[Any, Any, T]]) -> T:
 
 @interruptible()
 def _run_on_thread(main: Callable[[], Coroutine[Any, Any, T]], context: Context) -> T:
-    """Runs ``main()`` on a new thread, and blocks until it has ended. Interrupts of this thread are passed on."""
+    """Runs ``main()`` on a new thread, and blocks until it has finished. Interrupts are forwarded to that thread."""
     results: list[T] = []
 
     async def cancellable(thread: BackgroundThread) -> T:
@@ -126,10 +131,13 @@ def _run_on_thread(main: Callable[[], Coroutine[Any, Any, T]], context: Context)
 
 @contextmanager
 def _less_garbage_collection() -> Iterator[None]:
-    """Collects after 10,000 new objects instead of 700: a run keeps most of its objects, and few are in cycles."""
+    """Raises the garbage collector's first threshold to at least 10,000 objects for the duration of the block.
+
+    Frequent collections would achieve little: a run keeps most of its objects alive, and few are in reference cycles.
+    """
     before = gc.get_threshold()
     youngest, *older = before
-    if youngest:  # 0 means that the user has switched collection off
+    if youngest:  # 0 means that the user has disabled garbage collection.
         gc.set_threshold(max(youngest, 10_000), *older)
     try:
         yield

@@ -1,18 +1,19 @@
 """``groupkit.run_sync``: waits for a future from synchronous code.
 
-It runs an event loop until the future is done. Unlike ``groupkit.run``, it uses the loop that the network is on
-already. If that loop is running, nest-asyncio lets it run a second time, inside the current callback.
+``run_sync`` runs an event loop until the future is done. Unlike ``groupkit.run``, it uses the loop that the network is
+already on. If that loop is running, nest-asyncio lets it run again from inside the current callback.
 
 Interrupts
 ----------
-On Ctrl-C or a notebook's stop button, Python raises ``KeyboardInterrupt`` at whatever line is running. That could end
-an unrelated task, or make the loop lose a callback. So a ``StopButton`` is the handler of SIGINT during the wait. It
-lets the current event of the simulation finish, and then one of three things happens:
+On Ctrl-C or a notebook's stop button, Python raises ``KeyboardInterrupt`` at whatever line is running. That could kill
+an unrelated task, or make the loop lose a callback. So a ``StopButton`` handles SIGINT during the wait. It lets the
+current simulated event finish, and then one of three things happens:
 
-- The first interrupt cancels the wait, as in ``asyncio.run``. It is raised after ``run_until_complete`` has ended.
-- A second interrupt is raised at once, since the awaitable may ignore the cancellation.
-- If a background task of a notebook has called ``run_sync``, the user wants to stop the running cell, and not that
-  task. So the interrupt goes to the cell, and the wait is not cancelled.
+- The first interrupt cancels the wait, as in ``asyncio.run``. ``KeyboardInterrupt`` is raised once
+  ``run_until_complete`` has finished.
+- A second interrupt is raised immediately, because the awaitable may be ignoring the cancellation.
+- If ``run_sync`` was called from a background task in a notebook, the user wants to stop the running cell rather than
+  that task. The interrupt is therefore passed to the cell, and the wait is not cancelled.
 """
 
 from __future__ import annotations
@@ -32,25 +33,25 @@ from groupkit.runtime.stop_button import StopButton
 
 T = TypeVar("T")
 
-# The calls of ``run_sync`` that are under way on each loop. The innermost of nested calls is the last.
+# The ``run_sync`` calls that are in progress on each loop. If calls are nested, the innermost comes last.
 sync_waits: Final[dict[asyncio.AbstractEventLoop, list[SyncWait[Any]]]] = {}
 _fallback_loop: asyncio.AbstractEventLoop | None = None
 
 
 class SyncWait(Generic[T]):
-    """One call of ``run_sync``."""
+    """The state of one call to ``run_sync``."""
 
     __slots__ = ("_awaitable", "_interrupts", "caller_runs")
 
     def __init__(self, awaitable: Awaitable[T]) -> None:
         self._awaitable = awaitable
-        self._interrupts = 0  # without those that were passed on to a cell
-        # True before and after the awaitable is awaited. ``runtime/pump.py`` runs no simulated event then. Otherwise,
-        # virtual time could pass between the result and the return of ``run_sync``.
+        self._interrupts = 0  # Does not count interrupts that were passed on to a cell.
+        # True before and after the awaitable is awaited. ``runtime/pump.py`` runs no simulated events during that time.
+        # Otherwise, virtual time could advance after the result is ready but before ``run_sync`` returns.
         self.caller_runs = True
 
     def run_on(self, loop: asyncio.AbstractEventLoop) -> T:
-        """Runs ``loop`` until the result is there, and returns it. For interrupts, see the top of this module."""
+        """Runs ``loop`` until the awaitable is done, and returns its result. The module docstring covers interrupts."""
         task: asyncio.Task[T] | None = None
         in_background = cells.in_background()
 
@@ -65,19 +66,19 @@ class SyncWait(Generic[T]):
             self._interrupts += 1
             if self._interrupts > 1:
                 raise KeyboardInterrupt
-            loop.call_soon_threadsafe(cancel_task)  # unlike ``call_soon``, this wakes a loop that waits in ``select``
+            loop.call_soon_threadsafe(cancel_task)  # Unlike ``call_soon``, this wakes a loop blocked in ``select``.
 
-        # The button installs itself as the handler of SIGINT. ``button.before`` is the handler that it replaces.
+        # The button installs itself as the SIGINT handler. ``button.before`` is the handler that it replaces.
         button = StopButton(on_interrupt) if _takes_interrupts(loop) else None
         waits = sync_waits.setdefault(loop, [])
         waits.append(self)
         try:
             task = loop.create_task(self._wait())
-            main_tasks.add(task)  # an error of the simulation counts as reported once this task has received it
+            main_tasks.add(task)  # A simulation error counts as reported once this task has received it.
             result = loop.run_until_complete(task)
         except BaseException:
-            cancel_task()  # a task that is left waiting would keep the simulation running
-            if not self._interrupts:  # otherwise the interrupt is raised below, in place of this exception
+            cancel_task()  # A task that was left waiting would keep the simulation running.
+            if not self._interrupts:  # Otherwise, the interrupt is raised below instead of this exception.
                 raise
         finally:
             waits.remove(self)
@@ -87,9 +88,9 @@ class SyncWait(Generic[T]):
                 button.remove()
         if button is not None and self._interrupts:
             if asyncio.isfuture(self._awaitable):
-                self._awaitable.cancel()  # a task that is cancelled before its first step does not cancel this future
-            # ``give_way`` usually returns the KeyboardInterrupt. In a task other than the cell's, that would end a
-            # notebook's kernel. There it cancels the cell, and returns a CancelledError.
+                self._awaitable.cancel()  # Needed if the task was cancelled before it had started to await this future.
+            # ``give_way`` usually returns the KeyboardInterrupt. But in a task other than the cell's, that exception
+            # would kill a notebook's kernel, so in that case it cancels the cell and returns a CancelledError.
             raise cells.give_way(button.before, KeyboardInterrupt())
         return result
 
@@ -102,17 +103,18 @@ class SyncWait(Generic[T]):
 
 
 def _interrupt_cell(cell_handler: Any) -> None:
-    """Passes an interrupt on to the running cell of a notebook, whose handler of SIGINT is ``cell_handler``."""
-    cancelled = cells.cancel_cell(cell_handler)  # only a cell with ``await`` has a task to cancel
+    """Passes an interrupt on to the running notebook cell, whose SIGINT handler is ``cell_handler``."""
+    cancelled = cells.cancel_cell(cell_handler)  # Only a cell that contains ``await`` has a task to cancel.
     if not cancelled:
         cell_handler(signal.SIGINT, None)
 
 
 def _takes_interrupts(loop: asyncio.AbstractEventLoop) -> bool:
-    """Whether ``run_sync`` replaces the handler of SIGINT, which only the main thread can do.
+    """Whether ``run_sync`` should replace the SIGINT handler. Only the main thread can do so.
 
-    Python's default handler is always replaced, and another function only if ``loop`` is running already. Such a
-    handler may only cancel a task, as that of ``asyncio.run`` does. That cannot stop a task that is in ``run_sync``.
+    Python's default handler is always replaced. Any other function is replaced only if ``loop`` is already running.
+    Such a handler might do no more than cancel a task, as the handler of ``asyncio.run`` does, and cancellation cannot
+    stop a task that is blocked in ``run_sync``.
     """
     if not on_main_thread():
         return False
@@ -121,36 +123,39 @@ def _takes_interrupts(loop: asyncio.AbstractEventLoop) -> bool:
 
 
 def fallback_loop() -> asyncio.AbstractEventLoop:
-    """Returns groupkit's event loop for code that has none. It runs only during ``run_sync``."""
+    """Returns the event loop that groupkit uses for code that has no loop of its own. It runs only in ``run_sync``."""
     global _fallback_loop
     if _fallback_loop is None or _fallback_loop.is_closed():
         _fallback_loop = asyncio.new_event_loop()
-        atexit.register(_fallback_loop.close)  # or Python would warn that it was not closed
+        atexit.register(_fallback_loop.close)  # Otherwise, Python would warn that the loop was not closed.
     return _fallback_loop
 
 
 def run_sync(awaitable: Awaitable[T]) -> T:
     """Waits for ``awaitable`` from synchronous code, and returns its result.
 
-    Where no event loop runs, groupkit's own one is used. Where one runs (in a callback, in ``%timeit``), a second wait
-    is nested inside it with nest-asyncio, which is applied at the first such call and cannot be undone; nested waits
-    end in the reverse order of their beginning. In a cell, ``await`` is better. Not possible under uvloop and in the
+    If no event loop is running, ``run_sync`` runs one for the duration of the call. If a loop is already running, for
+    example in a callback or in ``%timeit``, it uses nest-asyncio to re-enter that loop. nest-asyncio is applied on the
+    first such call, and this cannot be undone. Nested calls return in reverse order: the innermost one returns first.
+
+    In a notebook cell, prefer ``await``. You cannot use ``run_sync`` inside a running uvloop event loop, or in a
     browser.
 
-    An interrupt (Ctrl-C, the stop button) cancels the wait between two events, so the cluster can go on afterwards.
+    An interrupt (Ctrl-C or the stop button) cancels the wait between two simulated events, so you can continue to use
+    the cluster afterwards.
 
     Parameters
     ----------
     awaitable : future or coroutine
-        What ``await`` would be given, such as ``group.execute(command)``.
+        The object that you would otherwise ``await``, such as ``group.execute(command)``.
 
     Notes
     -----
     You may apply ``nest_asyncio`` or its successor ``nest_asyncio2`` yourself, before or after you import groupkit. On
     Python 3.14, ``nest_asyncio`` breaks ``asyncio.current_task`` and ``asyncio.all_tasks``, so groupkit replaces these
-    two functions. ``nest_asyncio2`` needs no repair.
+    two functions. ``nest_asyncio2`` does not have this problem.
 
-    In a script, prefer ``run_sync`` to ``loop.run_until_complete``, under which Ctrl-C can end the task of an app.
+    In a script, prefer ``run_sync`` to ``loop.run_until_complete``. With the latter, Ctrl-C can kill an app's task.
 
     Examples
     --------
@@ -163,7 +168,7 @@ def run_sync(awaitable: Awaitable[T]) -> T:
     wait = SyncWait(awaitable)
     loop = asyncio_internals.running_loop()
     if loop is None:
-        # A future may have a loop that does not run now, such as IPython's between two cells.
+        # A future may belong to a loop that is not currently running, such as IPython's loop between two cells.
         future_loop = awaitable.get_loop() if asyncio.isfuture(awaitable) else None
         return wait.run_on(fallback_loop() if future_loop is None or future_loop.is_closed() else future_loop)
     if pyodide.IN_BROWSER:
@@ -175,7 +180,8 @@ def run_sync(awaitable: Awaitable[T]) -> T:
     try:
         return wait.run_on(loop)
     finally:
-        # At the first call, the loop's current iteration began before nest-asyncio was applied. It is going to take
-        # ``due`` handles out of its queue, but the nested wait has taken them already.
+        # On the first call, the loop's current iteration began before nest-asyncio was applied. That iteration may
+        # still pop up to ``due`` handles from the queue, but the nested run has already consumed them, so we add
+        # dummies.
         for _ in range(due - (asyncio_internals.due_count(loop) or 0)):
             loop.call_soon(lambda: None)

@@ -1,6 +1,6 @@
-"""What groupkit needs of Jupyter. Outside a notebook, only the handling of interrupts is used. Start with ``cells.py``.
+"""Integration with Jupyter. Outside a notebook, only the interrupt handling is used. Start with ``cells.py``.
 
-- ``cells.py``: which cell the running code belongs to, what that cell made before, and what it waits for.
-- ``interrupts.py``: Ctrl-C and the stop button; whether this is a notebook.
-- ``kernels.py``: adapts ipykernel, so that the callbacks of widgets run while a cell awaits.
+- ``cells.py``: tracks which cell the running code belongs to, what that cell created earlier, and what it is awaiting.
+- ``interrupts.py``: handles Ctrl-C and the stop button during blocking calls, and detects whether this is a notebook.
+- ``kernels.py``: patches ipykernel so that widget callbacks can run while a cell is awaiting.
 """

@@ -1,7 +1,7 @@
-"""Interrupts (Ctrl-C, the stop button) of calls that wait for a thread or a process, and whether this is a notebook.
+"""Handles interrupts (Ctrl-C or the stop button) in calls that block while waiting for a thread or a process.
 
-For interrupts of a simulation see ``runtime/stop_button.py``, and for those of a computation
-``internal/interruptible.py``.
+This module also detects whether the code is running in a notebook. For interrupts during a simulation, see
+``runtime/stop_button.py``. For interrupts during a long computation, see ``internal/interruptible.py``.
 """
 
 from __future__ import annotations
@@ -22,32 +22,36 @@ from groupkit.internal.interruptible import (
 )
 from groupkit.internal.signal_errors import check_signals
 
-CHECK_EVERY = 0.05  # seconds of wall time between two checks for an interrupt
+CHECK_EVERY = 0.05  # The interval between checks for an interrupt, in seconds of wall time.
 
 
 # -- while a call waits for work on another thread or in another process
 
 
 class Interrupts:
-    """Counts the interrupts during ``catch_interrupts``; those after the first ``ignored`` ones are raised at once.
+    """The SIGINT handler that ``catch_interrupts`` installs.
 
-    ``before`` is the handler of SIGINT that this one replaces. It is called in two cases:
+    It only counts the first ``ignored`` interrupts, and raises ``KeyboardInterrupt`` immediately for any later ones.
 
-    - It is a ``FirstPressForCell``: the blocking call runs in the background of a notebook. The first press of the stop
-      button then goes to the running cell, and is not counted here.
-    - The user's program has installed it (``is_own_handler``), and not Python, asyncio, the kernel or groupkit.
+    ``before`` is the handler that this one replaces. It is called in two cases:
 
-    A ``KeyboardInterrupt`` from ``before`` is suppressed, and that interrupt is counted like any other."""
+    - It is a ``FirstPressForCell``, which means that the blocking call is running in the background of a notebook. The
+      first press of the stop button then goes to the running cell, and is not counted here.
+    - It was installed by the user's program (``is_own_handler``), rather than by Python, asyncio, the kernel or
+      groupkit.
+
+    If ``before`` raises ``KeyboardInterrupt``, the exception is suppressed and the interrupt is counted as usual.
+    """
 
     def __init__(self, ignored: int, before: Any = None) -> None:
         self.count = 0
         self._ignored, self.before = ignored, before
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
-        """Handles SIGINT: counts it, and raises ``KeyboardInterrupt`` unless it is among the ignored ones."""
+        """Counts an interrupt, and raises ``KeyboardInterrupt`` if there have been more than ``ignored``."""
         with suppress(KeyboardInterrupt):
             if isinstance(self.before, FirstPressForCell):
-                self.before(number, frame)  # from the second press on, it raises and so skips the ``return``
+                self.before(number, frame)  # From the second press on, this raises and so skips the ``return``.
                 return
             if is_own_handler(self.before):
                 self.before(number, frame)
@@ -64,21 +68,22 @@ class Interrupts:
 
 @contextmanager
 def catch_interrupts(ignored: int = 1) -> Iterator[Interrupts]:
-    """Handles interrupts in a call that blocks a running event loop.
+    """Handles interrupts during a call that blocks a running event loop.
 
-    ``asyncio.run``, and a cell with an ``await`` in it, install a handler that only informs the event loop; while the
-    loop is blocked, that has no effect. Where the signal is ignored or has its default handler, nothing changes.
-    A handler of the program's own is called first.
+    ``asyncio.run``, and any cell that contains ``await``, install a SIGINT handler that only notifies the event loop.
+    That has no effect while the loop is blocked, so this context manager replaces the handler. If the user's program
+    has installed its own handler, that handler is still called first. Nothing is replaced outside the main thread, or
+    if the current handler is not a Python callable (``SIG_IGN`` or ``SIG_DFL``, for example).
 
-    The first ``ignored`` interrupts are only counted: call ``check()`` every ``CHECK_EVERY`` seconds. Raised by the
-    handler at any line, ``KeyboardInterrupt`` could leave a lock of an executor locked for ever, or be dropped during
-    garbage collection. So only the interrupts after those are raised at once.
+    The first ``ignored`` interrupts are only counted, so call ``check()`` every ``CHECK_EVERY`` seconds to act on them.
+    If the handler raised ``KeyboardInterrupt`` at an arbitrary line, it could leave an executor's lock held forever, or
+    the exception could be lost during garbage collection. Only further interrupts are raised immediately.
     """
     before = signal.getsignal(signal.SIGINT)
     if not callable(before) or not on_main_thread():
         yield Interrupts(ignored)
         return
-    if isinstance(before, Interrupts):  # a nested block: use the handler that the outer block has replaced
+    if isinstance(before, Interrupts):  # This block is nested, so use the handler that the outer block replaced.
         before = before.before
     elif needs_first_press_for_cell(before):
         before = FirstPressForCell(before)
@@ -91,8 +96,8 @@ def catch_interrupts(ignored: int = 1) -> Iterator[Interrupts]:
 
 
 def jupyter_shell() -> Any:
-    """Returns IPython's shell in a Jupyter kernel, otherwise None."""
-    ipython = sys.modules.get("IPython")  # not imported here: without it there is no notebook
+    """Returns the IPython shell if this is a Jupyter kernel, and otherwise None."""
+    ipython = sys.modules.get("IPython")  # Do not import it: if it is not loaded, this is not a Jupyter kernel.
     shell = ipython.get_ipython() if ipython is not None else None
     return shell if shell is not None and hasattr(shell, "kernel") else None
 

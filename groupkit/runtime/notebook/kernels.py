@@ -1,32 +1,35 @@
-"""Adapts ipykernel, so that the callbacks of ipywidgets run on the event loop of the cells, also while a cell awaits.
+"""Patches ipykernel so that ipywidgets callbacks run on the cells' event loop, even while a cell is awaiting.
 
 How it works
 ------------
-The page sends the kernel an ``execute_request`` for a cell, and a ``comm_msg`` for a click or the move of a slider. The
-kernel publishes the status "busy" before it handles a message, and "idle" after it. Output appears at the message that
-is the kernel's current *parent*. While a cell awaits, this goes wrong in ways that depend on the version:
+The front end sends the kernel an ``execute_request`` to run a cell, and a ``comm_msg`` when the user clicks a widget or
+moves a slider. (A *comm* is the channel between the kernel and one widget.) The kernel publishes the status "busy"
+before it handles a message, and "idle" afterwards. Output is attached to whichever message is the kernel's current
+*parent*. While a cell is awaiting, this goes wrong in ways that depend on the version of ipykernel:
 
-- ipykernel 6 holds the click back until the cell has ended. ``_Kernel6`` takes the messages of widgets before they
-  enter the kernel's queue, and handles them at once.
-- From 7.4 on, the click arrives at once. But after a widget's first answer, its messages may go to a *subshell*, which
-  is another thread. ``_Kernel7`` keeps them on the shell that made the widget.
-- That kernel also publishes no "idle" for the message, and a slider sends its next value only after that.
-  ``_Adapter.confirm`` publishes it.
+- ipykernel 6 holds a click back until the cell has finished. ``_Kernel6`` intercepts widget messages before they enter
+  the kernel's queue, and handles them immediately.
+- From 7.4 on, the click arrives immediately. But after a widget's first reply, its messages may be routed to a
+  *subshell*, which runs on another thread. ``_Kernel7`` keeps them on the shell that created the widget.
+- These later versions also publish no "idle" status for the message, and a slider does not send its next value until it
+  has received one. ``_Adapter.confirm`` publishes the missing status.
 
-In both versions, ``_Adapter.handle`` surrounds the callbacks: the stop button can end them, and they do not take the
-figures of the cell that awaits.
+In both versions, ``_Adapter.handle`` wraps the callbacks, so that the stop button can interrupt them and so that they
+do not capture the matplotlib figures of the awaiting cell.
 
-What always holds
------------------
-- A kernel is adapted completely or not at all. The constructors only look private names up, and ``install`` replaces
-  them. A kernel that lacks one stays as it is, with a warning. So do ipykernel 7.0 to 7.3, without one.
-- Each replacement calls the kernel's own function with all arguments that it got, also if its own part fails.
-- While a cell runs, "busy" follows each "idle" that the adapter adds, so the page never shows an idle kernel then.
+Invariants
+----------
+- A kernel is patched either completely or not at all. The constructors only look up private names, and ``install``
+  replaces them. If a name is missing, the kernel is left unchanged and a warning is issued. ipykernel 7.0 to 7.3 is
+  also left unchanged, but without a warning.
+- Each wrapper calls the kernel's original function with all the arguments it received, even if its own code fails.
+- While a cell is running, every "idle" that the adapter adds is followed by "busy", so the front end does not show the
+  kernel as idle.
 - Messages on a subshell are handled by the kernel's own code.
 
-This file has all private names of ipykernel and of matplotlib's backends that groupkit uses. A guard such as
-``with CLICKS:`` swallows any ``Exception``, warns once, and sets ``CLICKS.lost``. So the line after such a block is the
-fallback, also where the block ends with ``return``.
+This module contains all the private names that groupkit uses from ipykernel and from matplotlib's backends. A guard
+such as ``with CLICKS:`` suppresses any ``Exception``, warns once, and sets ``CLICKS.lost``. The code after such a block
+is therefore the fallback, and is reachable even if the block ends with ``return``.
 """
 
 from __future__ import annotations
@@ -50,15 +53,17 @@ CLICKS: Final = PrivateNameGuard(
 )
 INLINE: Final = PrivateNameGuard("matplotlib_inline", "a click may show the unfinished figure of a cell that awaits")
 IPYMPL: Final = PrivateNameGuard("ipympl", "a click may take the figure of a cell that awaits")
-Message = dict[str, Any]  # of the Jupyter protocol
-OnOpen = Callable[[Any], None]  # gets the comm of a widget
-AroundCallbacks = Callable[[Any], AbstractContextManager[None]]  # gets the comm of a widget, too
+Message = dict[str, Any]  # A message of the Jupyter protocol.
+OnOpen = Callable[[Any], None]  # Called with a widget's comm.
+AroundCallbacks = Callable[[Any], AbstractContextManager[None]]  # Also called with a widget's comm.
 
 
 def adapt(kernel: Any, on_open: OnOpen, around_callbacks: AroundCallbacks) -> None:
-    """Adapts ipykernel 6, or 7 from 7.4 on. A second call changes nothing.
+    """Patches ``kernel`` if it is ipykernel 6, or 7.4 or later. Calling this again has no effect.
 
-    From now on ``on_open(comm)`` is called for each widget, and its callbacks run inside ``around_callbacks(comm)``."""
+    Afterwards, ``on_open(comm)`` is called for each widget, and the widget's callbacks run inside the context manager
+    ``around_callbacks(comm)``.
+    """
     version = getattr(sys.modules.get("ipykernel"), "version_info", (0,))[:2]
     if version < (6,) or (7,) <= version < (7, 4) or is_adapted(kernel) or not _is_ipykernel(kernel):
         return
@@ -68,33 +73,38 @@ def adapt(kernel: Any, on_open: OnOpen, around_callbacks: AroundCallbacks) -> No
 
 
 def _is_ipykernel(kernel: Any) -> bool:
-    """Whether ``kernel`` is one of ipykernel. JupyterLite and xeus have others, and a module of that name."""
+    """Whether ``kernel`` really comes from ipykernel.
+
+    JupyterLite and xeus have their own kernels, but also provide a module called ``ipykernel``.
+    """
     return any(kind.__module__.startswith("ipykernel.") for kind in type(kernel).__mro__)
 
 
 def is_adapted(kernel: Any) -> bool:
-    """Whether ``adapt`` has changed this kernel."""
+    """Whether ``adapt`` has patched this kernel."""
     return hasattr(kernel, "_groupkit_adapted")
 
 
 class _Adapter:
-    """The changes that both versions of ipykernel need. Each ``_usual_`` attribute is a function that it replaces."""
+    """The patches that both versions of ipykernel need. The ``_usual_*`` attributes hold the original functions."""
 
     def __init__(self, kernel: Any, on_open: OnOpen, around_callbacks: AroundCallbacks) -> None:
         self.kernel = kernel
         self._on_open = on_open
         self._around_callbacks = around_callbacks
-        self.comms = kernel.comm_manager.comms  # the kernel's own table, by id; each widget has one comm
+        # The kernel's own table of comms, keyed by id. Each widget has one comm.
+        self.comms = kernel.comm_manager.comms
         self._usual_register = kernel.comm_manager.register_comm
         self._usual_handle = kernel.shell_handlers["comm_msg"]
         self._usual_publish = kernel._publish_status
-        # The request of the cell that runs on the main shell; None between cells. At first, the cell of the import.
+        # The request of the cell that is running on the main shell, or None between cells. Initially, this is the cell
+        # that imports groupkit.
         self.cell_request: Message | None = kernel.get_parent("shell") if called_by_cell() else None
-        # The last message, other than that of a cell, that was answered with "idle". It needs no second answer.
+        # The last message, other than a cell's request, for which "idle" was published. It must not be confirmed again.
         self.confirmed: Message | None = None
 
     def install(self) -> None:
-        """Replaces the functions of the kernel."""
+        """Replaces the kernel's functions with this object's wrappers."""
         for comm in filter(_is_widget, self.comms.values()):
             self._on_open(comm)
         self.kernel.comm_manager.register_comm = self._register
@@ -102,7 +112,7 @@ class _Adapter:
         self.kernel._publish_status = self.publish
 
     def _register(self, comm: Any, *more: Any, **options: Any) -> Any:
-        """Registers a new comm. For a widget, also notes which cell and which shell make it."""
+        """Registers a new comm. For a widget, also records which cell and which shell created it."""
         with CLICKS:
             if _is_widget(comm):
                 self._on_open(comm)
@@ -110,14 +120,14 @@ class _Adapter:
         return self._usual_register(comm, *more, **options)
 
     def _subshell(self) -> str | None:
-        """Returns the subshell whose request is being handled; None for the main shell."""
+        """Returns the id of the subshell whose request is being handled, or None for the main shell."""
         return (self.kernel.get_parent("shell").get("header") or {}).get("subshell_id")
 
     def handle(self, *arguments: Any, **options: Any) -> Any:
         """Runs the callbacks for one ``comm_msg``."""
         if not _on_main_thread():
             return self._usual_handle(*arguments, **options)
-        # Each preparation has its own guard, so the callbacks run even if it fails. The outer one covers the cleanup.
+        # Each setup step has its own guard, so the callbacks run even if one fails. The outer guard covers the cleanup.
         with CLICKS, ExitStack() as around:
             with INLINE:
                 around.enter_context(_inline_figures_set_aside())
@@ -128,10 +138,10 @@ class _Adapter:
                 around.enter_context(_stoppable())
                 around.enter_context(self._around_callbacks(self.comms.get(message["content"].get("comm_id"))))
             return self._usual_handle(*arguments, **options)
-        return None  # after a swallowed error, or the stop button
+        return None  # Reached after a suppressed error, or after the stop button was pressed.
 
     def publish(self, *arguments: Any, **options: Any) -> Any:
-        """Publishes the status "busy" or "idle" for a message, and notes which cell runs."""
+        """Publishes the status "busy" or "idle" for a message, and keeps track of which cell is running."""
         result = self._usual_publish(*arguments, **options)
         with CLICKS:
             self._note_status(*arguments, **options)
@@ -146,19 +156,25 @@ class _Adapter:
                 self.confirmed = message
 
     def confirm(self, message: Message) -> None:
-        """Publishes "idle" for ``message``. The page shows the last status, so "busy" follows while a cell runs."""
+        """Publishes "idle" for ``message``.
+
+        The front end shows the most recent status, so if a cell is running, this then publishes "busy" again.
+        """
         self.publish("idle", "shell", message)
         if self.cell_request is not None:
             self.publish("busy", "shell", self.cell_request)
 
 
 class _Kernel7(_Adapter):
-    """Adapts ipykernel 7.4 and later: keeps a widget on the shell that made it, and confirms messages during a cell."""
+    """Patches ipykernel 7.4 and later.
+
+    It keeps each widget on the shell that created it, and publishes "idle" for messages that arrive during a cell.
+    """
 
     def __init__(self, kernel: Any, *hooks: Any) -> None:
         super().__init__(kernel, *hooks)
         self._comm_class = sys.modules["ipykernel.comm.comm"].BaseComm
-        self._usual_route = self._comm_class._reply_subshell_for  # chooses the shell for the next message of a comm
+        self._usual_route = self._comm_class._reply_subshell_for  # Chooses the shell for a comm's next message.
         self._usual_dispatch = kernel.dispatch_shell
         if "concurrent" not in signature(type(kernel).dispatch_shell).parameters:
             CLICKS.lose("the argument concurrent of dispatch_shell is gone")
@@ -175,31 +191,31 @@ class _Kernel7(_Adapter):
         self.kernel.dispatch_shell = self._dispatch
 
     def _home_of(self, comm: Any) -> str | None:
-        """Returns the subshell that made this widget, while it exists; otherwise None, for the main shell."""
+        """Returns the subshell that created this widget if it still exists, and otherwise None (the main shell)."""
         subshell = getattr(comm, "_groupkit_subshell", None)
         exists = subshell is not None and subshell in self.kernel.shell_channel_thread.manager.list_subshell()
         return subshell if exists else None
 
     async def _dispatch(self, *arguments: Any, **options: Any) -> None:
-        """Handles any message as usual, and confirms a ``comm_msg`` that has arrived during a cell."""
+        """Handles a message as usual, then confirms it if it is a ``comm_msg`` that arrived during a cell."""
         await self._usual_dispatch(*arguments, **options)
         with CLICKS:
             if options.get("concurrent") and _on_main_thread():
                 message = self.kernel.get_parent("shell")
-                # A later version of ipykernel may publish "idle" itself. Then the message is ``confirmed`` already.
+                # A later version of ipykernel may publish "idle" itself, and the message is then already ``confirmed``.
                 if message.get("msg_type") == "comm_msg" and message is not self.confirmed:
                     self.confirm(message)
 
 
 class _Kernel6(_Adapter):
-    """Adapts ipykernel 6: lets the messages of widgets pass the queue in which all others wait for the cell's end."""
+    """Patches ipykernel 6, so that widget messages bypass the queue in which others wait for the cell to finish."""
 
     def __init__(self, kernel: Any, *hooks: Any) -> None:
         super().__init__(kernel, *hooks)
-        self._session = kernel.session  # unpacks messages
-        self._senders = kernel._parent_ident  # by channel: the sender of the current parent
+        self._session = kernel.session  # Used to unpack messages.
+        self._senders = kernel._parent_ident  # For each channel, the sender of the current parent message.
         self._loop = kernel.io_loop
-        self._on_receive = kernel.shell_stream.on_recv  # sets the function that gets each message from the socket
+        self._on_receive = kernel.shell_stream.on_recv  # Sets the function that receives messages from the socket.
         self._enqueue = kernel.schedule_dispatch
 
     def install(self) -> None:
@@ -207,7 +223,7 @@ class _Kernel6(_Adapter):
         self._on_receive(self._receive, copy=False)
 
     def _receive(self, parts: list[Any]) -> None:
-        """Gets each message of the shell channel, as the raw parts in which it has arrived."""
+        """Receives each message on the shell channel, as a list of raw parts."""
         if not CLICKS.lost and self._is_for_widget(parts):
             with CLICKS:
                 copy_context().run(self._handle_at_once, parts)
@@ -215,28 +231,28 @@ class _Kernel6(_Adapter):
             self._enqueue(self.kernel.dispatch_shell, parts)
 
     def _is_for_widget(self, parts: list[Any]) -> bool:
-        with suppress(Exception):  # the kernel reports a damaged message
+        with suppress(Exception):  # Leave it to the kernel to report a malformed message.
             _, (_, header, _, _, content, *_) = self._session.feed_identities(parts, copy=False)
             if self._session.unpack(header.bytes)["msg_type"] == "comm_msg":
                 return _is_widget(self.comms.get(self._session.unpack(content.bytes)["comm_id"]))
         return False
 
     def _handle_at_once(self, parts: list[Any]) -> None:
-        """Handles the message of a widget as the kernel would, then makes the former parent current again."""
+        """Handles a widget's message as the kernel would, and then restores the previous parent message."""
         kernel = self.kernel
         sender, rest = self._session.feed_identities(parts, copy=False)
-        message = self._session.deserialize(rest, content=True, copy=False)  # checks the signature
+        message = self._session.deserialize(rest, content=True, copy=False)  # This also checks the signature.
         former_sender, former_parent = self._senders["shell"], kernel.get_parent("shell")
 
         def share_with_cell() -> None:
-            # This has an effect only if the callback waits in ``run_sync``. The cell may end meanwhile, and needs its
-            # parent for the result.
+            # This has an effect only if the widget's callback blocks in ``run_sync``. The cell may finish in the
+            # meantime, and needs its own parent message in order to publish its result.
             if kernel.get_parent("shell") is message:
                 kernel.set_parent(former_sender, former_parent)
                 kernel.shell.display_pub.set_parent(message)
 
-        _flush()  # what the cell has printed so far belongs to the cell
-        kernel.set_parent(sender, message)  # an Output widget catches only what answers this message
+        _flush()  # Anything that has been printed so far belongs to the cell.
+        kernel.set_parent(sender, message)  # An Output widget captures only output whose parent is this message.
         self._loop.add_callback(share_with_cell)
         try:
             self.publish("busy", "shell", message)
@@ -245,7 +261,7 @@ class _Kernel6(_Adapter):
             _flush()
             self.confirm(message)
             parent = kernel.get_parent("shell")
-            if parent is message or parent is former_parent:  # else another cell has begun
+            if parent is message or parent is former_parent:  # Otherwise, another cell has started.
                 kernel.set_parent(former_sender, former_parent)
 
 
@@ -264,12 +280,13 @@ def _flush() -> None:
 
 @contextmanager
 def _stoppable() -> Iterator[None]:
-    """Lets the stop button end the callback inside the block, and then the cell that awaits.
+    """Lets the stop button interrupt both the widget callback inside the block and the cell that is awaiting.
 
-    The cell's own signal handler only cancels the cell, so it would end no callback."""
+    The cell's own signal handler only cancels the cell's task, so it would not interrupt a callback.
+    """
 
     def stop() -> None:
-        if callable(button.before):  # the handler of SIGINT that the button has replaced
+        if callable(button.before):  # This is the SIGINT handler that the button replaced.
             button.before(signal.SIGINT, None)
         raise KeyboardInterrupt
 
@@ -283,9 +300,10 @@ def _stoppable() -> Iterator[None]:
 
 @contextmanager
 def _inline_figures_set_aside() -> Iterator[None]:
-    """Hides the figures of the awaiting cell from matplotlib's inline backend inside the block.
+    """Hides the awaiting cell's figures from matplotlib's inline backend for the duration of the block.
 
-    After each message of a widget, that backend shows and closes all figures."""
+    Otherwise, that backend would display and close all figures after each widget message.
+    """
     inline: Any = sys.modules.get("matplotlib_inline.backend_inline")
     if inline is None or not INLINE.needs(inline.show, "_to_draw", "_draw_called") or not inline.show._to_draw:
         yield
@@ -302,9 +320,10 @@ def _inline_figures_set_aside() -> Iterator[None]:
 
 @contextmanager
 def _ipympl_figures_set_aside() -> Iterator[None]:
-    """Hides the figures of the awaiting cell from ipympl (``%matplotlib widget``) inside the block.
+    """Hides the awaiting cell's figures from ipympl (``%matplotlib widget``) for the duration of the block.
 
-    ipympl would send them as an answer to the widget's message, for which the page has no output area."""
+    Otherwise, ipympl would send them as output of the widget's message, for which the front end has no output area.
+    """
     module: Any = sys.modules.get("ipympl.backend_nbagg")
     backend: Any = module and IPYMPL.needs(module, "_Backend_ipympl") and module._Backend_ipympl
     if not (backend and IPYMPL.needs(backend, "_to_show", "_draw_called") and backend._to_show):
