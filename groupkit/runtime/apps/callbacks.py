@@ -20,7 +20,7 @@ from groupkit.runtime import asyncio_internals
 from groupkit.runtime.apps.context import current_app, unwatched
 from groupkit.runtime.apps.threads import context_of_thread
 
-# These also schedule callbacks in an app's context.
+# These packages also schedule callbacks in an app's context, but their callbacks are not the app's own code.
 NOT_OF_APPS: Final = ("asyncio.", "groupkit.", "groupkit_widgets.")
 # The index of the callback among the positional arguments of each method.
 CALLBACK_POSITIONS: Final = {"call_soon": 0, "call_soon_threadsafe": 0, "call_later": 1, "call_at": 1}

@@ -173,7 +173,7 @@ class TaskError:
 
 @cache
 def _noting_reads(base: Any) -> Any:
-    """Returns a subclass of ``base``, the class of a ``gather`` future, that detects when its result is retrieved.
+    """Returns a subclass of ``base`` for a finished ``gather`` future, which detects when its result is retrieved.
 
     An instance's ``on_read`` attribute lists the functions to call at that point. Each is paired with a stand-in, which
     the future thereby keeps alive.

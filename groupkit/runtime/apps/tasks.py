@@ -22,8 +22,8 @@ Callbacks that an app schedules reach ``step`` through ``callbacks.py`` and ``ti
 Invariants
 ----------
 - Until an app has ended, none of its tasks takes a step while its process is frozen.
-- An app that has ended never resumes, and its calls to groupkit have no effect (``context.app_has_ended``). When the
-  peer restarts, it gets a new ``AppTasks``.
+- Once an app has ended, it stays ended. Its ``finally`` blocks may still run, but its calls to groupkit have no effect
+  (``context.app_has_ended``). When the peer restarts, it gets a new ``AppTasks``.
 - After each step, virtual time does not advance until every task is blocked.
 - An exception fails the app unless the app *reads* (retrieves) it. Nothing can read an exception from the app's main
   function or from a callback, so these fail the app immediately. An exception from any other task is tracked as a
@@ -113,8 +113,8 @@ class AppObserver(Protocol):
 class AppTasks:
     """One invocation of an app's function on one peer, together with all the tasks that it creates.
 
-    If ``virtual_time`` is true, asyncio's timers and the ``time`` and ``random`` modules are simulated for the app, and
-    follow the clock of its process.
+    If ``virtual_time`` is true, asyncio's timers and the ``time`` module follow the clock of the app's process, and the
+    ``random`` module returns seeded numbers.
     """
 
     def __init__(
@@ -323,7 +323,7 @@ class AppTasks:
                 self.fail(error)
             return
         raised = TaskError(task, error, self.pump.world.now, self._error_dropped)
-        # An exception can pass between tasks.
+        # The same exception can propagate from one task to another, so drop any earlier entry for it.
         others = [earlier for earlier in self.unread if earlier.error is not error]
         self._task_errors = [*others, raised]
         if self.ended:

@@ -42,7 +42,7 @@ _UNWATCHED: Final = nullcontext()
 class TimeAndRandom:
     """The simulated ``time`` and ``random`` functions for one clock.
 
-    ``name`` is the name of the peer that owns the clock, or ``TRUE_CLOCK``. ``now`` returns the clock's time, and
+    ``name`` identifies the clock, and is usually a peer's name or ``TRUE_CLOCK``. ``now`` returns the clock's time, and
     ``numbers`` is the random number generator to use.
     """
 

@@ -44,8 +44,8 @@ class VirtualTime:
     apply to ``app_time="virtual"``.
 
     Inside an app, ``loop.time()`` counts from the start of the simulation. Logging, threads, ``time.strftime(format)``
-    and the top-level code of your cells and scripts still use the real clock. A mock of an external service sees the
-    clock of whichever app calls it, so the mock should read ``cluster.clock.now`` instead.
+    and code that is not mentioned above, such as the rest of your cell or script, still use the real clock. A mock of
+    an external service sees the clock of whichever app calls it, so the mock should read ``cluster.clock.now`` instead.
 
     Virtual time does not advance while your code is running, so ``while time.time() < end: pass`` would never finish.
     To prevent this, each reading moves the peer's clock forward by a microsecond. After such a loop, or after

@@ -1,7 +1,8 @@
 """Collects problems that a test never checked: failed storms, failed tasks, violations, and unawaited futures.
 
-Such a test passes even though something went wrong, for example because it calls ``storm(...)`` instead of ``assert
-storm(...)``. A *storm* is a run with random faults, and a *violation* is a broken safety property or invariant.
+Such a test passes even though something went wrong, for example because it calls ``storm(...)`` instead of
+``assert storm(...)``. A *storm* is a run with random faults, and a *violation* is a broken safety property or
+invariant.
 
 groupkit can report to ``oversights`` and ``unread_violations`` at any time, but they collect reports only while the
 pytest plugin is running a test. At the end of the test, the plugin turns whatever is still unchecked into warnings.
@@ -111,7 +112,7 @@ class Oversights:
     def reset(self, in_test: bool = False, marked: bool = False) -> None:
         """Forgets everything. Called at the start of a test, with ``in_test=True``, and again at its end."""
         self._in_test, self._marked = in_test, marked
-        # The unused results from ``failed`` and their warnings, by id.
+        # The results passed to ``failed`` that the test has not used yet, each with its warning. Keyed by id.
         self._results: dict[int, tuple[object, str]] = {}
         self._unread = UnreadErrors()
         self._waits: list[tuple[asyncio.Future[None], str]] = []  # The futures from ``must_end``, with their calls.
@@ -143,7 +144,10 @@ class Oversights:
             self._last_checks[check] = None
 
     def must_end(self, wait: asyncio.Future[None], call: str) -> None:
-        """Tracks the future of a ``call`` such as "advance(5)", so that ``report`` can warn if it was never awaited."""
+        """Tracks the future of a ``call`` such as "advance(5)".
+
+        ``report`` warns if that future is unfinished and not awaited, or has an error that was never raised.
+        """
         if self._marked:
             dropped = [(earlier, its_call) for earlier, its_call in self._waits if _is_dropped(earlier)]
             self._waits = [*dropped[:MOST_WAITS], (wait, call)]

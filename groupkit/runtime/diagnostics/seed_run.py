@@ -23,7 +23,8 @@ class SeedRun:
     warned: set[str]  # What the test has already had an ``OversightWarning`` about, with this seed or an earlier one.
     raised: bool = False  # Whether the test or a fixture has raised an error, even an expected one (xfail).
     errors: list[PendingError] = field(default_factory=list)  # The first that is still pending fails the test.
-    # How its clusters use the seed. None once a run has used its seed, or two have differed.
+    # How its clusters use the seed. None if an earlier run of the test used its seed or created no network, or if two
+    # earlier runs differed.
     use: SeedUse | None = None
 
 

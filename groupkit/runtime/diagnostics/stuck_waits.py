@@ -91,7 +91,7 @@ class StuckWaits:
         self._state_since = 0.0  # The virtual time of the first check that had this result.
 
     def reset_pause(self) -> None:
-        """Restarts the count of checks on a paused clock. Called when virtual time advances, or a new pause begins."""
+        """Restarts the count of checks on a paused clock. Called for a step, an advance or a new pause."""
         if self._cause == "paused":
             self._cause = None
 

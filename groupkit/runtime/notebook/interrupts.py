@@ -31,7 +31,7 @@ CHECK_EVERY = 0.05  # The interval between checks for an interrupt, in seconds o
 class Interrupts:
     """The SIGINT handler that ``catch_interrupts`` installs.
 
-    It only counts the first ``ignored`` interrupts, and raises ``KeyboardInterrupt`` immediately for any later ones.
+    The first ``ignored`` interrupts are merely counted. Any later one raises ``KeyboardInterrupt`` immediately.
 
     ``before`` is the handler that this one replaces. It is called in two cases:
 
@@ -77,7 +77,7 @@ def catch_interrupts(ignored: int = 1) -> Iterator[Interrupts]:
 
     The first ``ignored`` interrupts are only counted, so call ``check()`` every ``CHECK_EVERY`` seconds to act on them.
     If the handler raised ``KeyboardInterrupt`` at an arbitrary line, it could leave an executor's lock held forever, or
-    the exception could be lost during garbage collection. Only further interrupts are raised immediately.
+    the exception could be lost during garbage collection. Any further interrupt is raised immediately.
     """
     before = signal.getsignal(signal.SIGINT)
     if not callable(before) or not on_main_thread():
