@@ -1,19 +1,20 @@
-"""Actions: calls of a cluster as data. ``do`` makes the call, and ``as_python.py`` writes it as a line of Python.
+"""Actions, which represent calls on a cluster as data.
 
-Replays, storms and the dashboard use them. An action is a verb with its arguments, as in a recording
-(docs/contributing/file-format.md):
+Replays, storms and the dashboard use actions. ``do`` executes an action, and ``as_python.py`` formats it as a line of
+Python. An *action* is a tuple of a verb and its arguments, as in a recording (docs/contributing/file-format.md). In the
+following list, items in square brackets are optional:
 
-- ``("submit", peer, method, commands, [timeout])``: ``method`` is "execute", "feed", "execute_many" or "feed_many";
-- ``("query", peer, query, [consistency, [timeout]])``;
-- ``("request", peer, value, [key, [timeout]])``: requests with the same ``key`` are tries of one operation. For a
-  timeout without a key, ``key`` is None;
-- ``("administer", peer, add, remove, target, [timeout])``: other voters, or ``target`` as the new leader;
-- ``("add_peer", name)`` and ``("leave", peer)``;
-- ``("link", a, b, "loss", 0.3)``, and all fault verbs, such as ``("kill", peer)``.
+- ``("submit", peer, method, commands, [timeout])``, where ``method`` is "execute", "feed", "execute_many" or
+  "feed_many".
+- ``("query", peer, query, [consistency, [timeout]])``.
+- ``("request", peer, value, [key, [timeout]])``. Requests with the same ``key`` are attempts at the same operation. If
+  there is a timeout but no key, ``key`` is None.
+- ``("administer", peer, add, remove, target, [timeout])`` changes the voters, or transfers leadership to ``target``.
+- ``("add_peer", name)`` and ``("leave", peer)``.
+- ``("link", a, b, "loss", 0.3)``, and every fault verb, such as ``("kill", peer)``.
 
-Items in square brackets may be missing.
-As the first argument of a fault, ``LEADER`` stands for the leader of that moment, if there is one, and ``EVERYBODY``
-for each peer.
+The first argument of a fault can be a placeholder. ``LEADER`` means the leader at the time of the fault, if there is
+one, and ``EVERYBODY`` means each peer in turn.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ ARGUMENTS_BEFORE_TIMEOUT: Final = {"submit": 2, "query": 2, "request": 2, "admin
 
 
 class PeerCall(NamedTuple):
-    """A call of a method of a ``Peer``. ``method`` is its path, such as "group.execute"."""
+    """A method call on a ``Peer``. ``method`` is the attribute path from the peer, such as "group.execute"."""
 
     method: str
     positional: Sequence[Any]
@@ -51,7 +52,7 @@ class PeerCall(NamedTuple):
 
 
 def do(cluster: Network, verb: str, *arguments: Any) -> Any:
-    """Make the call that an action stands for, and return its result. ``as_python`` writes the same call."""
+    """Execute an action and return its result. ``as_python`` produces the source code for the same call."""
     call = peer_call(verb, arguments[1:])
     if call is not None:
         peer = cluster.peer(arguments[0])
@@ -69,9 +70,10 @@ def do(cluster: Network, verb: str, *arguments: Any) -> Any:
 
 
 def peer_call(verb: str, arguments: Sequence[Any]) -> PeerCall | None:
-    """Returns the call of a ``Peer`` that an action stands for, or None if the action is a call of the cluster.
+    """Returns the ``Peer`` method call for an action, or None if the action is a call on the cluster itself.
 
-    ``arguments`` are those after the name of the peer."""
+    ``arguments`` are the action's arguments after the peer's name.
+    """
     has_timeout = verb in ARGUMENTS_BEFORE_TIMEOUT and len(arguments) > ARGUMENTS_BEFORE_TIMEOUT[verb]
     if has_timeout and (call := peer_call(verb, arguments[:-1])):
         return call._replace(named={**call.named, "timeout": arguments[-1]})
@@ -79,7 +81,7 @@ def peer_call(verb: str, arguments: Sequence[Any]) -> PeerCall | None:
         method, commands = arguments
         return _submit_call(method, commands)
     if verb == "query":
-        # "strong" is the default. It is left out, so that the printed line is simply ``group.query(query)``.
+        # Omit the default, "strong", so that the printed line is simply ``group.query(query)``.
         has_default_consistency = arguments[1:] == ("strong",)
         return PeerCall("group.query", arguments[:1] if has_default_consistency else arguments, {})
     if verb == "request":
@@ -94,9 +96,9 @@ def peer_call(verb: str, arguments: Sequence[Any]) -> PeerCall | None:
 
 
 def _submit_call(method: str, commands: Sequence[Any]) -> PeerCall:
-    if any(type(command) is Packed for command in commands):  # the recorder packs commands that could change
+    if any(type(command) is Packed for command in commands):  # mutable commands are recorded in serialised form
         commands = [opened(command) for command in commands]
-    takes_list = method.endswith("many")  # "execute" and "feed" take one command, which is recorded as a sequence, too
+    takes_list = method.endswith("many")  # the single command of "execute" or "feed" is also recorded as a sequence
     argument = commands if takes_list else commands[0]
     return PeerCall(f"group.{method}", (argument,), {})
 

@@ -1,7 +1,7 @@
-"""Converts an *action*, a call of a cluster as a tuple (``actions.py``), to a line of Python that users can run.
+"""Formats an *action* (a call on a cluster, as a tuple; see ``actions.py``) as a line of Python that users can run.
 
-For example, ``("kill", "a")`` becomes ``cluster.kill('a')``. The dashboard shows such a line for a click. The script
-that repeats a *storm*, a run with random faults, has one for each fault.
+For example, ``("kill", "a")`` becomes ``cluster.kill('a')``. The dashboard shows such a line when the user clicks a
+control. The script that reproduces a *storm* (a run with random faults) contains one for each fault.
 """
 
 from __future__ import annotations
@@ -21,7 +21,8 @@ def as_python(verb: str, *arguments: Any, cluster: str = "cluster") -> str:
     if verb == "link":
         a, b, setting, value = arguments
         return f"{cluster}.link({a!r}, {b!r}).{setting} = {written(value)}"
-    # None and False at the end are defaults, and are left out. Only ``set_latency`` has no default.
+    # Trailing None and False arguments are defaults, so omit them. The exception is ``set_latency``, whose argument is
+    # required.
     while verb != "set_latency" and arguments and (arguments[-1] is None or arguments[-1] is False):
         arguments = arguments[:-1]
     placeholders = {LEADER: f"{cluster}.leader()", EVERYBODY: "peer"}

@@ -1,21 +1,23 @@
-"""In a notebook, shows the exception of a task that has used groupkit, below the cell that started the task.
+"""Reports the exceptions of a notebook's background tasks, below the cell that started each task.
 
-asyncio logs an unread exception only when its task is collected, and that output may belong to no cell. So a task dies
-in silence, and a label that it has kept up to date goes on showing an old value.
+asyncio logs an unretrieved exception only when its task is garbage-collected, and that output may not belong to any
+cell. Without this module, a task could die silently, while a label that it was updating keeps showing an old value.
+Only tasks that have used groupkit are covered:
 
-1. A network in a notebook calls ``follow_current_task`` at users' calls and awaits (``Pump.note_call``).
-2. When a followed task fails, other tasks get ``GRACE`` seconds to read its exception.
-3. If a cell runs then, it may still await the task. So the report waits for the end of that cell.
-4. An exception that is still unread is logged, once, even if it has ended many tasks. No cell fails, and a later
-   ``await`` still raises it.
+1. In a notebook, a network calls ``follow_current_task`` when user code calls or awaits it (``Pump.note_call``). From
+   then on, the current task is *followed*.
+2. When a followed task fails, other tasks get ``GRACE`` seconds to retrieve its exception.
+3. If a cell is running at that point, it may still await the task, so the report is postponed until the cell ends.
+4. If the exception still has not been retrieved, it is logged. This happens only once, even if the same exception ended
+   many tasks. No cell fails, and awaiting the task later still raises the exception.
 
-These failures are not shown:
+Failures are not shown in these cases:
 
-- A task fails before its first call of a cluster, a group or a clock. A call with a missing argument does not count,
-  since Python refuses it. Nor does the use of a value, such as a status or a timeline.
-- A ``gather`` or an outer task begins to wait for a task that is followed already. It reads the exception, and asyncio
-  has no public way to find it.
-- A ``gather`` that has ended with one exception reads the later ones of its tasks.
+- The task fails before its first call on a cluster, a group or a clock. A call with a missing argument does not count,
+  because Python rejects it before groupkit sees it. Neither does using a value such as a status or a timeline.
+- A ``gather`` or an outer task starts waiting for a task that is already followed. The waiter retrieves the exception,
+  and asyncio has no public API for finding the waiter.
+- A ``gather`` has already failed with one exception. It then retrieves the later exceptions of its other tasks.
 """
 
 from __future__ import annotations
@@ -32,7 +34,7 @@ from groupkit.runtime import asyncio_internals
 from groupkit.runtime.apps.context import current_app
 from groupkit.runtime.notebook import cells
 
-# Faults and the end of a cluster cause these in right programs, which often read them in a later cell.
+# Correct programs get these errors after a fault or when a cluster is closed, and often retrieve them in a later cell.
 EXPECTED_ERRORS: Final = (CommandError, TimeoutError, GroupTerminated)
 SHOWN: Final = "_groupkit_shown"  # marks a logged exception; built-in exceptions cannot be in a ``WeakSet``
 
@@ -41,7 +43,7 @@ _log = logging.getLogger("groupkit")
 
 
 def follow_current_task() -> None:
-    """Makes sure that a failure of the running task is shown. The tasks of apps have their own reports."""
+    """Ensure that a failure of the current task will be shown. The tasks of apps are reported elsewhere."""
     try:
         task = asyncio.current_task()
     except RuntimeError:  # no event loop runs in this thread
@@ -49,7 +51,8 @@ def follow_current_task() -> None:
     if task is None or task in _followed or current_app.get() is not None:
         return
 
-    # A ``gather`` or an outer task reads the exception only to fail with it, and then hides it in the same way.
+    # Also follow any ``gather`` or outer task that is waiting for this one. It would retrieve the exception only to
+    # fail with it, and its own failure would be just as silent.
     on_done = partial(_report_later_if_failed, cells.current_cell())
     for future in [task, *asyncio_internals.all_waiting_for(task)]:
         if future not in _followed:
@@ -66,14 +69,15 @@ def _is_unexpected(error: BaseException) -> bool:
     if isinstance(error, BaseExceptionGroup):
         return any(map(_is_unexpected, error.exceptions))
     if isinstance(error, QueryError):
-        return error.__cause__ is not None  # The user's machine has raised the cause. Otherwise a fault is to blame.
-    # A cancellation and the stop button raise no ``Exception``.
+        # A cause comes from the user's state machine; otherwise a fault is to blame.
+        return error.__cause__ is not None
+    # Cancellation and the notebook's stop button raise exceptions that do not derive from ``Exception``.
     return isinstance(error, Exception) and not isinstance(error, EXPECTED_ERRORS)
 
 
 def _report_between_cells(cell: cells.Cell, future: asyncio.Future[Any]) -> None:
     if not asyncio_internals.has_unread_exception(future):
-        return  # Its traceback would keep the task's clusters in memory until the cell ends.
+        return  # Holding on to the future would keep the clusters in its traceback alive until the cell ends.
 
     running = cells.running_cell()
     if running is None:
@@ -86,7 +90,7 @@ def _log_if_unread(cell: cells.Cell, future: asyncio.Future[Any]) -> None:
     if not asyncio_internals.has_unread_exception(future):
         return
 
-    error = future.exception()  # This marks it as read, so asyncio does not log it again.
-    if SHOWN not in vars(error):  # An error of the simulation ends all tasks that wait.
+    error = future.exception()  # This marks it as retrieved, so asyncio does not log it again.
+    if SHOWN not in vars(error):  # One error in the simulation can end every task that is waiting for it.
         vars(error)[SHOWN] = True
         cell.run(partial(_log.error, "a task in the background has failed", exc_info=error))

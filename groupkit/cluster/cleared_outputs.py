@@ -1,11 +1,13 @@
-"""Notices when an ``Output`` widget, such as that of an ``interact``, replaces what it shows.
+"""Detects when an ``Output`` widget, such as the one in an ``interact``, is cleared.
 
-Each move of a slider runs the function of an ``interact`` again. The live plots, bound widgets and clients of its last
-run must stop then, or they would pile up. Their modules call ``listen``, and get a ``Cleared`` for each clearing.
+An ``interact`` reruns its function whenever a slider moves. The live plots, bound widgets and clients from the previous
+run must then stop, or they would accumulate. The modules that manage them call ``listen``, and receive a ``Cleared``
+event each time an Output is cleared.
 
-Only the browser knows what an Output shows. So this module wraps two methods of IPython's display publisher:
-``publish`` shows which widgets go into an Output, and ``clear_output`` shows when they leave it. An Output is
-*capturing* while its ``with`` block runs. Several are if the blocks are nested.
+Only the browser knows what an Output is showing, so this module wraps two methods of IPython's display publisher.
+``publish`` reveals which widgets are added to an Output, and ``clear_output`` reveals when they are removed.
+
+An Output is *capturing* while its ``with`` block is running. If such blocks are nested, several Outputs are capturing.
 """
 
 from __future__ import annotations
@@ -20,8 +22,8 @@ from typing import Any
 from groupkit.internal.borrowed import PrivateNameGuard
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
-# This module uses internals of ipywidgets, which may change. ``with IPYWIDGETS_GUARD`` turns any exception into one
-# warning with this text.
+# This module relies on ipywidgets internals, which may change. ``with IPYWIDGETS_GUARD`` turns any exception into a
+# single warning with this message.
 IPYWIDGETS_GUARD = PrivateNameGuard("ipywidgets", "a binding, plot or client goes on after its Output was cleared")
 VIEW = "application/vnd.jupyter.widget-view+json"
 _shown: weakref.WeakKeyDictionary[Any, list[str]] = weakref.WeakKeyDictionary()  # Output -> the ids of its widgets
@@ -30,24 +32,25 @@ _listeners: dict[Callable[[Cleared], None], None] = {}  # an ordered set
 
 @dataclass(frozen=True, slots=True)
 class Cleared:
-    """The event that the innermost of ``outputs`` was cleared."""
+    """An event that reports that the innermost Output in ``outputs`` was cleared."""
 
     outputs: set[Any]  # the Outputs that were capturing
-    widgets: set[Any]  # the widgets that have left the page
-    by_interact: bool  # whether an ``interact`` has cleared it, to run its function again
+    widgets: set[Any]  # the widgets that were removed from the page
+    by_interact: bool  # whether an ``interact`` cleared the Output in order to rerun its function
 
     def replaces(self, widget: Any, made_in: list[Any]) -> bool:
-        """Whether this ends a display of ``widget`` that was made while the Outputs ``made_in`` were capturing.
+        """Whether this event ends a display of ``widget``.
 
-        It does if the widget has left the page. It also does if the ``interact`` that made the display runs again, even
-        if the widget is shown elsewhere. Then all Outputs that capture now are among ``made_in``.
+        ``made_in`` lists the Outputs that were capturing when the display was created. The display ends if the widget
+        was removed from the page. It also ends if the ``interact`` that created it is running again, even if the widget
+        is shown elsewhere. In such a rerun, all of the currently capturing Outputs are in ``made_in``.
         """
         return widget in self.widgets or (self.by_interact and self.outputs.issubset(made_in))
 
 
 def capturing() -> list[Any]:
-    """Returns the Outputs whose ``with`` block is running. Only then is their ``msg_id`` set."""
-    if "ipywidgets" not in sys.modules or jupyter_shell() is None:  # no Output captures, so skip the slow import
+    """Returns the Outputs whose ``with`` block is running, which are those that have a ``msg_id``."""
+    if "ipywidgets" not in sys.modules or jupyter_shell() is None:  # nothing can be capturing; skip the slow import
         return []
     import ipywidgets
 
@@ -57,7 +60,7 @@ def capturing() -> list[Any]:
 
 
 def listen(listener: Callable[[Cleared], None]) -> None:
-    """Calls ``listener`` from now on whenever an Output is cleared."""
+    """Register ``listener`` to be called whenever an Output is cleared."""
     _listeners[listener] = None
     with IPYWIDGETS_GUARD:
         _wrap_publisher(jupyter_shell().display_pub)
@@ -85,11 +88,11 @@ def _wrap_publisher(publisher: Any) -> None:
     def clear_output(*arguments: Any, **options: Any) -> Any:
         with IPYWIDGETS_GUARD:
             if _listeners and (outputs := capturing()):
-                # The innermost Output is cleared. Its widgets are those that all capturing Outputs contain.
+                # The innermost Output is being cleared. Its widgets are those that every capturing Output contains.
                 widgets = set.intersection(*(set(_contents(output, set())) for output in outputs))
-                if len(outputs) == 1:  # of nested Outputs it is not known which is the innermost
+                if len(outputs) == 1:  # with nested Outputs, we cannot tell which one is innermost
                     _shown.pop(outputs[0], None)
-                caller = sys._getframe(2)  # frame 1 is IPython's function ``clear_output``, and frame 2 has called it
+                caller = sys._getframe(2)  # frame 1 is IPython's ``clear_output`` function; frame 2 is its caller
                 by_interact = caller.f_globals.get("__name__") == ipywidgets.interactive.__module__
                 for listener in list(_listeners):
                     listener(Cleared(set(outputs), widgets, by_interact))

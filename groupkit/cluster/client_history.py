@@ -1,20 +1,21 @@
-"""``cluster.history()``: commands, queries and requests as operations for the linearizability checker.
+"""Implements ``cluster.history()``, which converts client requests to operations for the linearizability checker.
 
 A cluster runs either groupkit's Raft, or *nodes*: a protocol that the user has written as ``Node`` classes. Its
-recorder keeps each event as a *row*, ``(time, kind, peer, *details)`` (docs/contributing/file-format.md).
+recorder stores each event as a *row*, ``(time, kind, peer, *details)`` (docs/contributing/file-format.md). In this
+module, a *call* is one request from a client: a query, or commands that were submitted together.
 
-For Raft, ``HistoryReader`` makes the operations from these rows:
+For Raft, ``HistoryReader`` builds the operations from the rows:
 
 - A call begins with ``(time, "command", peer, number, "submitted", (count, commands))`` or with
-  ``(time, "query", peer, number, consistency, query)``. Later rows with the same number give its outcome.
-- A call belongs to the client that a row "caller" names. Without one, the name of the peer stands for its client.
-- No two times are equal, so that the checker sees the order of events within one moment.
-- The rows "log" and "committed" show in which order the commands took effect. The history carries that order as a hint
-  for the checker.
+  ``(time, "query", peer, number, consistency, query)``. Later rows with the same number record its outcome.
+- A "caller" row identifies the client that made the call. If there is none, the peer's name is used as the client.
+- Equal timestamps are moved slightly apart, so that the checker sees the order of events at the same virtual time.
+- The "log" and "committed" rows show the order in which the commands took effect. The history carries that order as a
+  hint for the checker.
 
-Users' nodes keep their requests themselves (``nodes/requests.py``), and ``operation_of`` converts each one.
+For nodes, the requests are tracked separately (``nodes/requests.py``), and ``operation_of`` converts each one.
 
-``RaftHistory`` and ``NodeHistory`` serve the invariant ``Linearizable``, which checks after every answer. They return
+``RaftHistory`` and ``NodeHistory`` support the ``Linearizable`` invariant, which runs after every response. They return
 only the operations that have changed since the last check.
 """
 
@@ -40,10 +41,10 @@ if TYPE_CHECKING:
     from groupkit.nodes.requests import Requests
     from groupkit.sim.recorder import Recorder, Row
 
-STEP: Final = 1e-9  # the least time between two rows of the history, in seconds
-LEFT_OUT: Final = object()  # in place of an input: the model has no such operation
-UNKNOWN: Final = object()  # in place of an output: the result is not known
-READ_KINDS: Final = frozenset({"caller", "command", "query", "answer", "log", "committed"})  # what a history needs
+STEP: Final = 1e-9  # the minimum gap between two timestamps in the history, in seconds
+LEFT_OUT: Final = object()  # replaces an input for which the model has no operation
+UNKNOWN: Final = object()  # replaces an output that is not known
+READ_KINDS: Final = frozenset({"caller", "command", "query", "answer", "log", "committed"})  # the relevant row kinds
 
 
 class OrderedHistory(list[Operation]):
@@ -53,16 +54,16 @@ class OrderedHistory(list[Operation]):
     """
 
     likely_order: Sequence[Operation] = ()
-    incomplete = ""  # what the history lacks, as a sentence. If there is one, the checker gives no verdict
+    incomplete = ""  # a sentence that says what is missing. If it is set, the checker gives no verdict
 
     def __reduce__(self) -> tuple[Any, ...]:
         return list, (list(self),)
 
 
 def operations(rows: Iterable[Row], results: Mapping[int, Sequence[Any]] = {}, *, weak: bool = True) -> OrderedHistory:
-    """Returns the commands and queries among the recorded ``rows``, as ``Network.history`` describes them.
+    """Returns the commands and queries in the recorded ``rows``, in the form that ``Network.history`` describes.
 
-    ``results`` has the results of the commands, by the number of their call.
+    ``results`` maps the number of each call to the results of its commands.
     """
     reader = HistoryReader(results)
     reader.read(rows)
@@ -70,9 +71,11 @@ def operations(rows: Iterable[Row], results: Mapping[int, Sequence[Any]] = {}, *
 
 
 def failed_calls(recorder: Recorder, *, weak: bool, requests: Requests | None = None) -> Iterator[Operation]:
-    """Yields an operation for each command, query and request that certainly had no effect. It is in no history.
+    """Yields an operation for each command, query or request that is known to have had no effect.
 
-    ``requests`` is given for a cluster of nodes, and is None for Raft. ``weak`` includes the weak queries."""
+    These operations are not part of the normal history. Pass ``requests`` for a cluster of nodes, and None for Raft.
+    ``weak`` says whether to include weak queries.
+    """
     if requests is None:
         return _failed_raft_calls(recorder, weak=weak)
     return _failed_node_requests(recorder, requests)
@@ -84,15 +87,15 @@ class _Failure(NamedTuple):
     client: str
     call: float  # when it began
     ret: float | None  # when it failed; None if that time is not known
-    values: Sequence[Any]  # its commands, its query or its request, as recorded; ``opened`` unpacks each
+    values: Sequence[Any]  # its commands, query or request, as recorded; use ``opened`` to unpack each one
     outcome: str  # "offline", "lost", "refused" or "unanswered"
 
 
-_Writes = dict[int, tuple[str, float, Any]]  # by the number of the call: (client, time of submission, commands)
+_Writes = dict[int, tuple[str, float, Any]]  # call number -> (client, submission time, commands)
 
 
 def _failed_raft_calls(recorder: Recorder, *, weak: bool) -> Iterator[Operation]:
-    """Yields the failed commands and queries of a Raft cluster, in the form that the checker's models take."""
+    """Yields the failed commands and queries of a Raft cluster, in the form that the checker's models expect."""
     failures, _ = _failures_in_rows(recorder.rows, weak=weak)
     failures += _queries_without_rows(recorder, weak=weak)
     for client, call, ret, values, outcome in failures:
@@ -103,11 +106,13 @@ def _failed_raft_calls(recorder: Recorder, *, weak: bool) -> Iterator[Operation]
 
 
 def _failed_node_requests(recorder: Recorder, requests: Requests) -> Iterator[Operation]:
-    """Yields the failed requests of a cluster of nodes. Two kinds of refusals have no row, and come from ``requests``.
+    """Yields the failed requests of a cluster of nodes.
 
-    There, ``counts`` is False for a request that was refused, and that no node has answered or still holds."""
+    Most failures are found in the rows, but two kinds of refusal are not recorded there and come from ``requests``. An
+    operation's ``counts`` is False if it was refused, and no node has answered it or is still holding it.
+    """
     failures, other_writes = _failures_in_rows(recorder.rows, default_client="client")
-    # The first kind: a node has refused a request after the client had given up.
+    # The first kind: a node refused the request after the client had given up.
     for number, (client, submitted, values) in other_writes.items():
         if not requests.operation_of_attempt[number].counts:
             failures.append(_Failure(client, submitted, None, values, "refused"))
@@ -123,19 +128,20 @@ def _failed_node_requests(recorder: Recorder, requests: Requests) -> Iterator[Op
 def _failures_in_rows(
     rows: Sequence[Row], *, weak: bool = True, default_client: str | None = None
 ) -> tuple[list[_Failure], _Writes]:
-    """Returns the failures that ``rows`` show, and the writes (commands or requests) for which they show none.
+    """Returns the failures that ``rows`` record, and the writes (commands or requests) with no recorded failure.
 
-    A write without a row "caller" belongs to ``default_client``, or else to its peer."""
+    A write without a "caller" row is attributed to ``default_client`` or, if that is None, to its peer.
+    """
     failures: list[_Failure] = []
-    callers: dict[int, str] = {}  # by the number of a call that has not begun yet
+    callers: dict[int, str] = {}  # call number -> client, for calls that have not begun yet
     writes: _Writes = {}
-    queries: dict[int, tuple[str, float, Any]] = {}  # those without an answer, by number: (client, time, query)
-    committed_counts = committed_parts(rows)  # by number: how many commands at the start of a lost batch are committed
+    queries: dict[int, tuple[str, float, Any]] = {}  # unanswered queries: number -> (client, time, query)
+    committed_counts = committed_parts(rows)  # number -> how many leading commands of a lost batch were committed
     for row in rows:
         match row:
             case (_, "caller", _, number, client):
                 callers[number] = client_name(client)
-            # The kind is "call" in place of "command" for a request to a node, and for a call to a peer that is down.
+            # For a request to a node, or to a peer that is down, the row's kind is "call" instead of "command".
             case (time, "command" | "call", peer, number, "submitted", (_, commands)):
                 writes[number] = callers.pop(number, default_client or peer), time, commands
             case (time, "command" | "call", _, number, "offline" | "lost" | "refused" as end, _) if number in writes:
@@ -146,7 +152,7 @@ def _failures_in_rows(
                 queries[number] = callers.pop(number, peer), time, query
             case (_, "answer", _, number, _):
                 queries.pop(number, None)
-            # A ``cluster.client()`` has asked a peer that is down. With any other reason, the query stays "unanswered".
+            # A ``cluster.client()`` queried a peer that was down. For any other reason, the outcome is "unanswered".
             case (time, "unanswered", _, number, ("is_down", _)) if number in queries:
                 client, asked, query = queries.pop(number)
                 failures.append(_Failure(client, asked, time, [query], "offline"))
@@ -155,7 +161,10 @@ def _failures_in_rows(
 
 
 def _queries_without_rows(recorder: Recorder, *, weak: bool) -> Iterator[_Failure]:
-    """Yields each ``group.query`` at a peer that was down. Only ``inputs``, the calls kept for replays, has these."""
+    """Yields each ``group.query`` that was sent to a peer that was down.
+
+    These queries have no rows. They appear only in ``recorder.inputs``, the calls that are kept for replays.
+    """
     for call in recorder.inputs:
         match call:
             case (_, time, "offline", "query", peer, query, consistency, *_) if weak or consistency != "weak":
@@ -163,20 +172,20 @@ def _queries_without_rows(recorder: Recorder, *, weak: bool) -> Iterator[_Failur
 
 
 class HistoryReader:
-    """Makes operations from the rows of a run. It can read the rows a few at a time."""
+    """Builds operations from the recorded rows of a run, which it can read incrementally."""
 
     def __init__(self, results: Mapping[int, Sequence[Any]]) -> None:
         self._results = results
         self._calls: dict[int, _ClientCall] = {}  # by number
-        self._callers: dict[int, str] = {}  # by the number of a call that has not begun yet
-        self._now = 0.0  # the last time that was given to a row
+        self._callers: dict[int, str] = {}  # call number -> client, for calls that have not begun yet
+        self._now = 0.0  # the last timestamp that was assigned to a row
         self._log = CommittedLog()
 
     def read(self, rows: Iterable[Row]) -> list[_ClientCall]:
         """Read the next rows. Returns the calls that they begin or change."""
         changed: dict[int, _ClientCall] = {}
         for row in rows:
-            kind = row[1]  # most rows are of other kinds, and an index skips them fastest
+            kind = row[1]  # most rows are irrelevant, and indexing is the fastest way to skip them
             if kind not in READ_KINDS:
                 continue
             if kind == "committed":
@@ -188,14 +197,14 @@ class HistoryReader:
             elif kind == "caller":
                 _, _, _, number, client = row
                 self._callers[number] = client_name(client)
-            elif (number := self._read_client_row(row)) in self._calls:  # else the recorder has dropped its first row
+            elif (number := self._read_client_row(row)) in self._calls:  # its first row may have been dropped
                 changed[number] = self._calls[number]
         for call in changed.values():
             call.former, call.placed = call.placed, list(call.operations())
         return list(changed.values())
 
     def _read_client_row(self, row: Row) -> int:
-        """Begin or update the call that a row "command", "query" or "answer" belongs to. Returns its number."""
+        """Begin or update the call that a "command", "query" or "answer" row belongs to. Returns its number."""
         time, _, peer, number = row[:4]
         now = self._now = max(time, self._now + STEP)
         call, client = self._calls.get(number), self._callers.pop(number, peer)
@@ -219,7 +228,7 @@ class HistoryReader:
         return int(number)
 
     def _lose(self, call: _ClientCall, now: float) -> None:
-        """End a call whose commands are lost. The first ones of a long batch may be committed, and stay."""
+        """Finish a call whose commands were lost. If the first commands of a long batch were committed, keep those."""
         if call.indexed is not None and (committed := self._log.committed_part(*call.indexed)):
             _, first_index, _ = call.indexed
             call.values = call.values[:committed]
@@ -236,7 +245,7 @@ class HistoryReader:
 
 
 class RaftHistory:
-    """The history of a running Raft group, read step by step. It implements the checker's ``GrowingHistory``."""
+    """The history of a running Raft group, read incrementally. Implements the checker's ``GrowingHistory``."""
 
     def __init__(self, recorder: Recorder) -> None:
         self._rows = RowFollower(recorder)
@@ -244,7 +253,7 @@ class RaftHistory:
         self.history = self._reader.history
 
     def changes(self) -> tuple[list[Operation], list[Operation]]:
-        """Returns the operations that have left the history since the last call, and those that have entered it."""
+        """Returns the operations that were removed from the history since the last call, and those that were added."""
         calls = self._reader.read(self._rows.read())
         gone = [placed.operation for call in calls for placed in call.former]
         new = [placed.operation for call in calls for placed in call.placed]
@@ -252,7 +261,7 @@ class RaftHistory:
 
 
 class NodeHistory:
-    """The history of the requests to users' nodes, step by step. It implements the checker's ``GrowingHistory``."""
+    """The history of requests to users' nodes, read incrementally. Implements the checker's ``GrowingHistory``."""
 
     def __init__(self, requests: Requests) -> None:
         self._requests = requests
@@ -260,7 +269,7 @@ class NodeHistory:
         self._operations: dict[NodeRequest, Operation] = {}
 
     def changes(self) -> tuple[list[Operation], list[Operation]]:
-        """Returns the operations that have left the history since the last call, and those that have entered it."""
+        """Returns the operations that were removed from the history since the last call, and those that were added."""
         gone = [self._operations.pop(request) for request in self._changed if request in self._operations]
         new = {request: operation_of(request) for request in self._changed if request.counts}
         self._operations |= new
@@ -273,24 +282,25 @@ class NodeHistory:
 
 
 def operation_of(request: NodeRequest) -> Operation:
-    """Returns a request to a node as an operation, with copies of its value and its answer."""
+    """Converts a request to a node into an operation, copying its value and its response."""
     return Operation(request.client, request.call, request.ret, kept_copy(request.value), kept_copy(request.output))
 
 
 class _Placed(NamedTuple):
-    """An operation with its place in the log."""
+    """An operation with its position in the log."""
 
     operation: Operation
     value: Any  # the recorded command or query; a command is the same object as in the log entry
-    place: float | None  # the index of an acknowledged command; a query lies between two; None without an answer
+    place: float | None  # a command's log index; for a query, halfway between two indexes; None if unanswered
 
 
 def _in_order_of_log(all_placed: Sequence[_Placed], log: CommittedLog) -> list[Operation]:
-    """Returns the operations that took effect, in the order of the log.
+    """Returns the operations that took effect, in log order.
 
-    A command without an answer took effect if the log has it at an index that no answered command has."""
+    An unanswered command took effect if it is in the log at an index that no answered command accounts for.
+    """
     ordered = [(place, operation) for operation, _, place in all_placed if place is not None]
-    unanswered = defaultdict(list)  # by the identity of their command, the oldest last
+    unanswered = defaultdict(list)  # keyed by the identity of the command, with the oldest operation last
     for operation, command, place in reversed(all_placed):
         if place is None:
             unanswered[id(command)].append(operation)
@@ -303,22 +313,22 @@ def _in_order_of_log(all_placed: Sequence[_Placed], log: CommittedLog) -> list[O
 
 @dataclass(slots=True, eq=False)
 class _ClientCall:
-    """One call of a client: a query, or one or several commands that were submitted together."""
+    """One call by a client: either a query, or one or more commands that were submitted together."""
 
     client: str
     call: float  # when it began
     values: Sequence[Any]  # its commands, or its query
-    may_have_happened: bool  # False for a lost command, and for a query without an answer
+    may_have_happened: bool  # False for a lost command, and for an unanswered query
     weak: bool
-    indexed: tuple[int, int, int] | None = None  # the term, the first index and the count that a leader gave them
+    indexed: tuple[int, int, int] | None = None  # the (term, first index, count) that a leader assigned
     ret: float | None = None  # when it was answered
     outputs: Sequence[Any] = ()
-    place: float | None = None  # that of its first value, see ``_Placed``
+    place: float | None = None  # the log position of its first value; see ``_Placed``
     placed: Sequence[_Placed] = ()  # its operations
     former: Sequence[_Placed] = ()  # its operations before its last change
 
     def finish(self, now: float, outputs: Sequence[Any], place: float) -> None:
-        """Note the answer to this call, and its place in the log."""
+        """Store the response to this call, and its position in the log."""
         self.ret, self.outputs, self.place = now, outputs, place
 
     def operations(self) -> Iterator[_Placed]:
@@ -330,15 +340,19 @@ class _ClientCall:
             input, output = _for_model(command := opened(value), result)
             kind = SwapOperation if isinstance(command, Register.CompareAndSet) else Operation
             if output is UNKNOWN:
-                # Without a return time, the checker accepts any result. So an answered call gets none here, either.
+                # The checker accepts any result for an operation without a return time. So omit the return time, even
+                # if the call was answered.
                 yield _Placed(kind(self.client, self.call, None, input), value, place)
             elif input is not LEFT_OUT:
                 yield _Placed(kind(self.client, self.call, self.ret, input, output), value, place)
 
 
 def _for_model(command: Any, output: Any) -> tuple[Any, Any]:
-    """Returns input and output as the ready-made models take them. Those of users' machines stay as they are."""
-    number = None if output is UNKNOWN else output  # the model of a counter needs no result
+    """Converts a command and its output to the form that the built-in models expect.
+
+    The commands and outputs of users' own state machines are returned unchanged.
+    """
+    number = None if output is UNKNOWN else output  # the counter model does not need a result
     match command:
         case Register.Write(value=value):
             return ("write", value), None

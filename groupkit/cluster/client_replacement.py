@@ -1,15 +1,17 @@
-"""In a notebook, code that runs again replaces the clients that it has started before. They would pile up otherwise.
+"""Stops old clients when the notebook code that started them runs again, so that they do not accumulate.
 
-A *client* sends requests in the background until it is stopped. ``cluster.client()`` passes each new one through
-``replace_earlier``. Code can run again as a cell, or as the function of an ``ipywidgets.interact``:
+A *client* sends requests in the background until it is stopped. ``cluster.client()`` passes each new client to
+``replace_earlier``. Code can run again either as a cell, or as the function of an ``ipywidgets.interact``:
 
-- The first new client of a cell stops those of that cell's earlier executions.
-- When an ``interact`` runs again, it stops those of its clients that the program has not kept. A client that is in a
-  variable, a list or a dict is the program's to stop. So ``cluster.client(rate=rate)`` alone replaces the load, and a
-  slider at 0 that starts no client ends it.
+- The first client that a cell starts stops the clients from earlier executions of that cell.
+- When an ``interact`` runs again, it stops those of its clients that the program has not *kept*. A client is kept if
+  the program still refers to it, for example in a variable, a list or a dict. The program is then responsible for
+  stopping it. So a bare ``cluster.client(rate=rate)`` replaces the previous load, and if the function starts no client
+  when the slider is at 0, the load ends.
 
-An ``interact`` looks for such clients twice. Before its function, so that ``cluster.clients`` is up to date there. And
-after it, since ``client = cluster.client(rate=rate)`` lets go of the old client only then.
+An ``interact`` looks for clients to stop twice. It looks before its function runs, so that ``cluster.clients`` is up to
+date inside the function. It looks again afterwards, because ``client = cluster.client(rate=rate)`` releases the old
+client only while the function runs.
 """
 
 from __future__ import annotations
@@ -26,10 +28,10 @@ from groupkit.runtime.notebook.cells import Cell, calling_cell, cell_of, current
 
 
 class _GivenClient(Client):
-    """A proxy that the user's program gets for a client that was started inside an ``Output`` widget.
+    """The proxy that the user's program receives for a client that was started inside an ``Output`` widget.
 
-    The simulation refers to each running client, but not to its proxy. So a weak reference to the proxy shows whether
-    the program has kept the client.
+    The simulation holds a reference to each running client, but not to its proxy. A weak reference to the proxy
+    therefore shows whether the program has kept the client.
     """
 
     __slots__ = ("_client",)
@@ -42,7 +44,7 @@ class _GivenClient(Client):
 
 
 class _Origin(NamedTuple):
-    """The cell that has started a client, and the ``Output`` widgets inside which it did so."""
+    """The cell that started a client, and the ``Output`` widgets that were capturing at the time."""
 
     cell: Cell
     outputs: list[Any]
@@ -54,9 +56,9 @@ _origins: weakref.WeakKeyDictionary[Client, _Origin] = weakref.WeakKeyDictionary
 
 def replace_earlier(client: Client) -> Client:
     """Stop the clients that the new ``client`` replaces, and print their names. Returns ``client`` or its proxy."""
-    # ``outputs``: the Output widgets whose ``with`` block is running, as in an ``interact``. ``by_cell``: the caller is
-    # the running cell or one of its tasks. The move of a slider has only ``outputs``, and counts for the cell that made
-    # the Output.
+    # ``outputs`` holds the Output widgets whose ``with`` block is running, as in an ``interact``. ``by_cell`` is true
+    # if the caller is the running cell or one of its tasks. When a slider is moved, only ``outputs`` is set, and the
+    # client is attributed to the cell that created the Output.
     outputs = cleared_outputs.capturing() if current_app.get() is None else []
     by_cell = calling_cell() is not None
     if not (by_cell or outputs):  # the caller is a script, an app on a peer, a button, or a task of an earlier cell
@@ -71,7 +73,7 @@ def replace_earlier(client: Client) -> Client:
     replaced = []
     for other in list(client._run.clients.values()):
         from_earlier_execution = other in _origins and cell.repeats(_origins[other].cell)
-        # A cell also stops the clients that are in a variable. The callback of a widget leaves those running.
+        # A cell stops even the clients that the program has kept, whereas a widget's callback leaves them running.
         if from_earlier_execution and (by_cell or not _is_kept(other)):
             other.stop()
             replaced.append(other)
@@ -81,7 +83,7 @@ def replace_earlier(client: Client) -> Client:
 
 
 def as_given(client: Client) -> Client:
-    """Returns ``client`` or its proxy, for ``cluster.clients``. A program that keeps the result keeps the client."""
+    """Returns ``client`` or its proxy, for ``cluster.clients``. Holding on to the result counts as keeping it."""
     if client not in _origins:
         return client
     given = _origins[client].given()  # reuse a live proxy, so that ``client in cluster.clients`` is true
@@ -96,7 +98,7 @@ def _is_kept(client: Client) -> bool:
 
 
 def _interact_runs_again(cleared: cleared_outputs.Cleared) -> None:
-    """Stops the clients of an ``interact`` that the program has not kept: now, and when its function has ended."""
+    """Stops the clients of an ``interact`` that the program has not kept, both now and after its function returns."""
     if not cleared.by_interact:
         return
     known = list(_origins)
@@ -108,9 +110,9 @@ def _interact_runs_again(cleared: cleared_outputs.Cleared) -> None:
             output.unobserve(function_has_ended, "msg_id")
         started = [client for client in _origins if client not in known]
         if started and any(client.running and _is_kept(client) for client in earlier):
-            gc.collect()  # an object that refers to itself would keep its client until some later collection
+            gc.collect()  # otherwise a reference cycle could keep a client alive until a later collection
         stopped.extend(_stop_unless_kept(earlier))
-        # Print one line at most: for the first new client in whose simulation (``_run``) a client was stopped.
+        # Print at most one message, for the first new client that shares its simulation (``_run``) with a stopped one.
         for new in started:
             if replaced := [client for client in stopped if client._run is new._run]:
                 with change.owner:  # print into the Output, whose own ``with`` block has ended
@@ -122,7 +124,7 @@ def _interact_runs_again(cleared: cleared_outputs.Cleared) -> None:
 
 
 def _stop_unless_kept(clients: list[Client]) -> list[Client]:
-    """Stops those of the ``clients`` that run and that the program has not kept. Returns them."""
+    """Stops the running ``clients`` that the program has not kept, and returns them."""
     dropped = [client for client in clients if client.running and not _is_kept(client)]
     for client in dropped:
         client.stop()

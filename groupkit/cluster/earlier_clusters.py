@@ -1,14 +1,15 @@
-"""Notices in a notebook that a ``Group`` is left from an earlier cluster.
+"""Warns when a notebook uses a ``Group`` that is left over from an earlier cluster.
 
-A user runs ``group = cluster["a"].group``, and then the cell with ``cluster = Cluster(...)`` again. Now the commands of
-``group`` go to a cluster that the user no longer looks at. Such a group is *stale*.
+Suppose that a user runs ``group = cluster["a"].group``, and then reruns the cell with ``cluster = Cluster(...)``.
+Commands sent through ``group`` now go to a cluster that the user is no longer looking at. We call such a group *stale*.
+It is detected as follows:
 
-1. Each new network calls ``note_names``, while the variable still holds the earlier cluster.
-2. A cluster is *replaced* if its variable now holds another one. A cluster is identified by its ``Run``.
-3. The calls of a group use ``report_if_stale``, which warns once. A wait that does not end shows ``why_stale``.
+1. Each new network calls ``note_names`` while the variable still holds the earlier cluster.
+2. A cluster counts as *replaced* once its variable holds a different cluster. Clusters are identified by their ``Run``.
+3. The methods of a group call ``report_if_stale``, which warns once. The diagnosis of a stuck wait uses ``why_stale``.
 
-There is no warning if the user seems to keep both clusters on purpose: a variable or a container holds the earlier
-cluster, or a group of the new one.
+There is no warning if the user appears to be keeping both clusters on purpose. That is assumed if a variable or a
+container holds either the earlier cluster, or a group of the new one.
 """
 
 from __future__ import annotations
@@ -25,23 +26,23 @@ from groupkit.runtime.notebook.interrupts import jupyter_shell
 if TYPE_CHECKING:
     from groupkit.cluster.run import Run
 
-MOST_ITEMS: Final = 1000  # only the first items of each of the user's containers are searched
+MOST_ITEMS: Final = 1000  # how many items to search in each of the user's containers
 _log = logging.getLogger("groupkit")
 
 
 @dataclass(slots=True)
 class _Variable:
-    """The notebook's variable that held a cluster."""
+    """The notebook variable that held a cluster."""
 
     name: str
-    said: bool = False  # true turns ``report_if_stale`` off: it has warned, or the user keeps both clusters
+    said: bool = False  # silences ``report_if_stale`` once it has warned, or if the user keeps both clusters
 
 
 _variables: weakref.WeakKeyDictionary[Run, _Variable] = weakref.WeakKeyDictionary()
 
 
 def note_names() -> None:
-    """Notes which variables hold clusters now. Call it before a cell assigns a new one."""
+    """Remember which variables currently hold clusters. Call this before a cell assigns a new cluster."""
     if calling_cell() is not None:
         for name, value in _namespace().items():
             if (run := _run_of(value)) is not None:
@@ -49,30 +50,30 @@ def note_names() -> None:
 
 
 def why_stale(run: Run, peer: str) -> str:
-    """Returns a sentence if the group of ``peer`` belongs to a cluster that was replaced, and otherwise ""."""
+    """Returns an explanation if the group of ``peer`` belongs to a cluster that was replaced, and "" otherwise."""
     variable = _variables.get(run) if _variables else None
     current = variable and _run_of(getattr(jupyter_shell(), "user_ns", {}).get(variable.name))
-    # ``current`` is the run of the cluster that the variable holds now. ``run`` is not replaced if that is still
-    # ``run``, or if the variable holds no cluster, as after ``del cluster``.
+    # ``current`` is the run of the cluster that the variable holds now. ``run`` has not been replaced if that is still
+    # ``run``, or if the variable holds no cluster, for example after ``del cluster``.
     if variable is None or current in (run, None):
         return ""
-    from groupkit.cluster.groups.group import Group, member_of  # here, since it imports this module
+    from groupkit.cluster.groups.group import Group, member_of  # imported here to avoid a circular import
 
     for value in _namespace().values():
         items = value if type(value) in (list, tuple, set, dict) else [value]
         for item in islice(items.values() if type(items) is dict else items, MOST_ITEMS):
             keeps_both = _run_of(item) is run or (type(item) is Group and member_of(item).run is current)
             if keeps_both:
-                variable.said = True  # or each later call of the group would repeat this search
+                variable.said = True  # otherwise every later call on the group would repeat this search
                 return ""
     name = variable.name
     return f"this group belongs to an earlier cluster, not to the present `{name}`: use {name}[{peer!r}].group"
 
 
 def report_if_stale(run: Run, peer: str, call: str) -> None:
-    """Logs once that a cell makes ``call`` on a cluster that was replaced."""
-    # ``running_cell``: some cell is executing. ``calling_cell``: this call comes from that cell, and not, for example,
-    # from a button or from a task of an earlier cell.
+    """Log a warning, once, if a cell makes ``call`` on a cluster that was replaced."""
+    # ``running_cell`` checks that some cell is executing. ``calling_cell`` checks that this call comes from that cell,
+    # rather than from a button or from a task of an earlier cell, for example.
     variable = None if running_cell() is None else _variables.get(run)
     if variable is not None and not variable.said and calling_cell() is not None and (why := why_stale(run, peer)):
         variable.said = True
@@ -86,6 +87,6 @@ def _namespace() -> dict[str, Any]:
 
 
 def _run_of(value: Any) -> Run | None:
-    from groupkit.cluster.network import Network, run_of  # here, since it imports this module
+    from groupkit.cluster.network import Network, run_of  # imported here to avoid a circular import
 
     return run_of(value) if issubclass(type(value), Network) else None

@@ -1,4 +1,4 @@
-"""The exceptions of the public interface, and the functions that make the error of a failed request."""
+"""The exception classes of the public interface, and the functions that build the error for a failed request."""
 
 from __future__ import annotations
 
@@ -32,19 +32,20 @@ class NoCommands(CommandError, ValueError):
 
 
 class ChangeFailed(CommandError, ValueError):
-    """The voters were not changed; the text says why."""
+    """A membership change failed, so the voters were not changed. The message explains why."""
 
 
 class TransferFailed(CommandError):
-    """The leadership was not handed over; the text says why."""
+    """A leadership transfer failed. The message explains why."""
 
 
 class ApplyFailed(CommandError):
-    """The state machine of ``peer`` raised an exception in ``apply`` at ``index``, and the peer has stopped.
+    """The state machine of ``peer`` raised an exception while applying the entry at ``index``, so the peer stopped.
 
-    If it was raised in ``snapshot`` or ``restore``, ``commands`` is empty."""
+    The exception can also come from ``snapshot`` or ``restore``, in which case ``commands`` is empty.
+    """
 
-    # The defaults are for pickle, which passes only the text and sets the attributes afterwards.
+    # The defaults are for pickle, which passes only the message and sets the attributes afterwards.
     def __init__(self, text: str, commands: Sequence[Any] = (), peer: str = "", index: int = 0) -> None:
         super().__init__(text, commands)
         self.peer = peer
@@ -52,9 +53,9 @@ class ApplyFailed(CommandError):
 
 
 class DiskFailed(OutcomeUnknown):
-    """The disk of ``peer`` raised an exception (``__cause__``), and the peer has stopped.
+    """The disk of ``peer`` raised an exception (available as ``__cause__``), so the peer stopped.
 
-    The text says whether the commands may still be committed, or were never submitted.
+    The message says whether the commands may still be committed, or were never submitted.
     """
 
     def __init__(self, text: str, commands: Sequence[Any] = (), peer: str = "") -> None:
@@ -63,7 +64,7 @@ class DiskFailed(OutcomeUnknown):
 
 
 class Refused(CommandError):
-    """A peer refused a client's request. ``reason`` is the value that it gave as the reason."""
+    """A peer refused a client's request. ``reason`` holds the reason that the peer gave."""
 
     def __init__(self, text: str, commands: Sequence[Any] = (), reason: Any = None) -> None:
         super().__init__(text, commands)
@@ -71,7 +72,7 @@ class Refused(CommandError):
 
 
 class NodeFailed(GroupkitError):
-    """A handler of ``peer`` raised an exception (``__cause__``), and that peer has stopped."""
+    """A handler on ``peer`` raised an exception (available as ``__cause__``), so the peer stopped."""
 
     def __init__(self, text: str, peer: str = "", handler: str = "") -> None:
         super().__init__(text)
@@ -83,15 +84,16 @@ class QueryError(GroupkitError):
     """A query could not be answered."""
 
 
-# Every ``timeout=`` raises a ``TimeoutError``. The other base class of these errors says what is known of the call.
+# An expired ``timeout=`` always raises a ``TimeoutError``. The other base class of each of the following errors
+# indicates what is known about the request.
 
 
 class OfflineTimeout(Offline, TimeoutError):
-    """No leader has received the commands in time. It is safe to try again."""
+    """No leader received the commands before the timeout expired. It is safe to try again."""
 
 
 class OutcomeUnknownTimeout(OutcomeUnknown, TimeoutError):
-    """The commands were not committed in time. They may be applied later."""
+    """The timeout expired before the commands were known to be committed. They may still be applied."""
 
 
 class QueryTimeout(QueryError, TimeoutError):
@@ -99,7 +101,7 @@ class QueryTimeout(QueryError, TimeoutError):
 
 
 def as_timeout(error: CommandError) -> CommandError:
-    """Returns ``Offline`` or ``OutcomeUnknown`` as its subclass that is a ``TimeoutError``. Other errors stay."""
+    """Converts ``Offline`` or ``OutcomeUnknown`` to its ``TimeoutError`` subclass. Returns other errors unchanged."""
     kinds: dict[type, type[CommandError]] = {Offline: OfflineTimeout, OutcomeUnknown: OutcomeUnknownTimeout}
     kind = kinds.get(type(error))
     return error if kind is None else kind(str(error), error.commands)
@@ -110,20 +112,23 @@ class GroupTerminated(GroupkitError):
 
 
 class SafetyViolated(AssertionError, GroupkitError):
-    """With ``strict=True``: a safety property was violated. ``violation`` says which one, where and when."""
+    """A safety property was violated in a network with ``strict=True``.
+
+    The ``violation`` attribute says which property was violated, where and when.
+    """
 
     def __init__(self, violation: Any) -> None:
         super().__init__(str(violation))
         self.violation = violation
 
 
-# -- the errors of failed requests
+# -- building the errors for failed requests
 
 
 def command_error(outcome: str, why: str, commands: Sequence[Any], host: RaftHost) -> CommandError:
     """Returns the error for commands whose ``outcome`` is "lost", "offline" or "unknown".
 
-    If the machine or the disk of the peer has failed, the error reports that failure instead.
+    If the peer's state machine or disk has failed, the error reports that failure instead.
     """
     subject = short_repr(commands[0]) if len(commands) == 1 else f"{len(commands)} commands"
     if host.failed is not None:
@@ -141,12 +146,12 @@ def command_error(outcome: str, why: str, commands: Sequence[Any], host: RaftHos
 
 
 def admin_text(add: Sequence[str], remove: Sequence[str], target: str | None) -> str:
-    """Returns an ``AdminRequest`` in words: a transfer of the leadership to ``target``, or a change of the voters."""
+    """Describes an ``AdminRequest``, which is either a leadership transfer to ``target`` or a membership change."""
     return f"transfer of the leadership to {target}" if target else f"change of the voters ({change_text(add, remove)})"
 
 
 def admin_error(outcome: str, why: str, request: AdminRequest, host: RaftHost) -> CommandError:
-    """Returns the error for a change of the voters or of the leader that failed, or whose outcome is unknown."""
+    """Returns the error for a membership change or leadership transfer that failed, or whose outcome is unknown."""
     subject = admin_text(request.add, request.remove, request.target)
     if host.failed is not None:
         return _peer_failed(host, host.failed, outcome, subject, ())
@@ -179,7 +184,7 @@ def apply_failed(host: RaftHost, failed: ApplyError) -> ApplyFailed:
 def _peer_failed(
     host: RaftHost, failed: ApplyError | DiskError, outcome: str, subject: str, commands: Sequence[Any]
 ) -> CommandError:
-    """Returns the error for a request at a peer whose machine or disk raised an exception."""
+    """Returns the error for a request to a peer whose state machine or disk raised an exception."""
     if isinstance(failed, ApplyError):
         return apply_failed(host, failed)
     fate = f"{subject} was never submitted" if outcome == "offline" else f"{subject} may yet commit"

@@ -1,6 +1,6 @@
-"""The HTML tables that a notebook shows for a cluster, a group or a status.
+"""The HTML tables that a notebook displays for a cluster, a group or a status.
 
-Users choose the names of peers, so every name is escaped. A *bond* is a peer's connection to another peer.
+Peer names come from the user, so every name is escaped. A *bond* is a peer's connection to another peer.
 """
 
 from __future__ import annotations
@@ -26,7 +26,11 @@ ROLE_SIGNS: Final = {"leader": "♛", "candidate": "?", "observer": "□", "down
 
 
 def cluster_table(run: Run, caption: str, columns: Iterable[str], rows: list[str], obstacle: str) -> str:
-    """Returns the table of a cluster. ``caption`` and ``rows`` are HTML; ``obstacle`` says why nothing happens."""
+    """Returns the table for a cluster.
+
+    ``caption`` and ``rows`` are HTML. ``obstacle`` is plain text that explains why the cluster is making no progress,
+    or is empty.
+    """
     clock = run.clock
     heading = f"{counted(len(run.world.processes), 'peer')} at {clock.now:.3f} s"
     if run.ended:
@@ -43,7 +47,7 @@ def cluster_table(run: Run, caption: str, columns: Iterable[str], rows: list[str
 
 
 def group_table(host: RaftHost, ended: str) -> str:
-    """Returns the table of a group as one peer sees it. ``ended`` says why the group has ended there, or is ""."""
+    """Returns the table for a group as one peer sees it. ``ended`` says why the group ended on that peer, or is ""."""
     caption = f"group {escape(host.group.short())} as {escape(host.id)} sees it{rules_off(host.spec.rules)}"
     if ended:
         return _end_notice(f"{caption}, ended", ended)
@@ -71,13 +75,13 @@ def raft_row(host: RaftHost, *, bold: bool = False) -> str:
 
 
 def bond_state(host: RaftHost, other: str) -> str:
-    """Returns the state of a bond that ``host`` holds: "up", or the fault that keeps messages from passing."""
+    """Returns the state of the bond from ``host`` to ``other``: "up", or the fault that is blocking messages."""
     outward, inward = host.world.peek_link(host.id, other).cut, host.world.peek_link(other, host.id).cut
     if outward and inward:
         return UNNOTICED_CUT
     if outward or inward:
-        # This text lacks "not yet noticed", which would promise that the bond ends soon. With the default quorum rule,
-        # a bond lasts as long as messages pass in one direction.
+        # Do not add "not yet noticed" here, which would imply that the bond is about to end. With the default quorum
+        # rule, a bond survives as long as messages get through in one direction.
         source, destination = (host.id, other) if outward else (other, host.id)
         return f"cut only from {source} to {destination}"
     process = host.world.processes[other]
@@ -87,7 +91,7 @@ def bond_state(host: RaftHost, other: str) -> str:
 
 
 def _state_text(attributes: Iterable[tuple[str, str]]) -> str:
-    """Returns the ``machine_texts`` of a peer in one short line."""
+    """Formats the ``machine_texts`` of a peer as one short line."""
     text = ", ".join(f"{name}: {value}" if name else value for name, value in attributes)
     return cut(text, MAX_STATE_LENGTH) or "–"
 
@@ -101,7 +105,7 @@ def _bonds_cell(host: RaftHost) -> str:
 
 
 def rules_off(rules: Rules) -> str:
-    """Returns the part of a caption that names the safety rules that are switched off; "" if all are on."""
+    """Returns the part of a caption that lists the disabled safety rules, or "" if all rules are enabled."""
     off = rules.off()
     return f" · rules off: {escape(', '.join(off))}" if off else ""
 
@@ -124,6 +128,6 @@ def _term_badge(term: int) -> str:
 
 
 def _end_notice(heading: str, reason: str) -> str:
-    """Returns the notice that replaces the table after the end."""
+    """Returns the notice that is shown instead of the table once the cluster or group has ended."""
     kept = "What was recorded of it stays: see its <code>timeline</code>."
     return f"<div>{heading} · <b>{escape(reason)}</b></div><div>{kept}</div>"

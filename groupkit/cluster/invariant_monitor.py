@@ -1,15 +1,17 @@
 """``InvariantMonitor``: checks a cluster's invariants, and the conditions of ``when().holds(...)``, after every event.
 
-Each check has these steps, in this order:
+Each check consists of these steps:
 
-1. Each invariant is called with the nodes (``watched_invariant.py``). A violation is reported when it begins, and again
-   only after the invariant has held in between.
-2. Raft's ready-made invariants see only one state, so two helpers compare that state with the past for them.
-   ``CommittedEntries`` finds a committed entry that has changed. ``RaftMemory`` finds a conflict with a crashed peer.
-3. Nodes on slow disks are copied, so that invariants can see this state during the next write (``written_states.py``).
-4. Each condition is called, and resolves its future if it is true.
+1. Call each invariant with the nodes (``watched_invariant.py``). A violation is reported when it begins, and is not
+   reported again unless the invariant has held in the meantime.
+2. Compare the current state with the past, on behalf of the built-in Raft invariants, which see only one state at a
+   time. ``CommittedEntries`` detects a committed entry that has changed, and ``RaftMemory`` detects a conflict with a
+   peer that has crashed.
+3. Copy the nodes that have slow disks, so that invariants can be shown this state during the next write
+   (``written_states.py``).
+4. Call each condition, and resolve its future if it is true.
 
-The world calls the monitor only while there is an invariant or a condition, so other clusters lose no speed.
+The world calls the monitor only while there is an invariant or a condition, so other clusters are not slowed down.
 """
 
 from __future__ import annotations
@@ -33,18 +35,22 @@ if TYPE_CHECKING:
     from groupkit.cluster.run import Run
     from groupkit.runtime.futures import Wait
 
-# A storm looks for users' functions that read the real clock. That is slow, so it samples one in so many checks.
+# A storm watches for user functions that read the real clock. Watching is slow, so only one in this many checks is
+# watched.
 CHECKS_PER_SAMPLE: Final = 97
 
 
 class _Condition(NamedTuple):
-    """A pending ``when().holds(function)``. Its future is held weakly, so that a wait which the user drops can end."""
+    """A pending ``when().holds(function)``.
+
+    The future is held by a weak reference, so that the wait ends if the user discards it.
+    """
 
     function: Callable[[Nodes], Any]
     future: weakref.ref[Wait[None]]
 
     def poll(self, nodes: Nodes) -> bool:
-        """Calls the function once, and resolves the future if it is true. Returns whether the wait goes on."""
+        """Calls the function once, and resolves the future if it is true. Returns whether the wait is still pending."""
         wait = self.future()
         if wait is None or wait._has_ended():
             return False
@@ -66,17 +72,17 @@ class InvariantMonitor:
         self._invariants: list[WatchedInvariant] = []
         self._conditions: list[_Condition] = []
 
-        # These keep parts of the past. ``watch`` sets each up only if an invariant needs it.
+        # These helpers remember earlier states. ``watch`` creates each one only if an invariant needs it.
         self._committed: CommittedEntries | None = None
         self._raft_memory: RaftMemory | None = None
         self._written: WrittenStates | None = None
 
-        self._samples = cycle([True] + [False] * (CHECKS_PER_SAMPLE - 1))  # Whether each check is a sample.
+        self._samples = cycle([True] + [False] * (CHECKS_PER_SAMPLE - 1))  # Whether to watch each check.
         self._is_checking = False  # Whether a user's function is running now.
-        self.first_broken: BrokenInvariant | None = None  # Only a strict cluster keeps it, for the report of a storm.
+        self.first_broken: BrokenInvariant | None = None  # Kept only in strict mode, for a storm's report.
 
     def watch(self, invariants: Sequence[Invariant]) -> None:
-        """Checks ``invariants`` now and after every event. A cluster calls this once, when its peers exist."""
+        """Checks ``invariants`` now and after every event. A cluster calls this once, after creating its peers."""
         observed = Observed(self._run.world, self._protocol)
         self._invariants = [start_watching(invariant, observed) for invariant in invariants]
 
@@ -99,8 +105,8 @@ class InvariantMonitor:
         self._update_hook()
 
     def weak_query_answered(self) -> None:
-        """Checks now if an invariant reads the history. A weak query adds to it without any event."""
-        # An invariant or a condition may make a weak query itself, and must not be called again by that.
+        """Runs a check if any invariant reads the history, which a weak query extends without causing an event."""
+        # An invariant or a condition may itself make a weak query, which must not trigger a recursive check.
         if self._is_checking:
             return
         if any("history" in invariant.wanted for invariant in self._invariants):
@@ -112,7 +118,7 @@ class InvariantMonitor:
             return
         nodes = self._protocol.nodes()
 
-        # Checks can be nested, as when a user's function starts another wait.
+        # Checks can be nested, for example when a user's function starts another wait.
         was_checking = self._is_checking
         self._is_checking = True
         try:
@@ -124,12 +130,12 @@ class InvariantMonitor:
             self._is_checking = was_checking
 
     def _check_in_virtual_time(self, nodes: Nodes) -> None:
-        """Checks with the modules ``time`` and ``random`` simulated, as ``app_time=VirtualTime()`` asks for."""
+        """Runs the check with the ``time`` and ``random`` modules simulated, as ``app_time=VirtualTime()`` requires."""
         pump = self._run.pump
         is_sample = next(self._samples)
 
         # The pump runs events in batches, called turns. If there are invariants, it patches both modules for a whole
-        # turn. A condition cannot rely on that, since it may be newer than the turn.
+        # turn. A condition cannot rely on that, because it may have been added after the turn began.
         is_patched = pump.in_turn and self._invariants
         if is_patched and not is_sample:
             self._check_all(nodes)
@@ -137,7 +143,7 @@ class InvariantMonitor:
             pump.clocks.outside_apps().call(self._check_all, nodes, watched=is_sample)
 
     def _check_all(self, nodes: Nodes) -> None:
-        # ``nodes`` has the peers that are up. Without any, all invariants hold.
+        # ``nodes`` contains the peers that are up. If there are none, all invariants hold trivially.
         if nodes:
             for invariant in self._invariants:
                 broken = invariant.check(nodes)
@@ -152,7 +158,7 @@ class InvariantMonitor:
             self._update_hook()
 
     def _compare_with_past(self, nodes: Nodes) -> None:
-        """Reports the violations of Raft's safety that no single state shows."""
+        """Reports the violations of Raft's safety properties that cannot be detected from a single state."""
         if self._committed is not None:
             for peer, index, why in self._committed.changes(nodes):
                 self._report_conflict(committed_entries_equal, why, peer, index)
@@ -161,20 +167,20 @@ class InvariantMonitor:
                 self._report_conflict(function, f"{name_of(function)} does not hold: {why}", peer, index)
 
     def _report_conflict(self, function: Callable[..., Any], why: str, peer: str, index: int) -> None:
-        """Reports a conflict with the past as a violation of ``function``, unless that is violated already."""
+        """Reports a conflict with the past as a violation of ``function``, unless it is already violated."""
         for invariant in self._invariants:
             if invariant.function is function and invariant.is_broken:
                 return
         self._report(BrokenInvariant(function, why, AssertionError(why)), peers=(peer,), index=index)
 
     def _report(self, broken: BrokenInvariant, peers: tuple[str, ...] = (), index: int = 0) -> None:
-        """Reports a violation, with the ``peers`` and the log ``index`` at which it shows, if these are known."""
+        """Reports a violation, with the ``peers`` and the log ``index`` that are involved, if these are known."""
         if self._run.strict and self.first_broken is None:
             self.first_broken = broken
         self._run.report_broken_invariant(name_of(broken.function), broken.why, peers, index)
 
     def _update_hook(self) -> None:
-        """Lets the world call ``check`` after every event, but only while there is something to check."""
+        """Makes the world call ``check`` after every event, but only while there is something to check."""
         if self._invariants or self._conditions:
             self._run.world.after_event = self.check
         else:

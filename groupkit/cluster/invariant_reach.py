@@ -1,9 +1,14 @@
-"""Finds what an invariant can reach besides its arguments. That decides what it sees of a peer on a slow disk.
+"""Analyses which objects an invariant can reach, other than its arguments.
 
-- One that ``is_stateless`` keeps nothing from one call to the next. It may see a write that a crash can still undo.
-- One that ``shares_state_with`` the nodes, such as a list to which handlers add, must not see their earlier states.
+The result determines what the invariant is shown of a peer that is writing to a slow disk:
 
-Both answers err towards showing less: a function that merely reads a list outside does not count as stateless.
+- If it ``is_stateless``, it remembers nothing from one call to the next. It can safely see a write that a crash could
+  still undo.
+- If it ``shares_state_with`` the nodes, for example through a list that their handlers append to, it must not be shown
+  their earlier states, which would be inconsistent with the shared object.
+
+Both tests are conservative, and err towards showing the invariant less. For example, a function that merely reads a
+global list does not count as stateless.
 """
 
 from __future__ import annotations
@@ -30,23 +35,27 @@ from groupkit.plain import attributes
 from groupkit.plain.user_code import UserCode, module_of
 
 CONSTANTS: Final = type(None), int, float, str, bytes, range, Enum, ModuleType, Logger, MemberDescriptorType
-SPECIAL: Final = "__", "_abc_"  # the beginnings of names that Python gives to each class
-_UNKNOWN: Final = object()  # such as a name that is not defined yet
+SPECIAL: Final = "__", "_abc_"  # prefixes of the names that Python adds to classes
+_UNKNOWN: Final = object()  # an unknown value, such as that of a name that is not defined yet
 
 
 def is_stateless(check: Any, nodes: Sequence[Node]) -> bool:
-    """Whether ``check`` sets nothing outside its own call, and uses only constants and other stateless functions."""
+    """Whether ``check`` assigns nothing outside its own call, and uses only constants and stateless functions."""
     return not _Reach([check], nodes).may_remember
 
 
 def shares_state_with(check: Any, nodes: Sequence[Node]) -> bool:
-    """Whether ``check`` and the code of ``nodes`` both use an object that can change."""
+    """Whether ``check`` and the code of ``nodes`` use the same mutable object."""
     of_nodes = [value for node in nodes for value in (*_members(type(node)), *attributes(node).values())]
     return not _Reach([check], nodes).mutable.isdisjoint(_Reach(of_nodes, nodes).mutable)
 
 
 class _Reach:
-    """Follows ``values`` through the user's functions and objects. ``mutable`` has the ids of what can change."""
+    """Traverses the user's functions and objects that are reachable from ``values``.
+
+    Afterwards, ``mutable`` holds the ids of the mutable objects that were found, and ``may_remember`` says whether
+    anything that was found could keep state between calls.
+    """
 
     def __init__(self, values: Sequence[Any], nodes: Sequence[Node]) -> None:
         self.mutable: set[int] = set()
@@ -61,12 +70,12 @@ class _Reach:
                 seen[id(value)] = value
                 try:
                     waiting += self._parts(value)
-                except Exception:  # such as a proxy, or a mock
+                except Exception:  # for example, from a proxy or a mock
                     self.mutable.add(id(value))
                     self.may_remember = True
 
     def _parts(self, value: Any) -> Iterable[Any]:
-        """Returns the values to which ``value`` leads. Notes if it is a place for a memory."""
+        """Returns the values that ``value`` refers to, and notes whether it could be used to keep state."""
         if isinstance(value, tuple | frozenset):
             return value
         if isinstance(value, type):
@@ -80,13 +89,13 @@ class _Reach:
             return [value.fget if isinstance(value, property) else value.__func__]
         if isinstance(value, BuiltinFunctionType):
             self.may_remember |= value in (setattr, globals)
-            return [value.__self__]  # a module, or for ``seen.add`` the set
+            return [value.__self__]  # a module or, for a method such as ``seen.add``, the set
         if isinstance(value, FunctionType):
             return self._parts_of_function(value)
         if value is not _UNKNOWN:
             self.mutable.add(id(value))
         if module_of(type(value)) in self._user_code and not isinstance(value, Node | Collection):
-            return [*attributes(value).values(), type(value)]  # it may hold only settings
+            return [*attributes(value).values(), type(value)]  # it might hold nothing but settings
         self.may_remember = True
         return ()
 
@@ -100,7 +109,7 @@ class _Reach:
         return [*_values_used(function), *self._through_nodes(attributes_read(code))]
 
     def _through_nodes(self, names: Sequence[str]) -> Iterator[Any]:
-        """Yields the methods and class attributes of the nodes that have these names, and the values they share."""
+        """Yields the nodes' methods and class attributes with these names, and any such values that nodes share."""
         values = [state.get(name) for state in self._states for name in names]
         counts = Counter(map(id, values))
         yield from [value for value in values if counts[id(value)] > 1]
@@ -109,13 +118,13 @@ class _Reach:
 
 
 def _members(kind: type) -> Iterator[Any]:
-    """Yields the methods and class attributes that a call of an object of this class may use."""
+    """Yields the methods and class attributes that calling an instance of this class might use."""
     for base in kind.__mro__:
         yield from [value for name, value in vars(base).items() if name == "__call__" or not name.startswith(SPECIAL)]
 
 
 def _values_used(function: FunctionType) -> Iterator[Any]:
-    """Yields the defaults and outer variables of a function, and the values of names such as ``Server.LEADER``."""
+    """Yields a function's defaults and closure variables, and the values of globals such as ``Server.LEADER``."""
     yield from function.__defaults__ or ()
     yield from (function.__kwdefaults__ or {}).values()
     yield from vars(function).values()
@@ -125,7 +134,7 @@ def _values_used(function: FunctionType) -> Iterator[Any]:
         except ValueError:
             value = _UNKNOWN
         yield value
-        if issubclass(type(value), ModuleType | type):  # such as a class with a dict
+        if issubclass(type(value), ModuleType | type):  # such as a class that holds a dict
             yield from [getattr_static(value, name, None) for name in attributes_read(function.__code__)]
     for first, *rest in global_paths(function.__code__):
         yield (value := function.__globals__.get(first, getattr(builtins, first, _UNKNOWN)))

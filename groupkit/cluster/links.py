@@ -1,4 +1,4 @@
-"""``Link`` and ``Dropping``: the handles with which users slow down, lose or drop messages."""
+"""``Link`` and ``Dropping``: the handles that let users delay, drop, duplicate and reorder messages."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ def _fraction_property(name: str, doc: str) -> Any:
 
 
 class Link(HelpfulHandle):
-    """The link from one peer to another, in that direction only. ``cluster.link(a, b)`` returns it.
+    """The one-way link from one peer to another, as returned by ``cluster.link(a, b)``.
 
-    You can set ``latency`` (seconds, or a pair of low and high), and ``loss``, ``duplicate`` and ``reorder`` (fractions
-    from 0 to 1). A new value takes effect at once.
+    You can set ``latency`` to a number of seconds or a (low, high) pair, and ``loss``, ``duplicate`` and ``reorder`` to
+    fractions from 0 to 1. Changes take effect immediately.
     """
 
     __slots__ = ("_link", "_run")
@@ -52,12 +52,12 @@ class Link(HelpfulHandle):
 
     @property
     def is_cut(self) -> bool:
-        """Whether the link is cut, so that no message passes."""
+        """Whether the link is cut, so that no messages get through."""
         return self._link.cut is not None
 
     @property
     def latency(self) -> tuple[float, float]:
-        """The latency as (low, high) in seconds. Each message takes a time drawn uniformly from this range."""
+        """The latency as (low, high) in seconds. Each message's delay is drawn uniformly from this range."""
         return self._link.low, self._link.low + self._link.span
 
     @latency.setter
@@ -87,7 +87,7 @@ class Link(HelpfulHandle):
 
 
 class Dropping(Handle):
-    """A rule that drops messages. ``cluster.drop(predicate)`` returns it, and ``remove()`` ends it."""
+    """A rule that drops messages, as returned by ``cluster.drop(predicate)``. Call ``remove()`` to end it."""
 
     __slots__ = ("_rule", "_run")
 
@@ -97,12 +97,12 @@ class Dropping(Handle):
 
     @property
     def active(self) -> bool:
-        """Whether the rule still drops messages. A rule whose predicate raises an exception is switched off."""
+        """Whether the rule is still in effect. A rule is deactivated if its predicate raises an exception."""
         return self._rule.active
 
     @indivisible("_run.pump")
     def remove(self) -> None:
-        """End the rule, so that it drops no more messages. A second call does nothing."""
+        """Remove the rule, so that it stops dropping messages. Calling this again does nothing."""
         self._run.pump.check_caller("remove()")
         self._run.journal("undrop", self._rule.name)
         faults.undrop(self._run.world, self._rule)

@@ -1,19 +1,20 @@
-"""Reports the first exception of a state machine in a run, so that it cannot stay silent.
+"""Reports the first exception that a state machine raises in a run, so that it does not go unnoticed.
 
-The exception stops its peer. But that peer may have no open call, a task may catch ``ApplyFailed`` with the usual
-errors, and the other peers go on. So:
+Such an exception stops its peer, but that is easy to miss. The peer may have no pending request, a task may catch
+``ApplyFailed`` along with the usual errors, and the other peers keep running.
 
-- It is logged, unless it is raised in the cell or in the main task itself.
-- A test gets a warning, unless its main task *holds* it (see below), or it has ended an app, which fails the test.
-- With ``strict``, a run with apps raises it in place of the log line and the warning, unless code outside the apps has
-  read it. Other runs do not: a test may break a machine on purpose.
+The *main task* runs the user's script, test or cell. An *app* is a user's coroutine on a peer. An error is *handed out*
+when it is set on a future, and *raised* when it propagates from an ``await`` in the main task. It is *held* if it was
+raised, or if the main task has retrieved it in some other way. A ``HandedError`` tracks whether one error is raised or
+held. The exception is reported as follows:
 
-An error is *handed* out when a future gets it. It is *raised* when it comes out of an ``await`` of the main task. It is
-*held* if it is raised, or if that task has read it in another way. An *app* is a user's coroutine on a peer.
-The *main task* runs the user's script, test or cell. A ``HandedError`` tracks whether one error is raised or held.
+- It is logged, unless it is raised in the cell or the main task.
+- A test gets a warning, unless its main task holds the error, or the error has ended an app, which fails the test.
+- If the run is ``strict`` and has apps, the error is raised instead of the log message and the warning, unless code
+  outside the apps has retrieved it. Other runs do not raise it, because a test may break a state machine on purpose.
 
-``Run`` calls ``check`` when a peer stops, which schedules ``_report`` for the end of the same virtual moment. Each
-request that fails goes through ``handing_out``, so the report can see whether the user has received the error.
+``Run`` calls ``check`` when a peer stops, which schedules ``_report`` to run later at the same virtual time. Every
+failed request passes through ``handing_out``, so the report can tell whether the user has received the error.
 """
 
 from __future__ import annotations
@@ -42,28 +43,29 @@ if TYPE_CHECKING:
     from groupkit.cluster.run import Run
     from groupkit.runtime.futures import Wait
 
-# A peer may have thousands of open calls, and a writer in the background may try for ever. So at one virtual time, only
-# this many errors get a ``HandedError``. Of these, only the first and the last ``MOST_FOLLOWED`` are kept.
+# Limits the tracking, because a peer may have thousands of pending requests, and a background writer may retry forever.
+# At any one virtual time, only this many errors get a ``HandedError``. Overall, only the first and the last
+# ``MOST_FOLLOWED`` of these are kept.
 MOST_FOLLOWED: Final = 100
 _log = logging.getLogger("groupkit")
 
 
 class MachineErrors:
-    """Knows whether a machine of one run has raised an exception, and who has received one."""
+    """Tracks whether a state machine has raised an exception in one run, and who has received the error."""
 
     __slots__ = ("_ended_app", "_first", "_handed", "_in_moment", "_moment", "_raised", "_reported", "_run")
 
     def __init__(self, run: Run) -> None:
-        self._run: Run = weakref.proxy(run)  # without a cycle, a closed cluster is freed at once
+        self._run: Run = weakref.proxy(run)  # avoids a cycle, so that a closed cluster is freed immediately
         self._first: ApplyFailed | None = None
-        self._handed: list[HandedError] = []  # the errors that futures have got
-        self._moment, self._in_moment = 0.0, 0  # the last virtual time with errors handed out, and their count
+        self._handed: list[HandedError] = []  # the errors that were set on futures
+        self._moment, self._in_moment = 0.0, 0  # when errors were last handed out, and how many at that time
         self._raised = False  # whether an error is certain to be raised in the cell or the main task
-        self._reported = False  # whether ``_first`` was logged, or was raised and needs no log line
+        self._reported = False  # whether ``_first`` was logged, or was raised and need not be logged
         self._ended_app = False  # whether an error is the cause of an ``AppFailed``
 
     def check(self, peer: str) -> None:
-        """Plan the report if ``peer`` is about to stop because of its machine."""
+        """Schedule the report if ``peer`` is about to stop because its state machine raised an exception."""
         if self._first is not None or silenced() or in_storm.get():  # ``storm()`` reports it in its own result
             return
         world, notes = self._run.world, self._run.notes
@@ -76,16 +78,16 @@ class MachineErrors:
             if host.failed.call != "restore()":  # the ``RaftHost`` warns about a failed ``restore()`` itself
                 self._first = apply_failed(host, host.failed)
                 world.alarm(world.now, self._report)  # tasks whose futures fail now run before this alarm
-                # If a main task ends first, the simulation may stop before ``_report`` runs. So its end logs, too.
+                # If a main task ends first, the simulation may stop before ``_report`` runs, so also log at that point.
                 for task in mains_of(self._main()):
                     task.add_done_callback(self._log_unless_raised)
                 oversights.check_last(self._test_ends)
 
     def handing_out(self, error: BaseException, wait: Wait[Any] | None = None) -> None:
-        """Call this before ``wait`` fails with ``error``. Notes whether the error will reach the main task.
+        """Note whether ``error`` will reach the main task. Call this before failing ``wait`` with it.
 
-        ``wait`` is None for a write of ``cluster.client()``, which has no future. Then the error goes to all futures in
-        ``waiters.awaited``: those that code outside the apps awaits now.
+        ``wait`` is None for a write by ``cluster.client()``, which has no future. The error then goes to all futures in
+        ``waiters.awaited``, which are those that code outside the apps is currently awaiting.
         """
         waiters = self._run.pump.waiters
         if not isinstance(error, ApplyFailed) or self._raised or wait in waiters.awaited_by_apps:
@@ -94,15 +96,15 @@ class MachineErrors:
             self._moment, self._in_moment = self._run.world.now, 0
         self._in_moment += 1
         main = self._main()
-        # For example, 5,000 open calls fail at once. Beyond the limit, only a future that the main task awaits directly
-        # is tracked in full. The others get the hook ``on_read``, which runs when code takes their exception. Only a
-        # ``RevealingWait``, such as the future of a command, has that hook.
+        # Thousands of pending requests can fail at the same time. Beyond the limit, only a future that the main task
+        # awaits directly is fully tracked. The others just get an ``on_read`` hook, which runs when code retrieves
+        # their exception. Only a ``RevealingWait``, such as the future of a command, supports that hook.
         if self._in_moment > MOST_FOLLOWED and not self._is_awaited_by_main(wait, main):
             if isinstance(wait, RevealingWait):
                 wait.on_read = self._note_read
             return
         if wait is None and not waiters.awaited:  # the next future or the end of the run will raise the error
-            self._raised = in_script()  # in a notebook, neither may ever come
+            self._raised = in_script()  # in a notebook, there may never be a next future or an end
         elif wait is not None and wait is main:  # the cell runs the event loop for this very future
             self._raised = True
         elif in_script() or mains_of(main):  # false between two cells, when no main task is running
@@ -110,9 +112,9 @@ class MachineErrors:
             self._handed.append(HandedError(error, wait, main))
 
     def app_failed(self, error: BaseException) -> None:
-        """Call this when ``error`` becomes an ``AppFailed``. A test that passes nevertheless has caught that."""
+        """Call this when ``error`` becomes an ``AppFailed``. If a test still passes, it has caught that exception."""
         errors = [error]
-        for one in errors:  # grows by the causes, and by the members of groups
+        for one in errors:  # the list grows as causes and members of exception groups are found
             inner = [one.__cause__, *(one.exceptions if isinstance(one, BaseExceptionGroup) else ())]
             errors += [other for other in inner if other is not None and other not in errors]
         if any(isinstance(one, ApplyFailed) for one in errors):
@@ -123,13 +125,13 @@ class MachineErrors:
         return any(asyncio_internals.awaited_by(task) is wait for task in tasks)
 
     def _note_read(self) -> None:
-        """Counts an error as raised if the main task reads it. This is the cheap substitute for a ``HandedError``."""
+        """Counts an error as raised if the main task retrieves it. This is a cheap substitute for a ``HandedError``."""
         task = asyncio.current_task() if asyncio_internals.running_loop() else None
         if task is not None and (task is self._main() or task in main_tasks):
             self._raised = True
 
     def _main(self) -> Any:
-        """Returns the task of the script or of the cell, or the future for which a cell runs the event loop."""
+        """Returns the main task of the script or cell, or the future for which a cell is running the event loop."""
         pump = self._run.pump
         return pump.errors.creator() if in_script() else main_of_cell(pump.loop)
 

@@ -1,4 +1,4 @@
-"""``Peer``: one simulated server. Also the default names of peers, and the checks of given names."""
+"""``Peer``, the handle for one simulated server, and the functions that generate and validate peer names."""
 
 from __future__ import annotations
 
@@ -23,10 +23,11 @@ MOST_PEERS: Final = 100
 
 
 class Peer(HelpfulHandle):
-    """One simulated server, such as ``cluster["a"]``. ``id`` is its name, and it equals that name.
+    """One simulated server, such as ``cluster["a"]``.
 
-    Send commands and queries through its ``group``, or with ``request`` in a protocol of your own. Faults are methods
-    of the cluster: ``cluster.kill(peer)``.
+    The attribute ``id`` holds the peer's name, and a peer compares equal to its name. Submit commands and queries
+    through its ``group`` or, with a protocol of your own, use ``request``. To inject a fault, call a method of the
+    cluster, such as ``cluster.kill(peer)``.
     """
 
     __slots__ = ("__weakref__", "_network", "_protocol", "_run", "id")
@@ -39,13 +40,13 @@ class Peer(HelpfulHandle):
 
     @property
     def alive(self) -> bool:
-        """Whether the peer is up. A frozen peer is alive. False after the network was closed."""
+        """Whether the peer is up. A frozen peer counts as alive. False once the network has been closed."""
         self._run.pump.note_read()
         return not self._run.ended and self._run.world.processes[self.id].alive
 
     @property
     def frozen(self) -> bool:
-        """Whether the peer is frozen, see ``Network.freeze``."""
+        """Whether the peer is frozen (paused). See ``Network.freeze``."""
         self._run.pump.note_read()
         return self._run.world.processes[self.id].frozen
 
@@ -53,11 +54,11 @@ class Peer(HelpfulHandle):
     def node(self) -> Any:
         """A read-only copy of the protocol's current state on this peer.
 
-        With groupkit's Raft it has ``role``, ``term``, ``leader``, ``log``, ``committed`` and ``machine``. With a
-        protocol of your own it has the attributes of your node. An object from outside the node, such as a constant or
-        a database that all peers share, is not copied. Nor is an open file or a lock.
+        With groupkit's Raft, it has the attributes ``role``, ``term``, ``leader``, ``log``, ``committed`` and
+        ``machine``. With a protocol of your own, it has the attributes of your node. Objects from outside the node,
+        such as a constant or a database that all peers share, are not copied. Neither are open files and locks.
 
-        While the peer is down, this is its last state before the crash, so its ``role`` may still be "leader".
+        While the peer is down, you get its last state before the crash, so ``role`` may still be "leader".
         """
         self._run.pump.note_read()
         text, attributes, cls = self._protocol.node(self.id)
@@ -65,32 +66,38 @@ class Peer(HelpfulHandle):
 
     @property
     def group(self) -> Group:
-        """The Raft group as this peer sees it. Only peers that run groupkit's Raft have one.
+        """The Raft group as this peer sees it. Available only on peers that run groupkit's Raft.
 
-        Raises ``UnknownPeer`` if the peer is in no group, or in several. For several, keep the ``Group`` that each
-        ``join()`` returned.
+        Raises ``UnknownPeer`` unless the peer is in exactly one group. If it has joined several, use the ``Group`` that
+        each ``join()`` returned.
         """
         group: Group = self._protocol.group(self._network, self.id)
         return group
 
     def groups(self) -> GroupBuilder:
-        """Returns a builder with which this peer joins a group: ``peer.groups().with_key(key).join()``."""
+        """Returns a builder for joining a group with this peer: ``peer.groups().with_key(key).join()``."""
         builder: GroupBuilder = self._protocol.groups(self._network, self.id)
         return builder
 
     def request(self, value: Any, timeout: float | None = None, key: Any = None) -> Wait[Any]:
-        """Send a client's request to this peer, in a protocol of your own. Await the result to get the answer.
+        """Send a client request to this peer, and return a future that resolves to the response.
+
+        This method is for protocols of your own. With groupkit's Raft, use ``group.execute`` or ``group.query``.
 
         Parameters
         ----------
         value : plain data
-            The request, which the node gets in ``on_client_request``.
+            The request, which is passed to the node's ``on_client_request`` handler.
         timeout : float, optional
-            How long to wait for the answer, in virtual seconds.
+            How long to wait for the response, in virtual seconds.
         key : plain data, optional
-            A client that tries again gives the same key. Its attempts are then one operation in ``cluster.history()``.
-            Another value with that key is another operation if both values are calls of the checker's ready-made
-            models. So it is if the client has gone on since the answer, and the values differ in more than numbers.
+            Identifies the request across retries. Attempts with the same key count as a single operation in
+            ``cluster.history()``.
+
+            Reusing a key with a different value starts a new operation in two cases. The first is that both values are
+            inputs of the checker's built-in models, such as ``("write", 5)``. The second is that the client has moved
+            on to another request since it received the response, and the two values differ in more than just their
+            numbers.
 
         Raises
         ------
@@ -99,12 +106,12 @@ class Peer(HelpfulHandle):
         Offline
             If the peer is down.
         OutcomeUnknown
-            If the peer goes down before it answers, or the timeout runs out.
+            If the peer goes down before it responds, or the timeout expires.
         """
         try:
             answer: Wait[Any] = self._protocol.request(self.id, value, timeout, key)
         except Exception:
-            self._note_call()  # A valid request does this itself.
+            self._note_call()  # For a valid request, the protocol object has already done this.
             raise
         return answer
 
@@ -112,7 +119,7 @@ class Peer(HelpfulHandle):
         self._run.pump.note_call()
 
     def _where(self, name: str) -> str:
-        """Returns what the ``AttributeError`` for the missing attribute ``name`` suggests instead, or ""."""
+        """Returns the alternative that the ``AttributeError`` for the missing attribute ``name`` suggests, or ""."""
         if hasattr(Group, name):
             return f"peer.group.{name}"
         if name in ("machine", "log"):
@@ -124,7 +131,7 @@ class Peer(HelpfulHandle):
         return f"cluster.{name}(peer)" if name in PEER_VERBS else ""
 
     def __eq__(self, other: object) -> bool:
-        if isinstance(other, str):  # such as ``cluster.leader()``
+        if isinstance(other, str):  # such as the result of ``cluster.leader()``
             return self.id == other
         return isinstance(other, Peer) and self.id == other.id and self._run is other._run
 
@@ -143,7 +150,7 @@ class Peer(HelpfulHandle):
 
 
 def checked_name(name: object) -> PeerId:
-    """Returns ``name`` as a ``PeerId``. Raises an error unless it is text of 1 to 40 printable characters."""
+    """Returns ``name`` as a ``PeerId``. Raises an error unless it is a string of 1 to 40 printable characters."""
     if not isinstance(name, str):
         raise TypeError(f"a peer's name is text, not {name!r} ({type(name).__name__})")
     if not name.strip() or len(name) > 40 or not name.isprintable():
@@ -152,14 +159,14 @@ def checked_name(name: object) -> PeerId:
 
 
 def peer_names(count: int) -> list[str]:
-    """Returns default names that sort in their order: "a" to "z", or for more than 26 peers "n001", "n002", ..."""
+    """Returns ``count`` default names in sorted order: "a" to "z", or "n001", "n002", ... for more than 26 peers."""
     if count <= 26:
         return [chr(ord("a") + i) for i in range(count)]
     return [f"n{i + 1:03d}" for i in range(count)]
 
 
 def checked_peers(peers: Any) -> list[str]:
-    """Returns the sorted names of a new cluster's peers, from a count or a list. Raises an error for wrong ones."""
+    """Validate the ``peers`` argument of a new cluster, which is a count or a list, and return the sorted names."""
     if is_whole(peers):
         if not 1 <= peers <= MOST_PEERS:
             raise ValueError(f"peers is a count from 1 to {MOST_PEERS} or a list of names, not {peers!r}")

@@ -1,6 +1,7 @@
-"""Calls the function that was given to ``network.post``, and reports its errors.
+"""Calls the function that was passed to ``network.post``, and reports its errors.
 
-The caller of ``post``, usually a button, has returned by then, so an exception cannot reach it.
+By the time the function runs, the caller of ``post`` (usually a button's callback) has already returned, so an
+exception cannot be raised to it.
 """
 
 from __future__ import annotations
@@ -23,9 +24,9 @@ _log = logging.getLogger("groupkit")
 
 
 def call(pump: Pump, function: Callable[..., object], arguments: tuple[Any, ...]) -> None:
-    """Call ``function`` now, and report an exception in it or in the future that it returns.
+    """Call ``function`` now, and report any exception from it or from the future that it returns.
 
-    An async function runs as a task.
+    An async function is run as a task.
     """
     name = getattr(function, "__name__", "function")
     try:
@@ -37,8 +38,8 @@ def call(pump: Pump, function: Callable[..., object], arguments: tuple[Any, ...]
         asyncio.ensure_future(result).add_done_callback(partial(_report_if_failed, pump, name))
     elif asyncio.isfuture(result) and not in_script():
         # For example, ``post(group.execute, command)`` in a notebook.
-        # A ``Wait`` is a future of groupkit. Its ``add_done_callback`` counts as awaiting it, which can make virtual
-        # time pass. Its ``when_done`` only adds the callback.
+        # ``Wait`` is groupkit's future class. Calling its ``add_done_callback`` counts as awaiting it, which can
+        # advance virtual time. ``when_done`` adds the callback without that side effect.
         when_done = result.when_done if isinstance(result, Wait) else result.add_done_callback
         when_done(partial(_report_if_failed, pump, name))
     elif isinstance(result, Wait):  # one command to a peer that is down must not fail a whole script
@@ -46,7 +47,7 @@ def call(pump: Pump, function: Callable[..., object], arguments: tuple[Any, ...]
 
 
 def _log_if_failed(name: str, wait: Wait[Any]) -> None:
-    """Log the error of a future. That does not count as seeing it, so a test still warns of a machine's exception."""
+    """Log a future's error without marking it as seen, so that a test still warns about a state machine's exception."""
     error = None if wait.cancelled() else Wait.exception(wait)
     if error is not None and not isinstance(error, GroupTerminated):
         _log.error("post(%s) has failed: %s", name, error)
@@ -59,7 +60,10 @@ def _report_if_failed(pump: Pump, name: str, future: asyncio.Future[Any]) -> Non
 
 
 def _report(pump: Pump, name: str, error: BaseException) -> None:
-    """Log the error below the cell that made the network, since a click belongs to no cell. A script fails."""
+    """Log the error, and fail the run if this is a script.
+
+    A click does not belong to any cell, so a notebook shows the error below the cell that created the network.
+    """
     pump.around.context.copy().run(_log.error, "post(%s) has failed", name, exc_info=error)
     if in_script() and not pump.closed:
         pump.errors.raise_in_waiters(error)

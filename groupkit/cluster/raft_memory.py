@@ -1,13 +1,15 @@
 """Remembers the leaders and committed entries of users' nodes, so that ``RAFT_SAFETY`` also covers crashed peers.
 
-The functions of ``RAFT_SAFETY`` compare the live nodes of one moment. A Raft that keeps nothing on its disk passes
-them if all peers crash together. So the ``InvariantMonitor`` of a cluster has a ``RaftMemory``, which compares each new
-leader and each newly committed entry with all earlier ones. groupkit's own Raft has ``raft/safety.py`` for that.
+The invariants in ``RAFT_SAFETY`` compare only the nodes that are alive at one point in time. A Raft implementation that
+persists nothing would therefore pass them, provided that all its peers crash together. To close this gap, a cluster's
+``InvariantMonitor`` has a ``RaftMemory``, which compares each new leader and each newly committed entry with all
+earlier ones. For groupkit's own Raft, ``raft/safety.py`` does this job.
 
-A correct Raft must never have a conflict. Therefore:
+A correct implementation must never be reported, so there are two exceptions:
 
-- A node that waits for a slow disk is read only when the write has ended. A crash would undo its state.
-- A group has no conflicts once one of its disks was wiped or has lost writes. Raft is not safe on such disks.
+- A node that is waiting for a slow disk is not inspected until the write completes, since a crash would undo its state.
+- No conflicts are reported for a group once one of its disks has been wiped or has lost writes, since Raft is not safe
+  on such disks.
 """
 
 from __future__ import annotations
@@ -35,7 +37,10 @@ if TYPE_CHECKING:
 
 
 class Conflict(NamedTuple):
-    """What ``peer`` does now contradicts the past. That violates ``invariant``, at the index ``at`` or else 0."""
+    """A contradiction between the current state of ``peer`` and the past, which violates ``invariant``.
+
+    ``at`` is the log index that is involved, or 0 if there is none.
+    """
 
     invariant: Callable[..., Any]
     peer: str
@@ -44,7 +49,7 @@ class Conflict(NamedTuple):
 
 
 class _Commit(NamedTuple):
-    """The first peer that has committed an entry, and its term then."""
+    """The first peer that committed an entry, and that peer's term at the time."""
 
     peer: str
     term: Any
@@ -56,21 +61,21 @@ class _GroupPast:
 
     leaders: dict[Any, str] = field(default_factory=dict)  # by term
     entries: list[Any] = field(default_factory=list)  # copies of the committed entries
-    commits: list[_Commit] = field(default_factory=list)  # one for each of them
+    commits: list[_Commit] = field(default_factory=list)  # one for each item of ``entries``
 
 
 @dataclass(slots=True)
 class _Seen:
-    """What was read of one node object. A restart makes a new one."""
+    """The values that were last read from one node object. A restart creates a new node object."""
 
     node: Any
-    handled: object = None  # ``NodeHost.handled``, which changes with each handler
+    handled: object = None  # ``NodeHost.handled``, which changes whenever a handler runs
     standing: object = None  # its role, term and leader
     committed: int = 0
 
 
 class RaftMemory:
-    """The past of the nodes on ``hosts``. It finds conflicts for those of Raft's invariants that are in ``checks``."""
+    """Remembers the past of the nodes on ``hosts``, and finds conflicts for the Raft invariants in ``checks``."""
 
     def __init__(self, hosts: Collection[NodeHost], checks: Collection[Callable[..., Any]]) -> None:
         self._checks = checks
@@ -78,7 +83,7 @@ class RaftMemory:
         self._pasts: dict[Names, _GroupPast] = {host.peers: _GroupPast() for host in hosts}
 
     def conflicts(self, nodes: Nodes) -> list[Conflict]:
-        """Returns the conflicts of what is new since the last call, and remembers it."""
+        """Adds the changes since the last call to the remembered past, and returns the conflicts that they cause."""
         found: list[Conflict] = []
         for host, seen in self._seen.items():
             if host.handled == seen.handled or not host.process.alive or host.id in host.world.writing:
@@ -92,7 +97,7 @@ class RaftMemory:
         return found
 
     def _read(self, node: Any, seen: _Seen, nodes: Nodes) -> Iterator[Conflict]:
-        """Adds what is new of ``node`` to the past of its group, and yields the conflicts."""
+        """Adds the changes in ``node`` to its group's past, and yields the conflicts that they cause."""
         standing = getattr(node, "role", None), getattr(node, "term", None), getattr(node, "leader", None)
         if standing != seen.standing:
             seen.standing = standing
@@ -110,7 +115,7 @@ class RaftMemory:
 
 
 def _is_read(node: Any, nodes: Nodes, *choices: tuple[str, ...]) -> bool:
-    """Whether an invariant that needs one of these ``choices`` of attributes reads ``node``."""
+    """Whether an invariant would inspect ``node``, if it requires one of the sets of attributes in ``choices``."""
     if all(hasattr(node, name) for name in OF_RAFT):
         return True
     has_them = any(all(hasattr(node, name) for name in names) for names in choices)
@@ -125,7 +130,7 @@ def _add_leader(past: _GroupPast, leader: Any) -> Iterator[Conflict]:
 
 
 def _missing_entry(past: _GroupPast, leader: Any) -> Iterator[Conflict]:
-    """Yields the first entry that ``leader`` lacks, of those that were committed up to its term."""
+    """Yields a conflict for the first entry that ``leader`` lacks, among those committed up to its term."""
     count = len(past.commits)
     while count and (past.commits[count - 1].term is None or past.commits[count - 1].term > leader.term):
         count -= 1
@@ -136,21 +141,24 @@ def _missing_entry(past: _GroupPast, leader: Any) -> Iterator[Conflict]:
 
 
 def _add_entries(past: _GroupPast, node: Any, known: int) -> Iterator[Conflict]:
-    """Adds the entries that ``node`` has committed after the index ``known``. Yields the first that was another."""
+    """Adds the entries that ``node`` has committed after the index ``known``.
+
+    Yields a conflict for the first one that differs from the entry that was previously committed at its index.
+    """
     log = log_up_to(node, node.committed)
     if index := _first_difference(past.entries[: len(log)], node, known):
         before, peer = short_repr(past.entries[index - 1]), past.commits[index - 1].peer
         now = short_repr(log[index - 1])
         why = f"{node.id} has committed {now} at index {index}, where {peer} had committed {before}"
         yield Conflict(committed_entries_equal, node.id, index, why)
-        del past.entries[index - 1 :], past.commits[index - 1 :]  # or each peer that follows would be reported, too
+        del past.entries[index - 1 :], past.commits[index - 1 :]  # otherwise later peers would be reported too
     for entry in log[len(past.entries) :]:
         past.entries.append(kept_copy(entry))
         past.commits.append(_Commit(node.id, getattr(node, "term", None)))
 
 
 def _first_difference(entries: list[Any], node: Any, known: int) -> int:
-    """Returns the first index after ``known`` at which the log of ``node`` lacks one of ``entries``; or else 0."""
+    """Returns the first index after ``known`` at which the log of ``node`` does not match ``entries``, or 0 if none."""
     log = log_up_to(node, len(entries))
     if log[known:] != entries[known:]:
         for index in range(known + 1, len(entries) + 1):

@@ -1,15 +1,18 @@
-"""Finds where users' code reads the real time or real random numbers, which the simulation does not control.
+"""Detects where user code reads the real clock or draws real random numbers, which the simulation does not control.
 
 How it works
 ------------
-Python calls a profile function before each call of a built-in one. So this sees what is really called, under any name
-and in any library. The profile function is set only around users' code, and on the threads that this code starts.
+This module installs a profile function (``sys.setprofile``), which Python calls before each call of a built-in
+function. It therefore sees what is actually called, under any name and in any library. The profile function is
+installed only while user code runs, and on the threads that this code starts.
 
-Python reports no call that comes from C, so a ``functools.partial`` of a clock goes unnoticed, and so does a clock that
-pydantic calls. One such call is seen: that of a thread which gets a clock as its work, ``to_thread(datetime.now)``.
+Python does not report calls that are made from C. A clock that is wrapped in ``functools.partial`` therefore goes
+unnoticed, and so does a clock that pydantic calls. One such case is handled specially: passing a clock function
+directly to a thread, as in ``to_thread(datetime.now)``.
 
-While users' code runs, the module ``time_and_random`` replaces ``time.time``, ``random.random`` and others with
-``StandIn`` objects. They give simulated values. On other threads they call the original function, their ``real``.
+While user code runs, the module ``time_and_random`` replaces ``time.time``, ``random.random`` and other functions with
+``StandIn`` objects, which return simulated values. On other threads, a stand-in calls the original function, which it
+keeps in its ``real`` attribute.
 """
 
 from __future__ import annotations
@@ -35,20 +38,21 @@ from groupkit.runtime.apps import time_and_random
 from groupkit.runtime.apps.context import clock_watcher
 from groupkit.runtime.apps.time_and_random import StandIn
 
-CLOCKS: Final = ("time", "monotonic", "perf_counter", "clock_gettime")  # of the module time, also with "_ns"
-# These functions of the module time read the clock if they are called with so many arguments.
+CLOCKS: Final = ("time", "monotonic", "perf_counter", "clock_gettime")  # in the time module, also with "_ns"
+# These functions of the time module read the clock if they are called with this many arguments.
 NOW_BY_DEFAULT: Final = {"strftime": 1, "localtime": 0, "gmtime": 0, "ctime": 0, "asctime": 0}
-TODAY: Final = ("now", "utcnow", "today")  # of date and datetime
+TODAY: Final = ("now", "utcnow", "today")  # methods of date and datetime
 SLEEP: Final = "time.sleep"
 RANDOM: Final = ("random", "getrandbits", "seed", "getstate", "setstate", "urandom")
-# The names of all built-in functions that matter.
+# The names of all the built-in functions that are watched.
 NAMES: Final = frozenset([*CLOCKS, *[f"{name}_ns" for name in CLOCKS], *NOW_BY_DEFAULT, *TODAY, *RANDOM, "sleep"])
-# These packages read the clock for themselves. Their direct calls are ignored, but not those of code that they run.
+# These packages read the clock for their own purposes. Their direct calls are ignored, but calls by code that they run
+# are not.
 QUIET_CALLERS: Final = ("groupkit", "groupkit_widgets", "asyncio", "threading", "concurrent", "queue")
-# For these packages, the calls of code that they run are ignored too, such as those of a user's log handler.
+# For these packages, calls by code that they run, such as a user's log handler, are ignored too.
 IGNORED_PACKAGES: Final = ("logging", "importlib", "ipykernel", "IPython", "warnings")
 _THREAD_START: Final = threading.Thread.start.__code__
-ELSEWHERE: Final = {_THREAD_START: "a thread", asyncio.Handle.__init__.__code__: "asyncio"}  # that run code later
+ELSEWHERE: Final = {_THREAD_START: "a thread", asyncio.Handle.__init__.__code__: "asyncio"}  # these run code later
 
 
 class RealCall(NamedTuple):
@@ -61,15 +65,16 @@ class RealCall(NamedTuple):
 
 
 class _ThreadState(threading.local):
-    depth = 0  # of the ``with`` blocks of a ``RealCalls``
+    depth = 0  # how many ``with`` blocks of a ``RealCalls`` this thread is in
     is_worker = False  # whether watched code has given work to this thread
 
 
 class RealCalls:
-    """Notes which calls use real ``clocks`` or real random numbers (``draws``), in the storm of these ``subjects``.
+    """Collects the calls that read real ``clocks`` or draw real random numbers (``draws``) during a storm.
 
-    Inside ``watching()``, it notes the calls within each ``with`` block of this object. It notes nothing while a
-    profiler runs, since that could not be put back.
+    ``subjects`` are the objects under test, which determine what counts as the user's code. While ``watching()`` is
+    active, calls are collected inside each ``with`` block of this object. Nothing is collected while a profiler is
+    running, because it could not be restored afterwards.
     """
 
     def __init__(self, subjects: Sequence[Any]) -> None:
@@ -81,7 +86,7 @@ class RealCalls:
 
     @contextmanager
     def watching(self) -> Iterator[None]:
-        """Lets all simulated code inside this block run in a ``with`` block of this object."""
+        """Within this block, makes all simulated code run inside a ``with`` block of this object."""
         token, self._watching = clock_watcher.set(self), True
         try:
             yield
@@ -100,8 +105,8 @@ class RealCalls:
             sys.setprofile(None)
 
     def on_thread(self, function: Callable[..., Any]) -> Callable[..., Any]:
-        """Returns a function that calls ``function``, and watches the thread meanwhile."""
-        # ``asyncio.to_thread`` gives partial(context.run, work).
+        """Wraps ``function`` so that the thread that calls it is watched for the duration of the call."""
+        # ``asyncio.to_thread`` passes partial(context.run, work).
         for work in (function, *(function.args[:1] if isinstance(function, partial) else ())):
             if (name := _clock_inside(work)) and name != SLEEP:
                 self.clocks[RealCall(name, "", "an app", on_thread=True)] = None
@@ -114,7 +119,7 @@ class RealCalls:
         return watched
 
     def _profile(self, frame: FrameType, event: str, value: Any) -> None:
-        """Runs for each call and each return, so it leaves as early as it can."""
+        """The profile function. It runs on every call and every return, so it must exit as early as possible."""
         if event == "c_call":
             if value.__name__ in NAMES:
                 self._note(frame, value)
@@ -123,29 +128,29 @@ class RealCalls:
             thread.run = self.on_thread(thread.run)
 
     def _note(self, frame: FrameType, function: Any) -> None:
-        """Notes that ``frame`` calls the built-in ``function``, if that matters."""
+        """Records that ``frame`` is calling the built-in ``function``, if the call is relevant."""
         if not self._watching:  # a thread has outlived the storm
             sys.setprofile(None)
             return
         on_thread, name = self._thread.is_worker, _clock_name(function, _arguments_given(frame))
-        if name == SLEEP and on_thread:  # ``to_thread(time.sleep, 1)`` imitates blocking work, and is no mistake
+        if name == SLEEP and on_thread:  # ``to_thread(time.sleep, 1)`` imitates blocking work, and is not a bug
             return
         # ``datetime.today`` calls ``time.time``, so it gets the simulated time while the stand-in is in effect.
         if name == "datetime.today" and isinstance(time.time, StandIn) and not on_thread:
             return
-        # A stand-in passes a sleep, and any call on a worker thread, on to the real function. Go up to the stand-in's
-        # caller, or ``_is_for_user`` would ignore the call as groupkit's own.
+        # A stand-in forwards sleeps, and all calls on worker threads, to the real function. Move up to the stand-in's
+        # caller, or else ``_is_for_user`` would ignore the call as one of groupkit's own.
         while frame.f_back is not None and frame.f_globals is vars(time_and_random) and (name == SLEEP or on_thread):
             frame = frame.f_back
         calls, name = (self.clocks, name) if name else (self.draws, _random_name(function))
         if name and _is_for_user(frame):
             _, _, caller = frame.f_code.co_qualname.rpartition(">.")  # without "outer.<locals>."
-            if caller == "__init__":  # not "Job.__init__", so it was generated, as for field(default_factory=time.time)
+            if caller == "__init__":  # no class name, so it is generated code, as for field(default_factory=time.time)
                 caller = f"a default of {type(frame.f_locals.get('self')).__name__}"
             calls[RealCall(name, frame.f_globals.get("__name__", ""), caller, on_thread)] = None
 
     def warnings(self) -> list[str]:
-        """Returns a warning for each function of the real clock that was called, and each way out."""
+        """Returns a warning for each distinct pair of a real clock function that was called and its suggested fix."""
         user_code = UserCode(self._subjects)
         first_calls = {(call.function, _way_out(call, user_code)): call for call in reversed(list(self.clocks))}
         return [
@@ -155,7 +160,11 @@ class RealCalls:
 
 
 def call_watched(found: dict[str, str], function: Callable[..., Any], *arguments: Any) -> Any:
-    """Returns ``function(*arguments)``. Unless a profiler runs, ``found`` gets what is real in it, with its caller."""
+    """Returns ``function(*arguments)``, and watches the call for anything that is not simulated.
+
+    Each finding, such as "time.time()", is added to ``found`` as a key, with a description of its caller as the value.
+    If a profiler is running, nothing is watched.
+    """
     if sys.getprofile() is not None:
         return function(*arguments)
     profile = partial(_profile_handler, found)
@@ -176,7 +185,7 @@ def _profile_handler(found: dict[str, str], frame: FrameType, event: str, value:
     elif event == "call" and frame.f_code.co_name in ("start", "__init__", "seed"):
         lacks_seed = frame.f_code is random.Random.seed.__code__ and frame.f_locals["a"] is None
         used = "random numbers without a seed" if lacks_seed else ELSEWHERE.get(frame.f_code, "")
-    # Go up to the code that has called the standard library, such as ``random.uniform`` or ``uuid.uuid4``.
+    # Move up to the code that called the standard library, for example ``random.uniform`` or ``uuid.uuid4``.
     while used and (_package(frame) in sys.stdlib_module_names or frame.f_globals is vars(time_and_random)):
         if _package(frame) in (*IGNORED_PACKAGES, "tempfile", "queue") or frame.f_back is None:
             return
@@ -205,14 +214,17 @@ def _way_out(call: RealCall, user_code: UserCode) -> str:
 
 
 def _clock_inside(function: Any) -> str:
-    """Returns the name of the clock that a call of ``function`` reads without any Python code in between, or ""."""
+    """Returns the name of the clock that calling ``function`` reads with no Python code in between, or "" if none."""
     if isinstance(function, partial):
         return _clock_inside(function.func)
     return _clock_name(function.real if isinstance(function, StandIn) else function, None)
 
 
 def _clock_name(function: Any, arguments: int | None) -> str:
-    """Returns the name of ``function``, such as "time.time", if it uses the real time with so many arguments."""
+    """Returns the name of ``function``, such as "time.time", if it uses real time. Otherwise returns "".
+
+    ``arguments`` is the number of arguments in the call, or None if that is not known.
+    """
     if not isinstance(function, BuiltinFunctionType):
         return ""
     owner, name = function.__self__, function.__name__
@@ -224,14 +236,14 @@ def _clock_name(function: Any, arguments: int | None) -> str:
 
 
 def _arguments_given(caller: FrameType) -> int | None:
-    """Returns the number of arguments in the call that ``caller`` is making; None for ``f(*arguments)``."""
+    """Returns the number of arguments in the call that ``caller`` is making, or None for ``f(*arguments)``."""
     operation, count = caller.f_code.co_code[caller.f_lasti : caller.f_lasti + 2]
     return count if dis.opname[operation] in ("PRECALL", "CALL") else None
 
 
 def _random_name(function: Any) -> str:
     """Returns the name of ``function``, such as "os.urandom", if it draws real random numbers; else ""."""
-    # The functions of the module random are methods of one hidden generator. A user's own ``Random`` does not count.
+    # The functions of the random module are methods of one hidden generator. A user's own ``Random`` does not count.
     real_getstate: Any = random.getstate.real if isinstance(random.getstate, StandIn) else random.getstate
     if function.__self__ is real_getstate.__self__:
         return f"random.{function.__name__}"
@@ -239,7 +251,10 @@ def _random_name(function: Any) -> str:
 
 
 def _is_for_user(caller: FrameType) -> bool:
-    """Whether a call serves the user's code, and not groupkit, asyncio, an ignored package or the garbage collector."""
+    """Whether a call is made on behalf of user code.
+
+    It is not if it is made for groupkit, asyncio, an ignored package or the garbage collector.
+    """
     if _package(caller) in QUIET_CALLERS:
         return False
     gc_callbacks = [getattr(callback, "__code__", None) for callback in gc.callbacks]
@@ -256,9 +271,9 @@ def _package(frame: FrameType) -> str:
 
 
 def read_by_apply(machine: StateMachine, commands: Sequence[Any], subjects: Sequence[Any]) -> str:
-    """Returns a warning if ``machine.apply`` uses the real time or real random numbers for these commands; else "".
+    """Returns a warning if ``machine.apply`` uses real time or real random numbers for these commands, otherwise "".
 
-    A comparison of replicas seldom shows this mistake: they all run within the same second of real time.
+    Comparing the replicas seldom reveals this bug, because they all run within the same second of real time.
     """
     context, copies, calls = Context(), deepcopy(commands), RealCalls(subjects)
     with calls.watching(), calls:

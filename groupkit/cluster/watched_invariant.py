@@ -1,13 +1,14 @@
-"""``WatchedInvariant``: one invariant of a running cluster, what it gets to see, and whether it holds now.
+"""``WatchedInvariant``: calls one invariant of a running cluster, and tracks whether it currently holds.
 
-An invariant is a user's function of the nodes that must always hold. It may keep state between its calls, so the
-number of calls and their arguments are part of the behaviour. ``start_watching`` picks one of three ways to call it:
+An invariant is a user's function that takes the nodes and must always hold. It may keep state between calls, so how
+often it is called, and with which arguments, is part of groupkit's behaviour. ``start_watching`` chooses one of three
+strategies:
 
-- ``WatchedInvariant``: once after each event, with the nodes as they are.
-- ``_AfterAnswers``: the same, but only after a new answer to a client.
-- ``_WithoutUnfinishedWrites``: while a peer waits for its slow disk, it has a state that a crash would undo. An
-  invariant such as "no term goes down" would remember that state, and fail after the crash although the protocol is
-  right. So it gets a *view* of the nodes without such states.
+- ``WatchedInvariant`` calls it once after each event, with the current state of the nodes.
+- ``_AfterAnswers`` does the same, but only after a client has received a new response.
+- ``_WithoutUnfinishedWrites`` hides uncompleted writes. While a peer is waiting for a slow disk, it has a state that a
+  crash would undo. An invariant such as "terms never decrease" would remember that state and fail after the crash, even
+  though the protocol is correct. It is therefore called with a *view* of the nodes that omits such states.
 """
 
 from __future__ import annotations
@@ -30,17 +31,20 @@ if TYPE_CHECKING:
     from groupkit.cluster.protocols.raft_cluster import RaftCluster
     from groupkit.sim.world import World
 
-# An invariant on which this attribute is true, as on ``Linearizable``, is called only after a new answer to a client.
+# If this attribute of an invariant is true, as on ``Linearizable``, it is called only after a new response to a client.
 AFTER_ANSWERS: Final = "after_answers"
 
 
 class ReleaseRules(NamedTuple):
-    """The checks that came with a release. The replay of an older run lacks them, to find what its recording has."""
+    """Features of invariant checking that were introduced in particular releases.
+
+    A replay of an older run disables the newer features, so that it finds the same violations as its recording.
+    """
 
     inspects_hosts: bool  # Checks may look at the hosts that run the user's nodes.
-    shows_earlier_states: bool  # A view may have a writing peer as it was before the write.
+    shows_earlier_states: bool  # A view may show a writing peer in its state from before the write.
     raft_safety_sees_writes: bool  # The invariants in ``RAFT_SAFETY`` need no view.
-    always_shows_held_messages: bool  # Otherwise ``messages`` has them only while some peer writes.
+    always_shows_held_messages: bool  # If False, ``messages`` includes them only while some peer is writing.
 
     @classmethod
     def of(cls, world: World) -> ReleaseRules:
@@ -54,21 +58,21 @@ class ReleaseRules(NamedTuple):
 
 
 class Observed:
-    """The parts of a cluster from which its invariants get their arguments. All its invariants share them."""
+    """The parts of a cluster that supply the arguments for its invariants. All its invariants share one instance."""
 
     def __init__(self, world: World, protocol: RaftCluster | NodeProtocol) -> None:
         self.world = world
         self.protocol = protocol
         self.rules = ReleaseRules.of(world)
 
-        self.node_hosts: list[NodeHost] = []  # They run the user's nodes. groupkit's own Raft has none.
+        self.node_hosts: list[NodeHost] = []  # The hosts of the user's nodes. Empty for groupkit's Raft.
         if self.rules.inspects_hosts:
             for process in world.processes.values():
                 self.node_hosts += [host for host in process.hosts.values() if isinstance(host, NodeHost)]
         self.written = WrittenStates(world, self.node_hosts)
 
     def arguments(self, wanted: frozenset[str]) -> dict[str, Any]:
-        """Returns the keyword arguments of an invariant. ``messages`` has only those that are on a link."""
+        """Returns the keyword arguments for an invariant. ``messages`` lists only those that are on a link."""
         arguments: dict[str, Any] = {}
         if "messages" in wanted:
             in_flight = links.in_flight(self.world)
@@ -78,7 +82,10 @@ class Observed:
         return arguments
 
     def with_held_messages(self, arguments: dict[str, Any]) -> dict[str, Any]:
-        """Returns ``arguments`` with the messages that wait at a peer for its write, which fit the current nodes."""
+        """Returns ``arguments`` with the messages added that are held at a peer until its write completes.
+
+        With these messages, the arguments are consistent with the current state of the nodes.
+        """
         if "messages" not in arguments:
             return arguments
         if not (self.world.writing or self.rules.always_shows_held_messages):
@@ -91,14 +98,14 @@ class Observed:
 
 
 def start_watching(invariant: Invariant, observed: Observed) -> WatchedInvariant:
-    """Returns the watcher that suits an invariant."""
+    """Returns the appropriate kind of ``WatchedInvariant`` for an invariant."""
     function, wanted = invariant
     user_nodes = [host.node for host in observed.node_hosts]
 
     if getattr(function, AFTER_ANSWERS, False):
         return _AfterAnswers(invariant, observed)
 
-    if is_raft_safety(function):  # These functions keep nothing between their calls.
+    if is_raft_safety(function):  # These functions are stateless.
         may_see_writes = observed.rules.raft_safety_sees_writes
     elif not user_nodes or "history" in wanted:
         # groupkit's Raft reports a change only after its write, and an answer enters the history only then.
@@ -108,35 +115,36 @@ def start_watching(invariant: Invariant, observed: Observed) -> WatchedInvariant
     if may_see_writes:
         return WatchedInvariant(invariant, observed)
 
-    # An object that handlers change and the invariant reads, such as a global list, would not fit an earlier state.
+    # An object that the handlers modify and the invariant reads, such as a global list, would be inconsistent with an
+    # earlier state of the nodes.
     shares_state = bool(user_nodes) and shares_state_with(function, user_nodes)
     sees_earlier_states = observed.rules.shows_earlier_states and not shares_state
     return _WithoutUnfinishedWrites(invariant, observed, sees_earlier_states=sees_earlier_states)
 
 
 def is_raft_safety(function: object) -> bool:
-    """Whether ``function`` is one of the ready-made invariants in ``RAFT_SAFETY``."""
+    """Whether ``function`` is one of the built-in invariants in ``RAFT_SAFETY``."""
     return any(function is ready_made for ready_made in RAFT_SAFETY)
 
 
 class WatchedInvariant:
-    """An invariant that is called once after each event, with the nodes as they are."""
+    """An invariant that is called once after each event, with the current state of the nodes."""
 
     def __init__(self, invariant: Invariant, observed: Observed, *, sees_earlier_states: bool = False) -> None:
         self.function, self.wanted = invariant
-        self.sees_earlier_states = sees_earlier_states  # It needs the copies of nodes in ``observed.written``.
-        self.is_broken = False  # It was violated, and has not been seen to hold since.
+        self.sees_earlier_states = sees_earlier_states  # Whether it needs the copies in ``observed.written``.
+        self.is_broken = False  # Whether it was violated, and has not been seen to hold since.
         self._observed = observed
 
     def check(self, nodes: Nodes) -> BrokenInvariant | None:
-        """Checks the invariant after an event. Returns a violation only if it begins now."""
+        """Checks the invariant after an event. Returns a violation only if it is new."""
         arguments = {}
         if self.wanted:  # Most invariants take only the nodes, and this runs after every event.
             arguments = self._observed.with_held_messages(self._observed.arguments(self.wanted))
         return self._record(find_violation(self.function, nodes, arguments))
 
     def _record(self, broken: BrokenInvariant | None) -> BrokenInvariant | None:
-        """Updates ``is_broken``. Returns the violation unless the invariant was broken already."""
+        """Updates ``is_broken``, and returns the violation unless the invariant was already violated."""
         was_broken = self.is_broken
         self.is_broken = broken is not None
         return None if was_broken else broken
@@ -144,18 +152,21 @@ class WatchedInvariant:
 
 @runtime_checkable
 class _Continuable(Protocol):
-    """An invariant, such as ``Linearizable``, that offers a faster check which continues from its last call."""
+    """An invariant, such as ``Linearizable``, that offers a faster, incremental check."""
 
     def _continued_in_run(self, history: Callable[[], Any]) -> Callable[[Nodes], object] | None:
-        """Returns that check, which reads the history itself. None means that the invariant has to be called."""
+        """Returns the incremental check, which reads the history itself, or None to call the invariant as usual."""
 
 
 class _AfterAnswers(WatchedInvariant):
-    """An invariant that is called only after a new answer. It gets no view, as no call follows when a write ends."""
+    """An invariant that is called only after a client has received a new response.
+
+    It is not given a view, because it would not be called again when a write completes.
+    """
 
     def __init__(self, invariant: Invariant, observed: Observed) -> None:
         super().__init__(invariant, observed)
-        self._answer_count: int | None = None  # At the last call.
+        self._answer_count: int | None = None  # The number of responses at the last call.
 
     def check(self, nodes: Nodes) -> BrokenInvariant | None:
         answer_count = self._observed.protocol.answers()
@@ -169,16 +180,18 @@ class _AfterAnswers(WatchedInvariant):
 
     @cached_property
     def _faster_check(self) -> Callable[[Nodes], object] | None:
-        # The class is asked, since a wrapper that forwards attributes to a ``Linearizable`` must still be called.
+        # Test the class, not the instance: a wrapper that forwards attributes to a ``Linearizable`` must still be
+        # called.
         if not issubclass(type(self.function), _Continuable):
             return None
         return cast(_Continuable, self.function)._continued_in_run(self._observed.protocol.growing_history)
 
 
 class _WithoutUnfinishedWrites(WatchedInvariant):
-    """An invariant that gets a view while peers write. A writing peer has its earlier state there, or counts as down.
+    """An invariant that is called with a view while any peer is writing.
 
-    A view can cause a false alarm. So ``_try_view`` may leave the decision to one call with the nodes as they are.
+    In the view, a writing peer either has its earlier state or counts as down. This can cause a false alarm, so if
+    ``_try_view`` is in doubt, one more call with the current state of the nodes decides.
     """
 
     def check(self, nodes: Nodes) -> BrokenInvariant | None:
@@ -199,16 +212,20 @@ class _WithoutUnfinishedWrites(WatchedInvariant):
             broken = verdict.broken
         else:
             broken = self._decide_without_view(nodes, arguments, verdict)
-            # Earlier states would cause this false alarm again, and each time the invariant sees an unfinished write.
+            # Stop showing earlier states. They would cause the same false alarm again, and each false alarm exposes the
+            # invariant to an unfinished write.
             if broken is None and has_earlier_states:
                 self.sees_earlier_states = False
 
         if broken is None and hides_peers:
-            return None  # ``is_broken`` stays, since an earlier violation may lie in a hidden peer.
+            return None  # Leave ``is_broken`` unchanged, since an earlier violation may involve a hidden peer.
         return self._record(broken)
 
     def _decide_without_view(self, nodes: Nodes, arguments: dict[str, Any], doubt: _InDoubt) -> BrokenInvariant | None:
-        """Calls the invariant with the nodes as they are. A violation has the last assert that failed in any call."""
+        """Calls the invariant with the current state of the nodes.
+
+        A violation carries the last assertion that failed, whether in this call or in a call with the view.
+        """
         broken = find_violation(self.function, nodes, self._observed.with_held_messages(arguments))
         if broken is None:
             return None
@@ -216,7 +233,7 @@ class _WithoutUnfinishedWrites(WatchedInvariant):
 
 
 class _Decided(NamedTuple):
-    """The result in a view can be trusted."""
+    """The result of calling the invariant with a view can be trusted."""
 
     broken: BrokenInvariant | None  # None if the invariant holds.
 
@@ -224,18 +241,21 @@ class _Decided(NamedTuple):
 class _InDoubt(NamedTuple):
     """The view itself may have made the invariant fail."""
 
-    failed_assert: AssertionError | None  # The last one, if there was any.
+    failed_assert: AssertionError | None  # The last assertion that failed, if any.
 
 
 def _try_view(function: Callable[..., Any], visible: Nodes, arguments: dict[str, Any]) -> _Decided | _InDoubt:
-    """Calls an invariant with a view, and once more if it fails.
+    """Calls an invariant with a view and, if it fails, calls it a second time to detect false alarms.
 
-    | calls | verdict | example |
-    |---|---|---|
-    | holds | it holds | |
-    | fails, holds | it is violated | "No term goes down" fails for 3 -> 2, and then holds for 2 -> 2. |
-    | fails, fails | in doubt | "A node or a message has the token", which a node took in an unfinished write. |
-    | raises | in doubt | It needs a hidden peer. A real error is raised again by the call without the view. |
+    The possible outcomes are:
+
+    - The first call succeeds: the invariant holds.
+    - The first call fails and the second succeeds: the invariant is violated. For example, "terms never decrease" fails
+      when a term goes from 3 to 2, and then succeeds when it compares 2 with 2.
+    - Both calls fail: the result is in doubt. For example, "a node or a message has the token" fails if a node took the
+      token in an unfinished write.
+    - A call raises an exception: the result is in doubt, because the invariant may need a hidden peer. If the error is
+      real, the call without the view raises it again.
     """
     if not visible:
         return _Decided(broken=None)

@@ -1,13 +1,14 @@
-"""Shows the failures of a widget's callback below the cell that made the widget.
+"""Shows errors from a widget's callback below the cell that created the widget.
 
-A callback cannot await its commands and tasks, and JupyterLab drops the exceptions of ``on_click`` and ``observe``. So
-the kernel handles each message of a widget inside ``_watch_callback``, which notes three things:
+A callback cannot await the commands and tasks that it starts, and JupyterLab discards exceptions from ``on_click`` and
+``observe`` handlers. This module therefore makes the kernel handle each widget message inside ``_watch_callback``,
+which tracks three things:
 
-- the futures of groupkit that the callback makes, such as that of ``execute``;
+- the groupkit futures that the callback creates, for example by calling ``execute``;
 - the tasks that it starts;
-- an exception of the callback itself.
+- any exception from the callback itself.
 
-A failed future or task is shown after ``GRACE``, unless some code has received its exception by then.
+A failed future or task is shown after ``GRACE`` seconds, unless other code has retrieved its exception by then.
 """
 
 from __future__ import annotations
@@ -30,8 +31,8 @@ from groupkit.runtime.futures import Wait, on_new_wait
 from groupkit.runtime.notebook import cells, kernels
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
-SWITCH: Final = "GROUPKIT_ADAPT_KERNEL"  # the environment variable; with "0" the import leaves the kernel alone
-GRACE: Final = 0.1  # seconds of wall time in which a task that awaits a failed future takes its error
+SWITCH: Final = "GROUPKIT_ADAPT_KERNEL"  # set this environment variable to "0" to leave the kernel unmodified
+GRACE: Final = 0.1  # seconds of wall time that a task gets to retrieve the error of a failed future
 OUTPUT: Final = PrivateNameGuard("ipykernel", "what a task of a widget prints or raises may not appear")
 _log = logging.getLogger("groupkit")
 
@@ -39,7 +40,8 @@ _log = logging.getLogger("groupkit")
 def prepare_kernel() -> None:
     """Adapt the Jupyter kernel, if there is one.
 
-    ``import groupkit`` calls this. Later would be too late, since a callback may make the first cluster.
+    ``import groupkit`` calls this. It cannot wait until the first cluster is created, because that may happen in a
+    callback.
     """
     shell = jupyter_shell()
     if shell is not None and os.environ.get(SWITCH) != "0":
@@ -49,7 +51,7 @@ def prepare_kernel() -> None:
 
 @contextmanager
 def _watch_callback(comm: Any) -> Iterator[None]:
-    """Surrounds the handling of one message from the widget ``comm``, and reports what fails in it or later."""
+    """Wraps the handling of one message from the widget ``comm``, and reports failures during or after it."""
     nesting.show_tasks()
     tasks_before = asyncio.all_tasks()
     error_before = getattr(sys, "last_value", None)
@@ -57,11 +59,12 @@ def _watch_callback(comm: Any) -> Iterator[None]:
     waits: list[Wait[Any]] = []
 
     def note(wait: Wait[Any]) -> None:
-        """Collect a new future of groupkit, if the callback itself has made it.
+        """Collect a new groupkit future, if the callback itself created it.
 
-        Tasks, timers and threads may inherit ``on_new_wait``, and then call this function, too. Their futures are left
-        out: they are made after the callback (not ``running``), in a thread without a loop, or in another task.
-        ``in_script()`` leaves out those of a ``groupkit.run(main)`` in the callback, which ``main`` can await.
+        Tasks, timers and threads may inherit ``on_new_wait``, in which case they call this function too. Their futures
+        are excluded, because they are created after the callback has returned (``running`` is False), in a thread
+        without an event loop, or in another task. The ``in_script()`` test excludes futures that are created by a
+        ``groupkit.run(main)`` inside the callback, since ``main`` can await those.
         """
         if running and not in_script() and asyncio_internals.running_loop() and asyncio.current_task() is callback_task:
             waits.append(wait)
@@ -82,25 +85,27 @@ def _watch_callback(comm: Any) -> Iterator[None]:
     for future in started.union(*map(asyncio_internals.gathers_of, started)):
         future.add_done_callback(partial(_show_later_if_failed, cell))
     for task in started:
-        with OUTPUT:  # turns an exception into a warning, which is given once
+        with OUTPUT:  # turns an exception into a one-time warning
             _print_below(cell, task)
 
     error = getattr(sys, "last_value", None)  # IPython sets it when it prints a traceback
-    # A traceback begins where the error was caught. If that is not in ipywidgets' code that calls the callbacks, an
-    # ``Output`` widget has caught the error and shows it already.
+    # A traceback begins at the frame that caught the error. If that frame is not in the ipywidgets code that calls the
+    # callbacks, an ``Output`` widget has caught the error and is already showing it.
     if error not in (None, error_before) and _traceback_modules(error)[:1] == ["ipywidgets.widgets.widget"]:
         _show_traceback(cell, "the callback of a widget", error)
 
 
 def _print_below(cell: cells.Cell, task: asyncio.Task[Any]) -> None:
-    """Send the output of a task that runs the notebook's code to ``cell``.
+    """Redirect a task's output to ``cell``, if the task runs code from the notebook.
 
-    The page has stopped listening for replies to the click. So the output would be lost, even in ``with output:``.
+    By the time the task runs, the browser has stopped listening for replies to the click. The output would otherwise be
+    lost, even inside ``with output:``.
     """
     frame, context = getattr(task.get_coro(), "cr_frame", None), asyncio_internals.next_context(task)
     if context is not None and frame is not None and frame.f_globals.get("__name__") == "__main__":
-        # ipykernel sends output to the "parent" request, which it keeps in context variables. So the task gets the
-        # cell's values of these. Early versions of ipykernel 6 have no such variables, so warn only from version 7 on.
+        # ipykernel sends output to the "parent" request, which it stores in context variables, so copy the cell's
+        # values of these variables to the task. Early versions of ipykernel 6 have no such variables, so warn about
+        # their absence only from version 7 on.
         parents = [variable for variable in cell.context if "parent" in variable.name]
         if not parents and sys.modules["ipykernel"].version_info >= (7,):
             OUTPUT.lose("its context variables have other names")
@@ -124,13 +129,13 @@ def _show_unless_taken(cell: cells.Cell, future: asyncio.Future[Any], error: Bas
     elif asyncio_internals.has_unread_exception(future):
         shown = _show_traceback(cell, "a task that a widget started", error)
         if shown:
-            future.exception()  # or asyncio would log it, too
+            future.exception()  # mark it as retrieved, or asyncio would log it too
 
 
 def _show_traceback(cell: cells.Cell, what: str, error: Any) -> bool:
-    """Show an error whose traceback has the notebook's code or groupkit. Returns whether it was shown.
+    """Show an error if its traceback passes through the notebook's code or groupkit. Returns whether it was shown.
 
-    The errors of other libraries' widgets are not shown.
+    Errors from other libraries' widgets are not shown.
     """
     is_ours = any(name == "__main__" or name.startswith("groupkit") for name in _traceback_modules(error))
     if is_ours:
@@ -142,5 +147,5 @@ def _show_traceback(cell: cells.Cell, what: str, error: Any) -> bool:
 
 
 def _traceback_modules(error: Any) -> list[str]:
-    """Returns the name of the module of each frame in the traceback, the outermost first."""
+    """Returns the module name of each stack frame in the traceback, outermost first."""
     return [frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_tb(error.__traceback__)]

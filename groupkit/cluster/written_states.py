@@ -1,18 +1,21 @@
-"""Keeps the state that each peer had before its unfinished write, for invariants.
+"""Keeps the state that each peer had before its current disk write began, so that invariants can be shown that state.
 
-A crash would undo the state of such a peer, so an invariant that remembers must not see it yet. But to leave the peer
-out is not enough: under load all peers write nearly all the time, and an invariant would never see two of them.
+While a write is unfinished, a crash would undo the peer's new state, so a stateful invariant must not see it yet.
+Simply omitting the peer is not good enough: under load, all peers are writing nearly all the time, and an invariant
+would never see two of them together.
 
-A peer sends nothing during a write. So to the others it is as if the events that it has handled since were still on
-their way, and the earlier states of the writing peers fit the present states of the others.
+A peer sends nothing during a write. To the other peers, it is as if the events that it has handled since the write
+began were still in flight. The earlier states of the writing peers are therefore consistent with the current states of
+the others.
 
-Users' nodes change in place. So while their disks are slow, their lists, dicts and sets are copied after each event.
-These copies are shallow, which keeps the objects that an invariant may know by their identity. A pickle shows whether
-the write has changed a container inside another one. Then the node is left out, as is one with any other mutable
-object: neither a deep copy nor an undo is safe for all objects. An invariant still gets each of its states, at the end
-of a write. A stateless one needs none of this (``invariant_reach.py``).
+Users' nodes are modified in place, so while their disks are slow, their lists, dicts and sets are copied after each
+event. The copies are shallow, which preserves objects that an invariant may recognise by identity. Comparing pickles
+reveals whether the write has modified a container that is nested in another one. If it has, the node is omitted. So is
+a node that holds any other kind of mutable object, because neither a deep copy nor an undo is safe for arbitrary
+objects. An invariant still sees such a node whenever one of its writes completes. A stateless invariant needs none of
+this (``invariant_reach.py``).
 
-groupkit's own Raft needs no copies: it reports a change only after the write.
+groupkit's Raft needs no copies, because it reports a change only after the write.
 """
 
 from __future__ import annotations
@@ -41,24 +44,24 @@ if TYPE_CHECKING:
     from groupkit.nodes.node import Nodes
     from groupkit.sim.world import World
 
-CONTAINERS: Final = {list, dict, set, deque, defaultdict, OrderedDict, Counter}  # a subclass may do more
+CONTAINERS: Final = {list, dict, set, deque, defaultdict, OrderedDict, Counter}  # subclasses may behave differently
 ATOMS: Final = type(None), int, float, str, bytes, Enum, Request
-NO_STATE: Final = FunctionType, MethodType, logging.Logger, random.Random  # as attributes of a node
-MOST_DEPTH: Final = 20  # of a value; a deeper one may hold itself
+NO_STATE: Final = FunctionType, MethodType, logging.Logger, random.Random  # not treated as part of a node's state
+MOST_DEPTH: Final = 20  # the maximum nesting depth; a deeper value may contain itself
 
 
 @dataclass(slots=True)
 class _Copy:
-    """The ``attributes`` of ``node`` at the moment that ``handled`` names (see ``NodeHost.handled``)."""
+    """A copy of the ``attributes`` of ``node``, taken when ``NodeHost.handled`` had the value ``handled``."""
 
     node: Any
     handled: object
     attributes: dict[str, Any] | None = None  # None if they cannot be copied
-    pickles: dict[str, bytes] = field(default_factory=dict)  # of the attributes with containers inside
+    pickles: dict[str, bytes] = field(default_factory=dict)  # for the attributes that contain nested containers
 
 
 class WrittenStates:
-    """The state of each peer after its last finished write. ``hosts`` are those of users' nodes, if there are any."""
+    """The state of each peer after its last completed write. ``hosts`` are the hosts of users' nodes, if any."""
 
     def __init__(self, world: World, hosts: Collection[NodeHost]) -> None:
         self._world, self._hosts = world, hosts
@@ -74,10 +77,10 @@ class WrittenStates:
 
     @contextmanager
     def shown(self, nodes: Nodes) -> Iterator[list[Any]]:
-        """Gives ``nodes`` without their unfinished writes. A peer with no such state is left out.
+        """A context manager that provides ``nodes`` as they were before their unfinished writes.
 
-        A user's node stays the same object, since an invariant may know it by its identity. It has its earlier
-        attributes until the block ends.
+        A peer whose earlier state is not available is omitted. A user's node remains the same object, because an
+        invariant may recognise it by identity. Its earlier attributes are swapped in until the block ends.
         """
         shown = []
         with ExitStack() as undo:
@@ -86,7 +89,7 @@ class WrittenStates:
                     shown.append(node)
                 elif type(node) is RaftNode:
                     raft = raft_host(node).node
-                    if not (raft.cut_log or raft.news & INSTALL):  # then it no longer has its earlier log
+                    if not (raft.cut_log or raft.news & INSTALL):  # either of these destroys the earlier log
                         shown.append(_WrittenRaftNode(raft_host(node)))
                 elif (earlier := self._earlier_attributes(node)) is not None:
                     undo.callback(replace_state, node, attributes(node))
@@ -95,7 +98,7 @@ class WrittenStates:
             yield shown
 
     def _earlier_attributes(self, node: Any) -> dict[str, Any] | None:
-        """Returns the attributes that ``node`` had before its write. None if they are not known."""
+        """Returns the attributes that ``node`` had before its write, or None if they are not known."""
         earlier = self._copies.get(node.id)
         if earlier is None or earlier.node is not node or earlier.attributes is None:
             return None
@@ -123,7 +126,11 @@ def _copy_of(host: NodeHost, earlier: _Copy | None) -> _Copy:
 
 
 def _new_parts(container: Any, name: str, earlier: _Copy | None) -> Iterable[Any]:
-    """Returns the parts of the attribute ``name``. It leaves out the constant entries that a log had ``earlier``."""
+    """Returns the items of ``container``, the value of the attribute ``name``, that need to be inspected.
+
+    If a list, such as a log, has only grown since ``earlier`` and held only immutable items then, those items are
+    skipped.
+    """
     if earlier is not None and earlier.attributes is not None and name not in earlier.pickles:
         old = earlier.attributes.get(name)
         if type(old) is type(container) is list and all(map(is_, old, container)):
@@ -132,7 +139,10 @@ def _new_parts(container: Any, name: str, earlier: _Copy | None) -> Iterable[Any
 
 
 def _kinds_in(values: Iterable[Any]) -> set[type] | None:
-    """Returns the classes of ``values`` and their parts. None if one is mutable, and not among the ``CONTAINERS``."""
+    """Returns the types of ``values`` and of everything nested in them.
+
+    Returns None if one of the types is mutable and not in ``CONTAINERS``, or if the nesting is too deep.
+    """
     found: set[type] = set()
     level = list(values)
     for _ in range(MOST_DEPTH):
@@ -143,7 +153,7 @@ def _kinds_in(values: Iterable[Any]) -> set[type] | None:
             return found
         if not all(kind in CONTAINERS or issubclass(kind, tuple | frozenset) or _is_frozen(kind) for kind in holders):
             return None
-        each_once = {id(value): value for value in level if type(value) in holders}  # blocks may share their parents
+        each_once = {id(value): value for value in level if type(value) in holders}  # an object may occur many times
         level = [part for value in each_once.values() for part in _parts(value)]
     return None
 
@@ -159,7 +169,7 @@ def _parts(value: Any) -> Iterable[Any]:
 
 
 def _pickled(value: Any) -> bytes:
-    """Returns the pickle of ``value``; it is empty if there is none, as for an object of a local class."""
+    """Returns the pickle of ``value``, or b"" if it cannot be pickled, like an instance of a local class."""
     try:
         return pickle.dumps(value)
     except Exception:
@@ -167,7 +177,10 @@ def _pickled(value: Any) -> bytes:
 
 
 class _WrittenRaftNode(RaftNode):
-    """A peer of groupkit's Raft without the changes that wait for its disk. Its log has only grown since."""
+    """A peer of groupkit's Raft as it was before the changes that are waiting for its disk.
+
+    This works only if the peer's log has merely grown since then.
+    """
 
     __slots__ = ()
 
