@@ -34,7 +34,7 @@ from groupkit.runtime import asyncio_internals
 from groupkit.runtime.apps.context import current_app
 from groupkit.runtime.notebook import cells
 
-# Correct programs get these errors after a fault or when a cluster is closed, and often retrieve them in a later cell.
+# A fault or closing a cluster can cause these errors in a correct program, which often retrieves them in a later cell.
 EXPECTED_ERRORS: Final = (CommandError, TimeoutError, GroupTerminated)
 SHOWN: Final = "_groupkit_shown"  # marks a logged exception; built-in exceptions cannot be in a ``WeakSet``
 

@@ -94,10 +94,12 @@ class Peer(HelpfulHandle):
             Identifies the request across retries. Attempts with the same key count as a single operation in
             ``cluster.history()``.
 
-            Reusing a key with a different value starts a new operation in two cases. The first is that both values are
-            inputs of the checker's built-in models, such as ``("write", 5)``. The second is that the client has moved
-            on to another request since it received the response, and the two values differ in more than just their
-            numbers.
+            However, reusing a key with a different value starts a new operation in these cases:
+
+            - Both values are inputs of the checker's built-in models, such as ``("write", 5)``. This does not apply if
+              the difference could be a retry counter, as when an unanswered ``("inc", 1)`` becomes ``("inc", 2)``.
+            - The client has moved on to another request since it received the response, and the two values differ in
+              more than just their numbers.
 
         Raises
         ------

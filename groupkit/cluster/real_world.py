@@ -72,9 +72,11 @@ class _ThreadState(threading.local):
 class RealCalls:
     """Collects the calls that read real ``clocks`` or draw real random numbers (``draws``) during a storm.
 
-    ``subjects`` are the objects under test, which determine what counts as the user's code. While ``watching()`` is
-    active, calls are collected inside each ``with`` block of this object. Nothing is collected while a profiler is
-    running, because it could not be restored afterwards.
+    While ``watching()`` is active, calls are collected inside each ``with`` block of this object. Nothing is collected
+    while a profiler is running, because that profiler could not be restored if it were replaced.
+
+    ``subjects`` are the objects under test. ``warnings`` uses them to tell the user's own modules from libraries, which
+    get different advice.
     """
 
     def __init__(self, subjects: Sequence[Any]) -> None:

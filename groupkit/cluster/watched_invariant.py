@@ -5,8 +5,8 @@ often it is called, and with which arguments, is part of groupkit's behaviour. `
 strategies:
 
 - ``WatchedInvariant`` calls it once after each event, with the current state of the nodes.
-- ``_AfterAnswers`` does the same, but only after a client has received a new response.
-- ``_WithoutUnfinishedWrites`` hides uncompleted writes. While a peer is waiting for a slow disk, it has a state that a
+- ``_AfterAnswers`` calls it once at the start, and then only after a client has received a new response.
+- ``_WithoutUnfinishedWrites`` hides unfinished writes. While a peer is waiting for a slow disk, it has a state that a
   crash would undo. An invariant such as "terms never decrease" would remember that state and fail after the crash, even
   though the protocol is correct. It is therefore called with a *view* of the nodes that omits such states.
 """
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from groupkit.cluster.protocols.raft_cluster import RaftCluster
     from groupkit.sim.world import World
 
-# If this attribute of an invariant is true, as on ``Linearizable``, it is called only after a new response to a client.
+# An invariant on which this attribute is true, such as ``Linearizable``, is watched by ``_AfterAnswers``.
 AFTER_ANSWERS: Final = "after_answers"
 
 
@@ -44,7 +44,7 @@ class ReleaseRules(NamedTuple):
     inspects_hosts: bool  # Checks may look at the hosts that run the user's nodes.
     shows_earlier_states: bool  # A view may show a writing peer in its state from before the write.
     raft_safety_sees_writes: bool  # The invariants in ``RAFT_SAFETY`` need no view.
-    always_shows_held_messages: bool  # If False, ``messages`` includes them only while some peer is writing.
+    always_shows_held_messages: bool  # If False, ``messages`` includes held ones only while a peer is writing.
 
     @classmethod
     def of(cls, world: World) -> ReleaseRules:
@@ -82,7 +82,7 @@ class Observed:
         return arguments
 
     def with_held_messages(self, arguments: dict[str, Any]) -> dict[str, Any]:
-        """Returns ``arguments`` with the messages added that are held at a peer until its write completes.
+        """Returns ``arguments``, with ``messages`` extended by those that a peer holds until its write completes.
 
         With these messages, the arguments are consistent with the current state of the nodes.
         """
@@ -159,7 +159,7 @@ class _Continuable(Protocol):
 
 
 class _AfterAnswers(WatchedInvariant):
-    """An invariant that is called only after a client has received a new response.
+    """An invariant that is called once at the start, and then only after a client has received a new response.
 
     It is not given a view, because it would not be called again when a write completes.
     """
