@@ -1,6 +1,7 @@
-"""``group.bonds()``: ``Bonds`` is the view of a peer's connections, and ``Bond`` is one of them.
+"""``Bonds`` and ``Bond``, the objects that ``group.bonds()`` provides.
 
-Both only read the state of the peer's host. ``raft/bonds.py`` decides when a bond begins and ends.
+A *bond* is a connection between two peers of a Raft group. The classes here store no connection state of their own, but
+read it from the peer's host. ``raft/bonds.py`` decides when a bond is established and when it ends.
 """
 
 from __future__ import annotations
@@ -23,7 +24,10 @@ if TYPE_CHECKING:
 
 
 class Bond(HelpfulHandle):
-    """The connection of a peer with another peer of its group."""
+    """A connection between two peers of a group, as seen from one of them.
+
+    Get one from ``group.bonds()``, for example with ``group.bonds()["b"]``.
+    """
 
     __slots__ = ("_group", "_peer", "_serial")
 
@@ -33,28 +37,37 @@ class Bond(HelpfulHandle):
         self._serial = serial
 
     def peer_id(self) -> PeerId:
-        """Returns the name of the peer on the other side."""
+        """Returns the name of the peer at the other end."""
         return PeerId(self._peer)
 
     def id(self) -> int:
-        """Returns the number of the connection. It is the same on both sides; a new connection gets a new number."""
+        """Returns the serial number of this connection.
+
+        Both ends see the same number. If the peers reconnect, the new bond has a new number.
+        """
         return self._serial
 
     def is_up(self) -> bool:
-        """Whether this connection is still up on this side. After a cut that is true until the peer notices it."""
+        """Whether this peer still considers the connection to be up.
+
+        After the link is cut, this remains True until the peer detects the failure.
+        """
         end = self._group._host.bonds.get(self._peer)
         return end is not None and end.serial == self._serial
 
     def cut(self) -> None:
-        """Cut the link between the two peers in both directions. The bond ends after some missed heartbeats."""
+        """Cut the network link between the two peers, in both directions.
+
+        The bond does not end immediately, but only after the peers have missed enough heartbeats.
+        """
         self._group.network.cut(self._group.peer_id(), self._peer)
 
     def heal(self) -> None:
-        """Heal the link between the two peers. If the bond has ended, they make a new one."""
+        """Heal the network link between the two peers. If the bond has ended, they establish a new one."""
         self._group.network.heal(self._group.peer_id(), self._peer)
 
     def _where(self, name: str) -> str:
-        """Returns the call for a setting that the link has, and a bond lacks; "" for any other name."""
+        """Returns the expression to suggest if ``name`` is a setting of the underlying link, and otherwise ""."""
         if name in ("latency", "loss", "duplicate", "reorder"):
             return f'cluster.link("{self._group.peer_id()}", "{self._peer}").{name}'
         return ""
@@ -73,9 +86,10 @@ class Bond(HelpfulHandle):
 
 
 class Bonds(Handle):
-    """The current bonds of a peer, ordered by the names of the other peers. ``bonds["b"]`` is one of them.
+    """A live view of a peer's *bonds*, which are its connections to the other peers of its group.
 
-    The view stays up to date. An iteration goes over the bonds that existed when it began.
+    ``group.bonds()`` returns this view, and ``bonds["b"]`` is the bond with peer b. Iterating over the view yields the
+    bonds that existed when the iteration began, sorted by the name of the other peer.
 
     Examples
     --------
@@ -112,7 +126,10 @@ class Bonds(Handle):
         return None if end is None else Bond(self._group, name, end.serial)
 
     def __getitem__(self, peer: Any) -> Bond:
-        """Returns the current bond with ``peer``, or the one at a position. Raises ``LookupError`` if there is none."""
+        """Returns the current bond with the named peer or, given an integer, the bond at that position.
+
+        Raises ``LookupError`` if there is no such bond.
+        """
         if is_whole(peer):
             if not -len(self) <= peer < len(self):
                 raise IndexError(f"there is no bond at position {peer} of {self!r}")
@@ -127,14 +144,14 @@ class Bonds(Handle):
         return bond
 
     def _ipython_key_completions_(self) -> list[str]:
-        """Returns the names that the Tab key offers after ``bonds["``."""
+        """Returns the names that IPython offers as tab completions after ``bonds["``."""
         return sorted(self._group._host.bonds)
 
     def changed(self, *, timeout: float | None = None) -> Wait[Bonds]:
-        """Waits until a bond comes up or goes down. The result is this view."""
+        """Returns a future that resolves to this view when a bond comes up or goes down."""
         member = self._group._member
         wait: Wait[Bonds] = member.future("bonds().changed()", timeout, change=missed_changes.BONDS, prefix="group.")
-        had_bonds = len(self) > 0  # a kill is reported also if it ends no bond
+        had_bonds = len(self) > 0  # the host reports a kill even if it had no bonds, which is not a change
         member.changes().bond_changes.add(wait, lambda: self if had_bonds or len(self) else NOT_YET)
         return wait
 

@@ -1,4 +1,4 @@
-"""``GroupBuilder``: how a peer of a ``Network`` joins a group. Also computes the id of a group."""
+"""``GroupBuilder``, which a peer of a ``Network`` uses to join a group, and the computation of a group's ID."""
 
 from __future__ import annotations
 
@@ -23,9 +23,10 @@ if TYPE_CHECKING:
 
 
 class GroupBuilder(Handle):
-    """The settings with which a peer joins a group. ``peer.groups()`` returns it.
+    """Collects the settings with which a peer joins a group. ``peer.groups()`` returns a new builder.
 
-    Each setting returns the builder, so calls can be chained. Only ``with_key`` is required; ``join()`` comes last.
+    Each method that changes a setting returns the builder, so you can chain the calls and finish with ``join()``. Only
+    ``with_key`` is required.
     """
 
     __slots__ = ("_authorize", "_config", "_key", "_machine", "_network", "_peer", "_protocol", "_rules", "_storage")
@@ -54,44 +55,50 @@ class GroupBuilder(Handle):
             raise TypeError(f"with_state_machine takes an instance: write {machine.__name__}(), with brackets")
         if not isinstance(machine, StateMachine):
             raise TypeError(f"with_state_machine takes a StateMachine, not {machine!r}")
-        copied_attributes(machine)  # raises now if the machine cannot be copied
+        copied_attributes(machine)  # fail early if the machine cannot be copied
         self._machine = machine
         return self
 
     def with_consensus_config(self, config: ConsensusConfig) -> GroupBuilder:
-        """Set the timeouts and the quorum. They must be the same for all members."""
+        """Set the timeouts and the quorum rule. All members of the group must use the same configuration."""
         if not isinstance(config, ConsensusConfig):
             raise TypeError(f"with_consensus_config takes a ConsensusConfig, not {config!r}")
         self._config = config
         return self
 
     def with_log_storage(self, storage: LogStorage) -> GroupBuilder:
-        """Set this peer's disk. The default is ``MemoryLog()``."""
+        """Set the disk on which this peer stores its log. The default is ``MemoryLog()``."""
         self._storage = checked_disk(storage, "with_log_storage takes a MemoryLog() or a SqliteLog(path)")
         return self
 
     def with_rules(self, rules: Rules) -> GroupBuilder:
-        """Set which safety rules are switched off. They must be the same for all members."""
+        """Choose which of Raft's safety rules are switched off. All members of the group must use the same rules."""
         if not isinstance(rules, Rules):
             raise TypeError(f"with_rules takes Rules(...), not {rules!r}")
         self._rules = rules
         return self
 
     def authorize(self, predicate: Callable[[PeerId], bool]) -> GroupBuilder:
-        """Accept only bonds with peers for which ``predicate(peer_id)`` is true. A bond ends when it turns false."""
+        """Only accept connections (bonds) with peers for which ``predicate(peer_id)`` is true.
+
+        The predicate is also rechecked for existing bonds, and a bond ends if it becomes false.
+        """
         check_function(predicate, "authorize takes a function of a PeerId", self._peer)
         self._authorize = predicate
         return self
 
     def join(self) -> Group:
-        """Join the group, and return it. To join the same group twice gives the same ``Group``.
+        """Join the group, and return it.
 
-        The peer has no contact with the others yet: await ``group.when().online()``.
+        If the peer is already a member of that group, this returns the same ``Group`` as before.
+
+        A peer that has just joined is not yet in contact with the others. To wait until it is, await
+        ``group.when().online()``.
 
         Raises
         ------
         ValueError
-            If the key is missing, if the peer is down, or if the quorum is "members" and no voters are named.
+            If no key was set, if the peer is down, or if the quorum is "members" but the configuration lists no voters.
         """
         key, config, protocol, name = self._key, self._config, self._protocol, self._peer
         if key is None:
@@ -117,7 +124,7 @@ class GroupBuilder(Handle):
 
 
 def _checked_predicate(predicate: Callable[[PeerId], bool]) -> Callable[[str], bool]:
-    """Returns a function of a name that calls ``predicate``. If that raises, it warns and returns False."""
+    """Wrap the user's ``predicate`` so that it takes a plain name, and warns and returns False if it raises."""
 
     def authorize(name: str) -> bool:
         try:
@@ -131,10 +138,10 @@ def _checked_predicate(predicate: Callable[[PeerId], bool]) -> Callable[[str], b
 
 
 def group_id(key: GroupKey, config: ConsensusConfig, rules: Rules, machine: StateMachine) -> GroupId:
-    """Returns the id of a group. Another key, configuration, machine signature or set of rules gives another id."""
+    """Returns the ID of a group, which is derived from its key, configuration, rules and machine signature."""
     return key.group_id(_identity(config, rules), machine.signature)
 
 
-@lru_cache(maxsize=64)  # many clusters of one kind are made one after another
+@lru_cache(maxsize=64)  # programs often create many clusters with the same settings
 def _identity(config: ConsensusConfig, rules: Rules) -> str:
     return config.identity() + repr(rules.off())

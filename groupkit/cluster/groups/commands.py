@@ -1,13 +1,16 @@
-"""The way of a command from ``Group.execute`` or ``feed``, or from a simulated client, to its result.
+"""Submits commands to a peer and reports their results, for ``Group.execute``, ``Group.feed`` and simulated clients.
 
-The peer's host gets a *submission*, and calls its methods when the commands have an index, are committed, or have
-failed. Each submission records these steps (``_Recorded``). Then it passes them on:
+The commands of one call are passed to the peer's host as a *submission*. The host calls the submission's methods when
+the commands are given a log index, are committed, or fail. The base class ``_Recorded`` adds each of these steps to the
+recording, and its subclasses pass the result on to the caller:
 
-- A ``_Call``, which ``submit`` makes for a method of ``Group``, ends its future. It is an ``_Execute`` or a ``_Feed``.
-- A ``ClientWrite`` calls back the client of ``cluster.client()``, which runs inside the simulation and has no futures.
+- ``_Execute`` and ``_Feed``, the two kinds of ``_Call``, resolve or fail a future. ``submit`` creates them for the
+  methods of ``Group``.
+- ``ClientWrite`` invokes a callback. It is used by ``cluster.client()``, which runs inside the simulation and does not
+  use futures.
 
-This code runs for every command. So it appends its rows directly, and names a base class in place of ``super()``, which
-takes longer than most of these methods.
+This code runs for every command, so it is written for speed. It appends rows to the recorder directly, and calls base
+classes by name because ``super()`` takes longer than most of these methods.
 """
 
 from __future__ import annotations
@@ -42,11 +45,15 @@ Commands = tuple[Any, ...]
 @unwatched
 @indivisible("run.pump")
 def submit(member: Member, group: Group, verb: Verb, given: Commands, timeout: float | None) -> Wait[Any]:
-    """Check the commands that the method ``verb`` of ``group`` was ``given``, submit them, and return their future."""
+    """Validate and submit the commands in ``given``, and return a future for the result.
+
+    ``verb`` is the name of the method of ``group`` that the user called.
+    """
     host, run = member.host, member.run
 
     try:
-        # ``commands`` has the form for the log. Errors carry the user's own objects, which are in ``given``.
+        # ``commands`` holds the form that is stored in the log. Exceptions carry the user's original objects, which
+        # stay in ``given``.
         if len(given) == 1:
             only = checked(given[0])
             commands = given if only is given[0] else (only,)
@@ -57,13 +64,13 @@ def submit(member: Member, group: Group, verb: Verb, given: Commands, timeout: f
         if timeout is not None:
             timeout = seconds(timeout, "timeout")
     except Exception:
-        run.pump.note_call()  # Otherwise ``check_call`` does it, and twice would slow down each command.
+        run.pump.note_call()  # ``check_call`` normally does this. Doing it twice would slow down every command.
         raise
     member.check_call(verb)
 
     wait: Wait[Any] = RevealingWait(run.pump, f"{verb}() on {host.id}", ANSWER)
-    wait.obstacle = member.obstacle  # It explains why the wait cannot end, such as by a lost majority.
-    if app_has_ended():  # The calls of an app on a killed peer have no effect.
+    wait.obstacle = member.obstacle  # explains why the future cannot resolve, for example if the majority is lost
+    if app_has_ended():  # calls made by an app whose peer was killed have no effect
         return wait
 
     run.journal_request("submit", (host.id, verb, commands), timeout)
@@ -85,7 +92,7 @@ def submit(member: Member, group: Group, verb: Verb, given: Commands, timeout: f
 
 
 class _Recorded(ClientSubmission):
-    """A submission that records its steps at ``host``, which a subclass sets."""
+    """A submission that adds each of its steps to the recording of ``host``. Subclasses must set ``host``."""
 
     __slots__ = ("host",)
     host: RaftHost
@@ -100,11 +107,13 @@ class _Recorded(ClientSubmission):
         results, count = self.results, len(self.commands)
         if recorder is not None:
             recorder.rows.append((host.world.now, "command", host.id, self.number, "committed", self.place))
-            # Results are missing if a snapshot has brought the commands. They are copied: a user may change them.
+            # There are no results for commands that reached this peer as part of a snapshot. Record copies of the
+            # results, because the user may modify the originals.
             if len(results) == count:
                 recorder.results[self.number] = (copied(results[0]),) if count == 1 else tuple(map(copied, results))
 
-        # Only with quorum "bonded" can a committed entry be lost. ``acked`` exists then, and records such a loss.
+        # A committed entry can be lost under bonded quorum. ``acked`` exists only in that mode, and records such
+        # losses.
         if host.acked is not None:
             last_ident = (host.requests.client, self.serial + count - 1)
             host.acked.add(self.number, self.place, last_ident)
@@ -114,7 +123,10 @@ class _Recorded(ClientSubmission):
 
 
 class _Call(_Recorded):
-    """The submission of the commands that the method ``verb`` of a group was ``given``. It ends the future ``wait``."""
+    """A submission made by a method of ``Group``. It reports its outcome through the future ``wait``.
+
+    ``verb`` is the name of that method, and ``given`` holds the commands as the user passed them.
+    """
 
     __slots__ = ("given", "group", "member", "verb", "wait")
 
@@ -125,7 +137,7 @@ class _Call(_Recorded):
         ClientSubmission.__init__(self, number, commands)
         self.host = member.host
         self.member = member
-        self.group = group  # It is never read. It keeps the cluster alive while the user holds only the future.
+        self.group = group  # never read, but keeps the cluster alive while the user holds only the future
         self.verb = verb
         self.given = given
         self.wait = wait
@@ -135,7 +147,7 @@ class _Call(_Recorded):
         self.member.fail(self.wait, self._error(outcome, reason_text(why)))
 
     def give_up(self, timeout: float) -> BaseException:
-        """Withdraw the commands, since ``timeout`` seconds have passed. Returns the error for the future."""
+        """Withdraw the commands because ``timeout`` has expired, and return the exception for the future to raise."""
         outcome = self.outcome_without_answer
         why = ("no_answer", timeout)
         self.member.withdraw(self.number, outcome, why)
@@ -144,21 +156,22 @@ class _Call(_Recorded):
         return as_timeout(self._error(outcome, explanation))
 
     def _error(self, outcome: str, why: str) -> CommandError:
-        """Returns the error for those commands that are not known to be committed."""
+        """Returns the exception for a failed call. It lists only the commands that are not known to be committed."""
         if self.kept:
             why = f"{why}; the first {self.kept} of {len(self.given)} are committed, and not among these"
         return command_error(outcome, why, self.given[self.kept :], self.host)
 
 
 class _Execute(_Call):
-    """A call of ``execute`` or ``execute_many``. Its future is done when the commands are committed."""
+    """A call of ``execute`` or ``execute_many``. Its future resolves once the commands are committed and applied."""
 
     __slots__ = ()
 
     def on_committed(self) -> None:
         _Recorded.on_committed(self)
         if self.verb == "execute":
-            index = int.__new__(Index, self.index)  # This skips the check in ``Index()``: an index of the log is valid.
+            # Skip the validation in ``Index()``, because a log index is always valid.
+            index = int.__new__(Index, self.index)
             index.results = self.results
             self.wait.resolve(index)
         else:
@@ -166,14 +179,14 @@ class _Execute(_Call):
 
 
 class _Feed(_Call):
-    """A call of ``feed`` or ``feed_many``. Its future is done when the commands are in the log of a leader."""
+    """A call of ``feed`` or ``feed_many``. Its future resolves once a leader has appended the commands to its log."""
 
     __slots__ = ()
 
     def on_indexed(self) -> None:
         _Recorded.on_indexed(self)
         result = Index(self.index) if self.verb == "feed" else IndexRange(self.index, self.last, self.results)
-        if self.host.node.news & LOG:  # This peer leads, and has not written the entries to its disk yet.
+        if self.host.node.news & LOG:  # this peer is the leader, and has not written the entries to its disk yet
             self.host.on_written.append(partial(self.wait.resolve, result))
         else:
             self.wait.resolve(result)
@@ -183,7 +196,11 @@ _CALL_CLASSES: Final = {"execute": _Execute, "execute_many": _Execute, "feed": _
 
 
 class ClientWrite(_Recorded):
-    """One command of a simulated client. ``report`` gets "indexed", and then "committed" or a failure's outcome."""
+    """One command from a simulated client.
+
+    The callback ``report`` receives "indexed" when the command is given a log index. At the end it receives
+    "committed", or the outcome of a failure, such as "lost".
+    """
 
     __slots__ = ("report",)
 
@@ -205,6 +222,6 @@ class ClientWrite(_Recorded):
         self.report(outcome)
 
     def give_up(self, timeout: float) -> None:
-        """Withdraw the command, since ``timeout`` seconds have passed. That is recorded, but not reported."""
+        """Withdraw the command because ``timeout`` has expired. This is recorded, but ``report`` is not called."""
         _Recorded.on_failed(self, self.outcome_without_answer, ("no_answer", timeout))
         self.host.withdraw(self)

@@ -1,12 +1,13 @@
-"""``Member``: one peer's state behind the public ``Group`` and ``group.when()``. It makes and fails their futures.
+"""``Member``: the internal state of one peer, shared by the public ``Group`` and ``group.when()``.
 
-Each future gets functions that explain why it cannot end, for the error of a script that would wait for ever. Two
-arguments describe the wait to them:
+It creates their futures, and fails them. Each future is given functions that can explain why it will not resolve, so
+that a script that would otherwise hang gets a helpful error. Two arguments tell these functions what the future is
+waiting for:
 
-- ``outcome``: the words that the error uses if the majority is lost. For ``execute``, they are "no command can be
-  committed". It is "" if the wait can end without a majority.
-- ``writes``: whether a running ``cluster.client()`` can end the wait. Its writes can end ``committed().reaches(5)``
-  (``Writes.COMMIT``), but not ``leader_changed()`` (``Writes.NOTHING``).
+- ``outcome`` is the phrase to report if the group has lost its majority. For ``execute``, it is "no command can be
+  committed". It is "" if the future does not need a majority.
+- ``writes`` says whether the writes of a running ``cluster.client()`` can resolve the future. They can resolve
+  ``committed().reaches(5)`` (``Writes.COMMIT``), but not ``leader_changed()`` (``Writes.NOTHING``).
 """
 
 from __future__ import annotations
@@ -36,25 +37,25 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True, eq=False)
 class Member:
-    """One peer in one Raft group: the simulation, and the host that runs Raft on that peer."""
+    """One peer's membership of one Raft group. ``run`` is the simulation, and ``host`` runs Raft on that peer."""
 
     run: Run
     host: RaftHost
 
     @property
     def ended(self) -> str:
-        """The reason why the group has ended for this peer, or "" while the peer is a member."""
+        """Why this peer can no longer use the group (it has left, or the simulation has ended), or "" if it can."""
         return f"{self.host.id} has left the group" if self.host.left else self.run.ended
 
     def check_call(self, what: str) -> None:
-        """Raises an error if the peer has left its group, or if the call ``what`` is not allowed here."""
+        """Raises an error if the peer has left its group, or if the call described by ``what`` is not allowed here."""
         report_if_stale(self.run, self.host.id, what)
         if self.host.left:
             raise GroupTerminated(f"{what}: {self.ended}")
         self.run.pump.check_caller(what)
 
     def name(self, peer: Any) -> str:
-        """Returns the name of a peer that is given as its name, ``PeerId`` or ``Peer``."""
+        """Returns the name of ``peer``, which may be a string, a ``PeerId`` or a ``Peer``."""
         return name_of(self.run.world, peer)
 
     def group_hosts(self) -> list[RaftHost]:
@@ -65,9 +66,9 @@ class Member:
     # -- futures
 
     def wait(self, what: str, outcome: str = NO_COMMIT) -> Wait[Any]:
-        """Returns a new future for a request, such as ``execute`` or ``query``. ``what`` names it in errors."""
-        # ``RevealingWait`` notes when the user's code reads the answer, since later calls may depend on it. A ``fork``
-        # repeats those calls even if the answer differs, and uses the note to warn of that.
+        """Returns a new future for a request, such as ``execute`` or ``query``. Errors refer to it as ``what``."""
+        # A ``RevealingWait`` notes when the user's code reads the result, because later calls may depend on it. A fork
+        # repeats those calls even if the result is different, and uses the note to warn about that.
         wait: Wait[Any] = RevealingWait(self.run.pump, what, ANSWER)
         wait.obstacle = partial(self.obstacle, outcome)
         return wait
@@ -81,9 +82,10 @@ class Member:
         prefix: str = "group.when().",
         writes: Writes = Writes.NOTHING,
     ) -> Wait[Any]:
-        """Returns a new future for a condition, which users write as ``{prefix}{what}``.
+        """Returns a new future for the condition that users write as ``{prefix}{what}``.
 
-        With ``change``, the error of the wait can say that such a change had already happened before the call.
+        ``change`` is the kind of change that the future waits for. If it is passed, the future's error message can
+        point out that such a change happened before the call.
         """
         name = f"{what} on {self.host.id}"
         self.check_call(name)
@@ -99,14 +101,15 @@ class Member:
         return changes_of(self.host)
 
     def end(self) -> None:
-        """Let the futures of this peer's conditions raise ``GroupTerminated``."""
+        """Fail all futures that wait for a condition of this peer with ``GroupTerminated``."""
         if isinstance(self.host.listener, PeerChanges):
             self.host.listener.fail(GroupTerminated(self.ended))
 
     def fail(self, wait: Wait[Any], error: Exception) -> None:
-        """Let a request's future raise ``error``, or ``GroupTerminated`` if the group has ended for this peer.
+        """Fail a request's future with ``error``, or with ``GroupTerminated`` if the group has ended for this peer.
 
-        ``machine_errors`` is told first: it reports an exception of the state machine that reaches no user.
+        ``machine_errors`` is notified first, so that it can report a state machine's exception that never reaches the
+        user.
         """
         if self.ended:
             error = GroupTerminated(self.ended)
@@ -114,17 +117,20 @@ class Member:
         wait.fail(error)
 
     def obstacle(self, outcome: str = NO_COMMIT, writes: Writes = Writes.REQUEST) -> str:
-        """Returns the reason why a wait at this peer cannot end, or "" if it can. The reason is certain."""
+        """Returns a message explaining why a future of this peer cannot resolve, or "" if it still might."""
         return Outlook(outcome, writes).obstacle(self.run, self.group_hosts(), self.host)
 
     def _likely_obstacle(self, outcome: str, writes: Writes) -> str:
-        """Returns why a wait will probably not end, or "". A script uses it only after an hour of virtual time."""
+        """Returns a message explaining why a future of this peer is unlikely to resolve, or "" if no cause is found.
+
+        Because the diagnosis may be wrong, it only fails a script after an hour of virtual time.
+        """
         return Outlook(outcome, writes).likely_obstacle(self.run, self.group_hosts(), self.host)
 
     def withdraw(self, number: int, outcome: str = "", why: Reason = ()) -> None:
-        """Give up the request ``number`` after its timeout.
+        """Withdraw the request with this ``number`` because its timeout has expired.
 
-        For commands, their status (here ``outcome``, such as "unknown") and ``why`` are recorded.
+        For commands, pass the status to record as ``outcome``, such as "unknown", and the reason as ``why``.
         """
         self.run.journal("withdraw", self.host.id, number, outcome, why)
         if outcome:
@@ -132,7 +138,7 @@ class Member:
         self.host.withdraw(number)
 
     def describe(self) -> str:
-        """Returns the state of this peer in words, for a timeout's error and for ``repr``."""
+        """Returns a description of this peer's state, for timeout errors and for ``repr``."""
         host, node = self.host, self.host.node
         if self.ended:
             return f"{host.id}: {self.ended}"
