@@ -1,4 +1,9 @@
-"""The rules of 0.10.0 and earlier. Each method is a mistake that 0.11.0 has corrected: do not mend it."""
+"""The behaviour of Raft in 0.10.0 and earlier, where it differs from that of 0.11.0.
+
+Each method deliberately reproduces a bug that was fixed in 0.11.0, and its docstring describes that bug. Do not fix
+these methods, or old recordings will stop replaying. A *forward* is a message in which a follower passes commands to
+the leader.
+"""
 
 from __future__ import annotations
 
@@ -10,67 +15,67 @@ from groupkit.raft.requests import ClientRequests, ClientSubmission, ReadRequest
 
 
 class OldRequests(ClientRequests):
-    """Forwards and retries as they were."""
+    """The forwarding and retrying of requests in 0.10.0 and earlier."""
 
     __slots__ = ()
 
     def placed(self, places: Sequence[tuple[int, int, int]]) -> None:
-        """Any answer lets the next forward go, also a late or doubled one."""
+        """Any reply from the leader allows the next forward to be sent, even a late or duplicate reply."""
         self.busy = False
         super().placed(places)
 
     def _ends_forward(self) -> bool:
-        """Nothing but an answer lets the next forward go."""
+        """The peer keeps waiting for the reply to a forward, even if none of its commands is still pending."""
         return False
 
     def _forget_old_timeouts(self) -> None:
-        """The timeouts without a leader count across commands."""
+        """The count of timeouts that occurred without a leader carries over from one command to the next."""
 
     def _forget_old_read_timeouts(self) -> None:
-        """The timeouts without a leader count across reads."""
+        """The count of timeouts that occurred without a leader carries over from one read to the next."""
 
     def _await_former_entries(self) -> None:
-        """No empty entry follows a command that only the former leader had."""
+        """A new leader does not append an empty entry for a command that only its predecessor had."""
 
     def _forget_read_indexes(self) -> None:
-        """A read keeps its read index under a new leader."""
+        """Under bonded quorum, a read keeps its read index when the leader changes."""
 
     def _is_overtaken(self, submission: ClientSubmission) -> bool:
-        """An overwritten command is sent again, even after a later one."""
+        """An overwritten command is resent even if a later command has already been appended."""
         return False
 
     def _queue_again(self, submission: ClientSubmission) -> None:
-        """Overwritten commands are sent again one by one, in reverse order."""
+        """Overwritten commands are resent one at a time, in reverse order."""
         self.pending.insert(0, submission)
         self.flush()
 
     def _pending_up_to(self, serial: int) -> list[ClientSubmission]:
-        """``_queue_again`` leaves the pending commands out of order, so each may have that serial."""
+        """Returns all pending submissions, because the old ``_queue_again`` does not keep them sorted by serial."""
         return list(self.pending)
 
 
 class OldRaft(up_to_0_11.OldRaft):
-    """A peer with named voters as it was."""
+    """A Raft node with a fixed set of voters, as in 0.10.0 and earlier."""
 
     __slots__ = ()
 
     def set_others_needed(self, count: int) -> None:
-        """A lone leader keeps its quorum timer when a second voter is added."""
+        """A leader that was the only voter does not restart its quorum timer when a second voter is added."""
         self.others_needed = count
 
 
 class OldBondedRaft(up_to_0_11.OldBondedRaft):
-    """A peer under bonded quorum as it was."""
+    """A Raft node under bonded quorum, as in 0.10.0 and earlier."""
 
     __slots__ = ()
 
     def set_others_needed(self, count: int) -> None:
-        """A lone leader keeps its quorum timer when a second peer begins to count."""
+        """A lone leader does not restart its quorum timer when a second peer starts to count towards the quorum."""
         self.others_needed = count
 
 
 class OldHost(up_to_0_11.OldHost):
-    """A host as it was."""
+    """A Raft host as in 0.10.0 and earlier."""
 
     __slots__ = ()
     raft_class = OldRaft
@@ -78,16 +83,19 @@ class OldHost(up_to_0_11.OldHost):
     requests_class = OldRequests
 
     def _report_lost_voters(self, former: Raft) -> None:
-        """No row follows when a disk loses a change of the voters."""
+        """No "voters" row is recorded when a disk loses a membership change."""
 
     def read(self, request: ReadRequest) -> None:
-        """A strong query makes a frozen peer pass on its held commands."""
+        """A strong query makes the peer pass on the commands that it is holding, even while it is frozen."""
         if self._has_batch:
             self._propose_batch()
         super().read(request)
 
     def withdraw(self, request: ClientSubmission | int) -> None:
-        """What waited behind the request goes on even in a frozen peer, and leaves only with the next event."""
+        """Requests that were queued behind the withdrawn one proceed even if the peer is frozen.
+
+        Their messages are not sent until the peer's next event.
+        """
         if isinstance(request, int):
             self.requests.withdraw_number(request)
         else:
@@ -95,5 +103,5 @@ class OldHost(up_to_0_11.OldHost):
 
     @property
     def vote_beside_snapshot(self) -> str | None:
-        """A snapshot writes the vote in spite of ``votes_persisted=False``."""
+        """Saving a snapshot also saves the vote, even with ``votes_persisted=False``."""
         return self.node.vote

@@ -1,4 +1,8 @@
-"""The rules of 0.11.0 and earlier. Each method is a mistake that 0.12.0 has corrected: do not mend it."""
+"""The behaviour of Raft in 0.11.0 and earlier, where it differs from the current behaviour.
+
+Each method deliberately reproduces a bug that was fixed in 0.12.0, and its docstring describes that bug. Do not fix
+these methods, or old recordings will stop replaying.
+"""
 
 from __future__ import annotations
 
@@ -10,42 +14,42 @@ from groupkit.raft.protocol import Progress, Raft
 
 
 class OldRaft(Raft):
-    """A peer as it was."""
+    """A Raft node as in 0.11.0 and earlier."""
 
     __slots__ = ()
 
     def _send_next_entries(self, peer: str, progress: Progress) -> None:
-        """Even with pipelining, an answer lets only one append go."""
+        """Each reply from a follower triggers only one further append, even with pipelining."""
         self.send_append(peer, progress)
 
     def _repeat_append(self, peer: str, progress: Progress) -> None:
-        """A heartbeat always repeats from the last acknowledged entry, if need be with a snapshot."""
+        """A heartbeat always resends from the last acknowledged entry, even if that requires sending a snapshot."""
         self.send_append(peer, progress)
 
 
 class OldBondedRaft(OldRaft, BondedRaft):
-    """A peer under bonded quorum as it was."""
+    """A Raft node under bonded quorum, as in 0.11.0 and earlier."""
 
     __slots__ = ()
 
     def _has_caught_up(self, peer: str, progress: Progress) -> bool:
-        """A follower counts only once it holds all that is committed by now."""
+        """A follower counts towards the quorum only once it has every entry that is committed by that time."""
         return progress.match >= self.commit
 
     def _is_out_of_date(self, progress: Progress, refusal: AppendReply) -> bool:
-        """Even after a late refusal, a follower counts no more."""
+        """Even an outdated rejection stops a follower from counting towards the quorum."""
         return False
 
 
 class OldHost(RaftHost):
-    """A host as it was."""
+    """A Raft host as in 0.11.0 and earlier."""
 
     __slots__ = ()
     raft_class = OldRaft
     bonded_class = OldBondedRaft
 
     def _send_held(self) -> None:
-        """All unanswered reads are sent again after a write of a slow disk, as after a thaw."""
+        """After a slow disk write, the peer resends all its unanswered reads, as it does after being thawed."""
         if self.running:
             self.requests.send_again()
             self.settle()
@@ -53,10 +57,10 @@ class OldHost(RaftHost):
             self.queue_or_drop(self._send_held)
 
     def _send_again(self) -> None:
-        """A thaw during a write shares one queued event with the requests that wait for that write."""
+        """A thaw during a disk write shares one queued event with the requests that are waiting for that write."""
         self._send_held()
 
     def end_transfer(self, ident: Ident) -> None:
-        """The reads that waited behind commands stay held."""
+        """After a failed leadership transfer, the reads that were queued behind commands are not released."""
         self.node.transfer_timeout(ident)
         self.requests.flush()
