@@ -1,4 +1,4 @@
-"""Read-only views of nodes: ``ReadOnly`` is a copy of one moment, ``RaftNode`` follows a running Raft peer."""
+"""Read-only views of nodes: ``ReadOnly`` is a point-in-time copy, and ``RaftNode`` is a live view of a Raft peer."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ if TYPE_CHECKING:
 
 
 class ReadOnly:
-    """A read-only copy of a node's attributes at one moment, as ``peer.node`` returns it.
+    """A read-only copy of a node's attributes at one point in time. ``peer.node`` returns this object.
 
-    The methods and properties of the node's class work on the copy, unless they call ``super()``.
+    You can use the methods and properties of the node's class on the copy, unless they call ``super()``.
     """
 
     _name: str
@@ -25,7 +25,7 @@ class ReadOnly:
         self.__dict__.update(attributes, _name=name, _class=cls)
 
     def __getattr__(self, name: str) -> Any:
-        if "_class" not in self.__dict__:  # copy and pickle ask before they have set any attribute
+        if "_class" not in self.__dict__:  # copy and pickle look up attributes before they have set any
             raise AttributeError(name)
         if not name.startswith("__"):
             for owner in self._class.__mro__:
@@ -42,7 +42,7 @@ class ReadOnly:
         return f"<{self._name}: {shown}>"
 
 
-# The attributes that users see of a Raft peer, each with the function that reads it from the host.
+# The attributes of a Raft peer that users can see, each mapped to a function that reads it from the host.
 RAFT_ATTRIBUTES: Final[Mapping[str, Callable[[RaftHost], Any]]] = {
     "id": lambda host: host.id,
     "role": lambda host: host.node.role,
@@ -55,9 +55,10 @@ RAFT_ATTRIBUTES: Final[Mapping[str, Callable[[RaftHost], Any]]] = {
 
 
 class RaftNode:
-    """A peer of groupkit's Raft, as conditions and invariants see it. It has the ``RAFT_ATTRIBUTES``.
+    """A live view of a peer of groupkit's Raft, as passed to conditions and invariants.
 
-    ``log`` has (term, command) of each entry that is not in a snapshot. ``machine`` is no copy, so do not change it.
+    Its attributes are listed in ``RAFT_ATTRIBUTES``. ``log`` holds a ``(term, command)`` pair for each entry that has
+    not been compacted into a snapshot. ``machine`` is the actual state machine rather than a copy, so do not modify it.
     """
 
     __slots__ = ("_host",)
@@ -67,7 +68,7 @@ class RaftNode:
 
     @property
     def _entries_in_snapshot(self) -> int:
-        """How many entries come before ``log``, for ``groupkit/invariants.py``."""
+        """The number of compacted entries that precede ``log``. Used by ``groupkit/invariants.py``."""
         return self._host.node.log.base
 
     def __getattr__(self, name: str) -> Any:
@@ -82,5 +83,5 @@ class RaftNode:
 
 
 def raft_host(node: RaftNode) -> RaftHost:
-    """Returns the host that ``node`` shows. Its peer may have further hosts, in other groups."""
+    """Returns the host behind the view ``node``. The same peer may have other hosts in other groups."""
     return node._host
