@@ -1,8 +1,10 @@
-"""Describes a new fork: the first sentences of ``timeline.origin``, and what its figures show of the original.
+"""Describes a new fork to the user: the opening sentences of its origin, and what its plots show of the original run.
 
-All of it goes into the ``meta`` of the fork's recorder, and is saved with the run. ``timeline/schema.py`` explains the
-keys. The user reads the sentences in the order in which they are added. While the fork runs, ``origin.py`` adds more.
-Nothing here affects how this fork or a later one runs.
+The *origin*, ``timeline.origin``, says how a fork differs from the original and where it may be misleading. The user
+sees its sentences in the order in which they are added, and ``origin.py`` adds more while the fork runs.
+
+The description is stored in the ``meta`` of the fork's recorder, and is saved with the run. ``timeline/schema.py``
+explains the keys. Nothing in this module affects how this fork, or a later one, runs.
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ if TYPE_CHECKING:
 
 
 def describe_fork(plan: ForkPlan, change: Change, cluster: Cluster) -> None:
-    """Says what was changed in ``cluster``, a fork that stands at its start, and where it may mislead."""
+    """Record what was changed in the fork ``cluster``, which is paused at its start, and where it may mislead."""
     original = plan.original
     recorder = cluster.recorder
 
@@ -38,13 +40,13 @@ def describe_fork(plan: ForkPlan, change: Change, cluster: Cluster) -> None:
     _note_limits_of_calls(plan, recorder)
     note_unchecked_past(original, cluster, plan.start)
 
-    # A fork that only continues its original has nothing to be compared with in a figure.
+    # If the fork merely continues the original, there is nothing for a plot to compare it with.
     if plan.start < original.end or plan.overrides_settings:
         recorder.meta["original"] = original_of(original, plan.start)
 
 
 def _write_heading(plan: ForkPlan, recorder: Recorder, other_code: str) -> None:
-    """Begins the origin with a sentence such as "A fork at 6 s, with seed 2.", after those of earlier forks."""
+    """Start the origin with the headings of earlier forks, and add a new one such as "A fork at 6 s, with seed 2"."""
     original = plan.original
     meta = recorder.meta
 
@@ -56,8 +58,8 @@ def _write_heading(plan: ForkPlan, recorder: Recorder, other_code: str) -> None:
     if other_code:
         clauses.append(f"with the code of {other_code}")
 
-    # Settings apply from time 0, so they replace those of earlier forks. This heading therefore compares them with the
-    # very first run, and the earlier headings lose theirs.
+    # Settings apply from time 0, so they replace those of earlier forks. The new heading therefore compares them with
+    # the very first run, and the settings are removed from the earlier headings.
     first_settings = meta.get("first_settings", original.meta)
     differences = other_settings(first_settings, meta)
     if differences:
@@ -70,19 +72,19 @@ def _write_heading(plan: ForkPlan, recorder: Recorder, other_code: str) -> None:
 
 
 def _note_limits_of_change(plan: ForkPlan, recorder: Recorder) -> None:
-    """Says in the origin where ``without`` or ``seed`` changes less than the user may expect."""
+    """Add a note to the origin if ``without`` or ``seed`` changes less than the user may expect."""
     left_out = plan.left_out
     if left_out.unmatched:
         text = f"No fault is left out, since without= has no row. The verbs of this run are {left_out.unmatched}."
         add_origin(recorder, text, log=True)
     if plan.seed is not None:
         add_origin(recorder, "Timers that were set by then stay as they are.")
-    if left_out.effects:  # An example is the crash of a peer whose handler has raised an exception.
+    if left_out.effects:  # for example, the crash of a peer whose handler raised an exception
         add_origin(recorder, f"No call has caused {left_out.effects}, so that may come again.")
 
 
 def _note_limits_of_calls(plan: ForkPlan, recorder: Recorder) -> None:
-    """Stores when the recorded requests end, for figures. Says in the origin if apps or timeouts are not repeated."""
+    """Store when the recorded requests end, for plots, and note in the origin if apps or timeouts are not repeated."""
     calls = plan.calls
     requests_end = _end_of_requests(calls)
     if requests_end:
@@ -92,7 +94,7 @@ def _note_limits_of_calls(plan: ForkPlan, recorder: Recorder) -> None:
         until = max(requests_end, plan.original.end)
         add_origin(recorder, f"{apps_sentence(plan.original)}: the recorded calls come until {until:.4g} s.")
 
-    # Old files record that a request has timed out, but not the timeout that each request had.
+    # Old files record that a request timed out, but not which timeout each request had.
     has_timed_out = any(call.verb in TIMEOUT_VERBS for call in calls)
     if has_timed_out and not any(map(_has_timeout, calls)):
         text = "This recording lacks the timeouts of its clients: after a change, they wait without a limit."
@@ -100,8 +102,11 @@ def _note_limits_of_calls(plan: ForkPlan, recorder: Recorder) -> None:
 
 
 def _end_of_requests(calls: list[Call]) -> float:
-    """Returns the time of the last recorded request. The stop of a client counts only if no client keeps running."""
-    # The first argument of both calls is the number of the client.
+    """Returns the time of the last recorded request.
+
+    If every client was eventually stopped, stopping a client also counts as a request.
+    """
+    # The first argument of both calls is the client's number.
     started = {call.arguments[0] for call in calls if call.verb == "client"}
     stopped = {call.arguments[0] for call in calls if call.verb == "stop_client"}
     if started <= stopped:
@@ -111,5 +116,5 @@ def _end_of_requests(calls: list[Call]) -> float:
 
 def _has_timeout(call: Call) -> bool:
     """Whether ``call`` is a request that was recorded with its ``timeout=``."""
-    method_call = peer_call(call.verb, call.arguments[1:])  # The first argument is the peer.
+    method_call = peer_call(call.verb, call.arguments[1:])  # the first argument is the peer
     return method_call is not None and "timeout" in method_call.named

@@ -1,10 +1,11 @@
-"""Decides where a fork starts, which recorded calls it repeats, and how it differs from its original run.
+"""Decides where a fork starts, which recorded calls it repeats, and how it differs from the original run.
 
-``ForkPlan`` follows from the arguments of ``fork``. ``Change`` adds what only the new cluster shows, and answers every
-question of the form "does the fork differ?". So a new kind of change is added there. Nothing here changes any run.
+``ForkPlan`` is computed from the arguments of ``fork``. ``Change`` adds what can only be learned from the new cluster,
+and answers every question of the form "does the fork differ?", so that is where to add a new kind of change. Nothing in
+this module modifies a run.
 
-A *place* is an index into the list of recorded calls. Times that differ by less than ``SAME`` count as equal.
-A call is made at ``call.time`` and takes effect at ``call.due``, which is later if ``network.at`` planned it.
+Here, a *place* is an index into the list of recorded calls. Times that differ by less than ``SAME`` count as equal. A
+call is made at ``call.time`` and takes effect at ``call.due``, which is later if it was scheduled with ``network.at``.
 """
 
 from __future__ import annotations
@@ -32,26 +33,26 @@ if TYPE_CHECKING:
 
 
 class Pause(Enum):
-    """Where a fork pauses among the events and calls that share the time of its start."""
+    """Exactly where a fork pauses, if several events and calls have the same virtual time as its start."""
 
-    BEFORE_CALLS = auto()  # Before the first call or planned fault.
-    AT_OMISSION = auto()  # Where the first call that is left out was made.
+    BEFORE_CALLS = auto()  # Before the first call or scheduled fault.
+    AT_OMISSION = auto()  # Where the first omitted call was made.
     AT_END = auto()  # Exactly where the recording ends.
 
 
 @dataclass(frozen=True, kw_only=True)
 class ForkPlan:
-    """What is known about a fork before its cluster exists."""
+    """Everything that is known about a fork before its cluster is built."""
 
     original: Timeline
-    start: float  # The fork pauses at this virtual time.
+    start: float  # The virtual time at which the fork pauses.
     pause: Pause
-    seed: int | None  # It gives the random numbers from the start on.
-    overrides_settings: bool  # The caller gave ``rules`` or ``config``, though they may equal the recorded ones.
-    recorded: list[Call]  # All calls of the original. Each is left out, or is in one of the two lists below.
+    seed: int | None  # The seed for the random numbers from the start onwards.
+    overrides_settings: bool  # The caller passed ``rules`` or ``config``, which may equal the recorded ones.
+    recorded: list[Call]  # All calls of the original. Each is either omitted or in one of the two lists below.
     left_out: Omissions
-    made_calls: list[Call]  # The original has made these, before or after ``start``.
-    upcoming_calls: list[Call]  # The original had yet to make these, because it is a fork itself.
+    made_calls: list[Call]  # Calls that the original made, before or after ``start``.
+    upcoming_calls: list[Call]  # Calls that the original, being a fork itself, had yet to make.
 
     @property
     def calls(self) -> list[Call]:
@@ -62,7 +63,7 @@ class ForkPlan:
 def make_plan(
     original: Timeline, *, at: float | None, without: Any, seed: int | None, overrides_settings: bool
 ) -> ForkPlan:
-    """Returns the plan for these arguments of ``fork``. Raises ``TypeError`` or ``ValueError`` for a wrong one."""
+    """Returns the plan for these arguments of ``fork``. Raises ``TypeError`` or ``ValueError`` if one is invalid."""
     if seed is not None:
         seed = Seeds(seed).seed
     if at is not None:
@@ -96,16 +97,16 @@ def make_plan(
 
 
 def _kept(calls: list[Call], left_out: Omissions, first_place: int) -> list[Call]:
-    """Returns the ``calls`` that are not left out. They begin at ``first_place`` among all recorded calls."""
+    """Returns the ``calls`` that are not omitted. They start at index ``first_place`` among all recorded calls."""
     return [call for place, call in enumerate(calls, first_place) if place not in left_out.places]
 
 
 def _find_omissions(original: Timeline, calls: list[Call], without: Any, at: float | None) -> Omissions:
-    """Returns what the arguments ``without`` and ``at`` of ``fork`` leave out of the recorded ``calls``."""
+    """Returns what to omit from the recorded ``calls``, given the ``without`` and ``at`` arguments of ``fork``."""
     if without is None:
         return Omissions()
 
-    # The type is tested first, since a data frame would compare each of its cells with "all".
+    # Check the type first, because ``==`` on a DataFrame would compare each of its cells with "all".
     if isinstance(without, str) and without == "all":
         if at is None:
             fault_times = [calls[place].due for place in omissions.all_faults(calls, since=0.0).places]
@@ -123,35 +124,38 @@ def _find_omissions(original: Timeline, calls: list[Call], without: Any, at: flo
 
 @dataclass(frozen=True, kw_only=True)
 class Change:
-    """How a fork differs from its original.
+    """Describes how a fork differs from the original run.
 
-    ``in_past`` and ``in_future`` are cautious: they say whether the recorded order of events may no longer hold, even
-    if nothing changes in effect, as with ``rules`` that equal the recorded ones. ``begins_at`` is for the warnings to
-    the user, so it counts only real changes.
+    ``in_past`` and ``in_future`` are conservative. They say whether the recorded order of events might not hold, and
+    can be true even if nothing really changes, as with ``rules`` that equal the recorded ones. ``begins_at`` is used
+    for warnings to the user, so it counts only real changes.
     """
 
     plan: ForkPlan
-    other_code: str  # The name of the fork's machine or protocol if that is not the recorded one; otherwise "".
-    has_other_settings: bool  # The rules or the configuration really differ from the recorded ones.
+    other_code: str  # The name of the fork's machine or protocol if it differs from the recorded one, or "".
+    has_other_settings: bool  # Whether the rules or the configuration really differ from the recorded ones.
 
     @property
     def in_past(self) -> bool:
-        """Whether the fork may differ from the recording before its start. Other code must not make it differ there."""
+        """Whether the fork may differ from the recording before its start.
+
+        A different machine or protocol class does not count, because it is required to reproduce that part exactly.
+        """
         plan = self.plan
         if plan.overrides_settings:
             return True
 
-        # Omitting a fault also omits the earlier ``network.at`` that planned it, which renumbers later messages.
+        # Omitting a fault also omits any earlier ``network.at`` call that scheduled it, which renumbers later messages.
         return any(plan.recorded[place].time < plan.start - SAME for place in plan.left_out.places)
 
     @property
     def in_future(self) -> bool:
-        """Whether the calls after the start may meet another run than the one in which they were recorded."""
+        """Whether the calls after the start may be made in a run that differs from the one that recorded them."""
         return self.in_past or self._replaces_seed_or_code or self.plan.left_out.omits_faults or self.is_inherited
 
     @property
     def is_inherited(self) -> bool:
-        """Whether the original is a changed fork with calls left, which were thus recorded in a different run."""
+        """Whether the original is itself a changed fork with upcoming calls, which were recorded in a different run."""
         return bool(self.plan.upcoming_calls and self.plan.original.meta.get("changed"))
 
     @property
@@ -169,7 +173,7 @@ class Change:
 
 
 def find_change(plan: ForkPlan, cluster: Cluster) -> Change:
-    """Compares ``cluster``, which was just built for a fork, with the original of ``plan``."""
+    """Compare ``cluster``, which has just been built for a fork, with the original run in ``plan``."""
     return Change(
         plan=plan,
         other_code=_name_of_other_code(plan.original, cluster),
@@ -178,12 +182,12 @@ def find_change(plan: ForkPlan, cluster: Cluster) -> Change:
 
 
 def _name_of_other_code(original: Timeline, cluster: Cluster) -> str:
-    """Returns the name of the fork's machine or protocol if that is not the recorded one; otherwise ""."""
+    """Returns the name of the fork's machine or protocol if it differs from the recorded one, and otherwise ""."""
     key = "protocol" if "protocol" in original.meta else "machine"
     name: str = cluster.recorder.meta[key]
     if name != original.meta[key]:
         return name
 
-    # A class that was redefined keeps its name. A recording from a file has no class to compare it with.
+    # A redefined class keeps its name, so compare the classes too. A recording loaded from a file has no class.
     is_redefined = original.recorder.machine not in (None, cluster.machine)
     return name if is_redefined else ""

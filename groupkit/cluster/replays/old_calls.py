@@ -1,8 +1,10 @@
-"""Makes the recorded calls of earlier versions as those versions did, so that their runs replay and fork as they were.
+"""Repeats calls recorded by earlier versions with their original behaviour, so that old runs still replay and fork.
 
-- Up to 0.7.0 a strong read also waited for the writes that came after it. Such a call is marked when its recording is
-  read. The mark is recorded again, since a fork can have old calls beside new ones, which follow the present rule.
-- In 0.6.0 each client wrote 1, 2, 3 by itself. Its call has fewer arguments, and is recorded in that form again.
+- Up to 0.7.0, a strong read also waited for writes that were submitted after it. Such a call is marked with
+  ``OLD_READ`` when it is read from the recording. The mark is stored in the new recording too, because a fork can
+  contain both old calls and new ones, which follow the current rule.
+- In 0.6.0, each client wrote its own sequence of values 1, 2, 3, and so on. The call that starts such a client has
+  fewer arguments, and is stored in the same form in the new recording.
 """
 
 from __future__ import annotations
@@ -20,19 +22,19 @@ if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
     from groupkit.sim.recorder import Recorder
 
-OLD_READ: Final = "strong, after all writes"  # stands in the place of the consistency
+OLD_READ: Final = "strong, after all writes"  # replaces the consistency argument of the call
 ARGUMENTS_OF_OLD_CLIENT: Final = 5
 
 
 def marked(recording: Recorder, verb: str, arguments: tuple[Any, ...]) -> tuple[Any, ...]:
-    """Returns the arguments of a call in ``recording``, with the mark if it is a strong read of an earlier version."""
+    """Returns the arguments of a recorded call, marked with ``OLD_READ`` if it is a strong read of an old version."""
     if READS_IN_ORDER not in recording.meta and _consistency(verb, arguments) == "strong":
         return *arguments[:-1], OLD_READ
     return arguments
 
 
 def is_old_read(verb: str, arguments: tuple[Any, ...]) -> bool:
-    """Whether a call has the mark of ``marked``."""
+    """Whether a call is marked with ``OLD_READ``."""
     return _consistency(verb, arguments) == OLD_READ
 
 
@@ -45,13 +47,13 @@ def _consistency(verb: str, arguments: tuple[Any, ...]) -> str | None:
 
 @contextmanager
 def as_old_read(cluster: Cluster) -> Iterator[None]:
-    """Lets the strong read that the block begins wait for later writes too, and marks its call."""
+    """Make the strong read that is started in this block wait for later writes too, and mark its recorded call."""
     inputs = cluster.recorder.inputs
     recorded = len(inputs)
     hosts = raft_of(cluster).election_hosts()
     earlier = {number for host in hosts for number in host.requests.reads}
     yield
-    if len(inputs) > recorded:  # in a fork the call may have become impossible
+    if len(inputs) > recorded:  # in a fork, the call may have become impossible, and so was not recorded
         inputs[-1] = (*inputs[-1][:-1], OLD_READ)
     for host in hosts:
         for number in host.requests.reads.keys() - earlier:
@@ -59,13 +61,13 @@ def as_old_read(cluster: Cluster) -> Iterator[None]:
 
 
 def start_client(cluster: Cluster, *arguments: Any) -> None:
-    """Start a client from the arguments that any version has recorded."""
+    """Start a client from its recorded arguments, whichever version recorded them."""
     kind = _OldClient if len(arguments) == ARGUMENTS_OF_OLD_CLIENT else Client
     kind(run_of(cluster), cluster._protocol, *arguments)
 
 
 class _OldClient(Client):
-    """A client of version 0.6.0."""
+    """A client that behaves as in version 0.6.0."""
 
     __slots__ = ()
 

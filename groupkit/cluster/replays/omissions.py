@@ -1,18 +1,21 @@
-"""Finds what ``fork(without=...)`` leaves out: from rows of ``timeline.faults()`` to the calls that caused them.
+"""Works out what ``fork(without=...)`` omits, by mapping rows of ``timeline.faults()`` to the calls that caused them.
 
-A recording does not link a fault with its call, so they are matched by verb, time and peers. A fault is one of three:
+A recording does not link a fault to its call, so we match them by verb, time and peers. There are three cases:
 
-- A call has caused it. That call is left out.
-- ``random_faults`` has caused it. The random faults skip that moment.
-- It followed from something else, such as a kill after a failed handler. It cannot be left out.
+- The fault was caused by a call. That call is omitted.
+- The fault was caused by ``random_faults``. The random faults are told to skip that point in time.
+- The fault was a consequence of something else, such as a kill after a handler raised an exception. It cannot be
+  omitted.
 
-A call that changed nothing has no row, so the user cannot choose it. Suppose that ``kill("a")`` is left out:
+A call that had no effect has no row, so the user cannot select it. But it may have an effect once another fault is
+omitted. Suppose that the user omits ``kill("a")``:
 
-- A second ``kill("a")`` while a was down is left out too. Otherwise it would now kill a.
-- A ``freeze("a")`` while a was down stays and now takes effect, as in the user's script without the kill.
-- But if the user leaves out every lasting fault of the run, that freeze is left out too.
+- A second ``kill("a")`` that was made while a was down is omitted too, because it would otherwise kill a.
+- A ``freeze("a")`` that was made while a was down is kept. It now takes effect, just as it would in the user's script
+  without the kill.
+- However, if the user omits every lasting fault of the run, that freeze is omitted too.
 
-A *place* is a position in a list of calls or faults. Times that differ by less than ``SAME`` count as equal.
+Here, a *place* is an index into a list of calls or faults. Times that differ by less than ``SAME`` count as equal.
 """
 
 from __future__ import annotations
@@ -35,32 +38,32 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
 RANDOM_VERBS: Final = frozenset({"kill", "restart", "freeze", "thaw", "isolate", "cut", "heal", "end_cut"})
-COLUMNS: Final = ("time", "verb", "peer", "args")  # those that identify a row of ``timeline.faults()``
-MOST_LISTED: Final = 3  # the most faults that a sentence names
+COLUMNS: Final = ("time", "verb", "peer", "args")  # the columns that identify a row of ``timeline.faults()``
+MOST_LISTED: Final = 3  # the maximum number of faults to list in one sentence
 HOW_TO_PICK_A_ROW: Final = """run.faults().query("verb == 'kill'").iloc[0]"""
 
 
 @dataclass(slots=True)
 class Omissions:
-    """The calls and random faults that a fork leaves out."""
+    """The calls and random faults that a fork omits."""
 
-    places: set[int] = field(default_factory=set)  # positions in the list of recorded calls
-    random_times: list[float] = field(default_factory=list)  # the times at which random faults do nothing
-    all_random: bool = False  # whether random faults end, without repairing anything
-    first: float = math.inf  # the time of the first fault that is left out, or from which all are
-    differs_from: float = math.inf  # the time from which the run may be another one
-    text: str = ""  # names the faults that are left out
-    effects: str = ""  # names the given faults that no call has caused, and that may come again
-    unmatched: str = ""  # if ``without`` was an empty frame: the verbs of the run's faults, for a hint
+    places: set[int] = field(default_factory=set)  # indexes into the list of recorded calls
+    random_times: list[float] = field(default_factory=list)  # the times at which a random fault is skipped
+    all_random: bool = False  # whether to stop the random faults, without repairing those that are in effect
+    first: float = math.inf  # the time of the first omitted fault, or the time from which all faults are omitted
+    differs_from: float = math.inf  # the time from which the fork may differ from the original
+    text: str = ""  # a description of the omitted faults
+    effects: str = ""  # a description of the selected faults that no call caused, and that may therefore recur
+    unmatched: str = ""  # if ``without`` was an empty DataFrame, the verbs of the run's faults, for a hint
 
     @property
     def omits_faults(self) -> bool:
-        """Whether anything is left out. That is always so for ``without="all"``, which ends the random faults."""
+        """Whether anything is omitted. This is always true for ``without="all"``, which stops the random faults."""
         return bool(self.places or self.random_times or self.all_random)
 
 
 def all_faults(calls: Sequence[Call], since: float) -> Omissions:
-    """Returns the omissions for every fault and every repair from the time ``since`` on."""
+    """Returns the ``Omissions`` for every fault and repair from the time ``since`` onwards."""
     fault_verbs = {*VERBS, "stop_random_faults", "skip_random_faults"}
     places = {place for place, call in enumerate(calls) if call.action.verb in fault_verbs and call.due >= since - SAME}
     has_random = any(call.action.verb == "random_faults" and call.due < since for call in calls)
@@ -69,7 +72,7 @@ def all_faults(calls: Sequence[Call], since: float) -> Omissions:
 
 
 def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissions:
-    """Returns the omissions for ``rows`` of ``timeline.faults()``: one row, a frame, or a list of rows."""
+    """Returns the ``Omissions`` for ``rows`` of ``timeline.faults()``: a single row, a DataFrame or a list of rows."""
     recorded = faults(timeline.recorder.rows, timeline.peers, timeline.end, Latencies.of_run(timeline.meta))
     selected = _faults_in(timeline, recorded, rows)
     given = [fault for fault in selected if fault.verb != "stall"]
@@ -112,7 +115,7 @@ def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissi
 
 
 def _faults_in(timeline: Timeline, recorded: list[Fault], rows: Any) -> list[Fault]:
-    """Returns the recorded faults that ``rows`` stand for, in the order of the run."""
+    """Returns the recorded faults that correspond to ``rows``, in chronological order."""
     if hasattr(rows, "iterrows"):
         rows = [row for _, row in rows.iterrows()]
     elif not isinstance(rows, list):
@@ -131,8 +134,9 @@ def _faults_in(timeline: Timeline, recorded: list[Fault], rows: Any) -> list[Fau
             raise ValueError(
                 f"this run has no {row.verb} like that at {row.time:.6g} s: take the row from the whole run's faults()"
             )
-        # Two faults of one moment can be equal in all ``COLUMNS``. The pandas index of the row then gives its place:
-        # ``name`` of a Series, or ``Index`` from ``itertuples``. If that index does not fit, all of them are chosen.
+        # Two simultaneous faults can be equal in all ``COLUMNS``. We then use the row's pandas index to tell them
+        # apart, which is ``name`` for a Series and ``Index`` for a row from ``itertuples``. If the index matches none
+        # of them, select them all.
         label = getattr(row, "name", getattr(row, "Index", None))
         chosen.update([label] if label in equal else equal)
     return [recorded[place] for place in sorted(chosen)]
@@ -143,10 +147,13 @@ def _key(row: Any) -> tuple[Any, ...]:
 
 
 def _causes(fault: Fault, recorded: list[Fault], calls: Sequence[Call], candidates: list[int]) -> list[int]:
-    """Returns the place of the call that caused ``fault``, among the ``candidates`` with its verb.
+    """Returns the indexes of the calls that caused ``fault``.
 
-    If several calls of one moment fit and each has caused a fault, they are paired in order. Otherwise some had no
-    effect, and all are returned: without the first, the next would cause the fault.
+    ``candidates`` holds the indexes of the calls with the same verb as the fault.
+
+    Several simultaneous calls may match. If each of them caused a fault, calls and faults are paired in order.
+    Otherwise some of the calls had no effect, and we return them all, because omitting only the first would let the
+    next one cause the fault.
     """
     places = [place for place in candidates if _fits(calls[place], fault)]
     if len(places) < 2:
@@ -158,10 +165,11 @@ def _causes(fault: Fault, recorded: list[Fault], calls: Sequence[Call], candidat
 
 
 def _without_effect(given: list[Fault], recorded: list[Fault], calls: Sequence[Call], end: float) -> list[int]:
-    """Returns the places of the calls that changed nothing until ``end``, and are left out with ``given``.
+    """Returns the indexes of the calls that had no effect, and must be omitted along with the ``given`` faults.
 
-    A call changed nothing if no recorded fault fits it. It is left out if it came while a given fault lasted, and
-    either repeats that fault, or ``given`` has all lasting faults of the run. The module's docstring has examples.
+    A call had no effect if it matches no fault recorded up to the time ``end``. It is omitted if it was made while one
+    of the given faults was in effect, and either it repeats that fault or ``given`` includes every lasting fault of the
+    run. See the module docstring for examples.
     """
     by_verb = defaultdict(list)
     for fault in recorded:
@@ -180,13 +188,13 @@ def _without_effect(given: list[Fault], recorded: list[Fault], calls: Sequence[C
 
 
 def _repeats(call: Call, fault: Fault) -> bool:
-    """Whether a call with the verb of ``fault`` gives it again, as ``cut("b", "a")`` does after ``cut("a", "b")``."""
+    """Whether a call with the same verb as ``fault`` repeats it, as ``cut("b", "a")`` repeats ``cut("a", "b")``."""
     is_reversed = fault.verb == "cut" and call.action.arguments[:2] == (*fault.args, fault.peer)  # never if "one way"
     return is_reversed or _concerns(call, fault)
 
 
 def _sets_value(verb: str) -> bool:
-    """Whether such a fault sets a value, such as the drift of a clock. ``normal`` is the value without a fault."""
+    """Whether this kind of fault sets a value, such as a clock's drift. ``normal`` is the value without the fault."""
     return bool(DESCRIPTIONS[verb].normal) or verb == "set_latency"
 
 
@@ -195,25 +203,26 @@ def _can_last(verb: str) -> bool:
 
 
 def _end_of(fault: Fault, same_verb: list[Fault], end: float) -> float:
-    """Returns when a fault ends. A value lasts until it is set again, or until the ``end`` of the run."""
+    """Returns the time at which a fault ends. One that sets a value lasts until it is set again, or until ``end``."""
     if not _sets_value(fault.verb):
         return fault.end
     return next((other.start for other in same_verb if other.peer == fault.peer and other.start > fault.start), end)
 
 
 def _fits(call: Call, fault: Fault) -> bool:
-    """Whether a call with the verb of ``fault`` has its time, and concerns the same peers or the same message."""
+    """Whether a call with the same verb as ``fault`` takes effect at the same time, on the same peers or message."""
     return abs(call.due - fault.start) <= SAME and _concerns(call, fault)
 
 
 def _concerns(call: Call, fault: Fault) -> bool:
-    """Whether a call with the verb of ``fault`` acts on the same peers, message or drop rule.
+    """Whether a call with the same verb as ``fault`` acts on the same peers, message or drop rule.
 
-    A call and its fault have different layouts:
+    A call and its fault store their arguments differently:
 
-    - A message: the call begins with its number, which is the third item of ``fault.args``.
-    - A partition: ``fault.args`` has all sides, also the side of the peers that the call does not name.
-    - Most others: ``cut("a", "b")`` gives the ``peer`` "a", and ``args`` that begin with "b". ``heal()`` has no peer.
+    - For a message, the call's first argument is the message number, which is the third item of ``fault.args``.
+    - For a partition, ``fault.args`` lists all sides, including the side of the peers that the call did not mention.
+    - For most others, the first name becomes ``fault.peer``. For example, ``cut("a", "b")`` gives a fault whose
+      ``peer`` is "a" and whose ``args`` start with "b". The fault for ``heal()`` has no peer.
     """
     verb, arguments = call.action
     if DESCRIPTIONS[verb].acts_on == "message":
@@ -231,7 +240,7 @@ def _concerns(call: Call, fault: Fault) -> bool:
 
 
 def _is_random(fault: Fault, recorded: list[Fault]) -> bool:
-    """Whether ``random_faults`` could have caused ``fault``: it has such a verb, and came while they were on."""
+    """Whether ``random_faults`` could have caused ``fault``, judging by its verb and by when they were enabled."""
     if fault.verb not in RANDOM_VERBS or (fault.verb == "kill" and fault.args):  # a kill with a reason is not random
         return False
     periods = [other for other in recorded if other.verb == "random_faults"]
@@ -239,7 +248,10 @@ def _is_random(fault: Fault, recorded: list[Fault]) -> bool:
 
 
 def _listed(named: list[Fault]) -> str:
-    """Returns the faults in words, such as "the kill of d at 6 s, the heal at 8 s and 2 more"."""
+    """Returns a description of the faults, such as "the kill of d at 6 s, the heal at 8 s".
+
+    At most ``MOST_LISTED`` are listed, followed by the number of remaining ones.
+    """
     texts = []
     for fault in named[:MOST_LISTED]:
         peer = f" of {fault.peer}" if fault.peer else ""

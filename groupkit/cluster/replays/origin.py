@@ -1,13 +1,14 @@
-"""Writes ``timeline.origin``: how a fork differs from its recording, and where it may be wrong.
+"""Writes ``timeline.origin``, which tells the user how a fork differs from its recording and where it may mislead.
 
-A *fork* repeats the calls of a recorded run, with a change. The calls keep their *old times*. That may be wrong if
-their code had *reacted* to the run, as by awaiting an answer (``runtime/reactions.py``).
+A *fork* repeats the calls of a recorded run, with some change. The calls keep their recorded times, which this module
+calls their *old times*. Those times may be unrealistic if the code that made the calls *reacted* to the run, for
+example by awaiting a response (see ``runtime/reactions.py``).
 
-The origin begins with a *heading* for each fork that has led to this run, such as "A fork at 6 s, without the kill of d
-at 6 s." The other sentences are about this run alone, so a fork of it does not inherit them.
+The origin starts with a *heading* for each fork that led to this run, such as "A fork at 6 s, without the kill of d at
+6 s." The remaining sentences apply only to this run, so a fork of it does not inherit them.
 
-``fork`` writes the heading. Other problems show only while the fork runs, so ``Run`` and ``Playback`` report each call
-and fault to a ``ForkNotes``, which adds the sentences about them.
+``fork_description.py`` writes the heading when the fork is created. Some problems appear only while the fork runs, so
+``Run`` and ``Playback`` report calls and faults to a ``ForkNotes``, which adds sentences about them.
 """
 
 from __future__ import annotations
@@ -34,16 +35,16 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder
 
 HEADING: Final = "A fork at "
-# The last part of a heading, if the fork has changed rules or settings of Raft. In "A fork at 6 s, with seed 2, with
-# pre_vote=True from the start.", it matches ", with pre_vote=True from the start".
+# Matches the last part of a heading if the fork changed Raft's rules or configuration. In "A fork at 6 s, with seed 2,
+# with pre_vote=True from the start.", it matches ", with pre_vote=True from the start".
 SETTINGS: Final = re.compile(r", with (?!seed |the code of ).* from the start")
 AFTER_WAITS: Final = "Later calls keep their old times, although they had followed a wait for the group."
-MOST_NAMED: Final = 5  # the most calls that an origin names
+MOST_NAMED: Final = 5  # the maximum number of calls that an origin mentions individually
 _log = logging.getLogger("groupkit")
 
 
 def add_origin(recorder: Recorder, sentence: str, *, log: bool = False) -> None:
-    """Add a sentence to ``timeline.origin`` of this run, unless it is there already. ``log`` also shows it at once."""
+    """Add a sentence to this run's origin, unless it is already there. With ``log``, also log it as a warning."""
     sentences = recorder.meta.get("origin", [])
     if sentence not in sentences:
         recorder.meta["origin"] = [*sentences, sentence]
@@ -52,24 +53,25 @@ def add_origin(recorder: Recorder, sentence: str, *, log: bool = False) -> None:
 
 
 def headings(recording: Recorder, *, settings: bool = True) -> list[str]:
-    """Returns the headings of the forks that have led to a recording.
+    """Returns the headings of the forks that led to a recording.
 
-    ``settings=False`` cuts the ``SETTINGS`` from each, and drops a heading that named no other change. A new fork needs
-    that, since its own heading names all settings that differ from the first run.
+    With ``settings=False``, the part that matches ``SETTINGS`` is removed from each heading, and a heading that
+    mentioned no other change is dropped. A new fork needs this, because its own heading lists all settings that differ
+    from the first run.
     """
     found = [sentence for sentence in recording.meta.get("origin", ()) if sentence.startswith(HEADING)]
     return found if settings else [SETTINGS.sub("", heading) for heading in found if _has_other_change(heading)]
 
 
 def _has_other_change(heading: str) -> bool:
-    """Whether a heading still says something without its settings: it names another change, or had no settings."""
+    """Whether to keep a heading when settings are removed: it mentions another change, or never had any settings."""
     # Each change follows a comma: "A fork at 6 s, with seed 2." has one, and "A fork at 6 s." has none.
     return "," in SETTINGS.sub("", heading) or not SETTINGS.search(heading)
 
 
 def other_settings(before: dict[str, Any], after: dict[str, Any]) -> list[str]:
-    """Returns the rules and settings of Raft that differ between two ``meta``, each as Python."""
-    if "config" not in after:  # a protocol of the user's own
+    """Returns the Raft rules and configuration values that differ between two ``meta`` dicts, as Python source."""
+    if "config" not in after:  # a user's own protocol
         return []
     old_rules, rules = Rules(**before["rules"]), Rules(**after["rules"])
     texts = [f"{name}=True" for name in old_rules.off() if name not in rules.off()]
@@ -81,40 +83,50 @@ def other_settings(before: dict[str, Any], after: dict[str, Any]) -> list[str]:
 
 
 def reactions_of(recording: Recorder, last_request: float) -> dict[str, float]:
-    """Returns the first values of ``Reactions.found`` for a run that repeats ``recording``.
+    """Returns the initial value of ``Reactions.found`` for a run that repeats ``recording``.
 
     - "requests": the last virtual time at which the user's code saw something that a request may depend on.
-    - "faults": the last virtual time at which a wait ended that another call, such as ``kill``, has followed.
-    - "waiting": the number of pending waits. It is 0, since the code that waited does not run again.
+    - "faults": the last virtual time at which a wait finished and was followed by another call, such as ``kill``.
+    - "waiting": the number of pending waits. This is 0, because the code that was waiting does not run again.
 
-    Versions before 0.6 did not record these. There, any request up to the time ``last_request`` may have reacted.
+    Versions before 0.6 did not record these values. For their recordings, we assume that any request up to the time
+    ``last_request`` may have been a reaction.
     """
     found = {"requests": last_request, "faults": 0.0, **recording.meta.get("reactions", {})}
-    # Code was still waiting at the end. In a fork its wait may end, and a request may follow at any time.
+    # Some code was still waiting when the recording ended. In a fork, its wait could have finished at any time, and
+    # been followed by a request.
     if found.get("waiting"):
         found["requests"] = max(found["requests"], recording.now())
     return {**found, "waiting": 0}
 
 
 class ForkNotes:
-    """Adds to the origin of the run of ``recorder`` while it goes on. That run repeats the calls of ``recording``."""
+    """Adds sentences to the origin of a fork or a replay while it runs.
+
+    ``recorder`` belongs to the new run, and ``recording`` is the run whose calls it repeats.
+    """
 
     def __init__(self, recording: Recorder, recorder: Recorder, reactions: Reactions) -> None:
         self._recording, self._recorder = recording, recorder
         self._reactions = reactions
-        self._reacted = dict(reactions.found)  # see ``reactions_of``; a copy, which the user's new calls do not change
-        self._named: set[str] = set()  # the faults and calls that have a sentence already
+        # See ``reactions_of``. This is a copy, so that the user's new calls do not affect it.
+        self._reacted = dict(reactions.found)
+        self._named: set[str] = set()  # the faults and calls that already have a sentence
         self._has_new_requests = False
 
     def user_call(self, by_client: bool) -> None:
-        """Note that the user changes the run by a call now. ``by_client``: it is a request or a client, no fault."""
+        """Note that the user has made a call that changes the run.
+
+        ``by_client`` is true for a request or a call that starts or stops a client, and false for a fault.
+        """
         self._has_new_requests |= by_client
         self.differs_from(self._reactions.moment())
 
     def repeats_stop(self, why: Reason) -> bool:
-        """Whether an error of a state machine only repeats the recording, so that it need not be reported again.
+        """Whether a state machine's error merely repeats one in the recording, and so need not be reported again.
 
-        That is so if a peer has stopped for the reason ``why`` there too, and the user has added no request.
+        This is the case if a peer stopped for the same reason ``why`` in the recording, and the user has not added any
+        requests.
         """
         if not self._has_new_requests:
             for row in rows_of_kind(self._recording.rows, "fault"):
@@ -124,23 +136,29 @@ class ForkNotes:
         return False
 
     def mark_changed(self) -> None:
-        """Store that the run may differ from its recording. ``fault`` and later forks of this run read that."""
+        """Store in ``meta`` that the run may differ from its recording. ``fault`` and later forks read this flag."""
         self._recorder.meta["changed"] = True
 
     def differs_from(self, time: float) -> None:
-        """Note that the run may differ from its recording from ``time`` on. Say so if later calls had reacted."""
+        """Note that the run may differ from its recording from ``time`` onwards.
+
+        If later recorded calls may have been reactions to the run, add a sentence about this to the origin.
+        """
         if time == math.inf:  # the fork changes nothing, so it never differs
             return
         meta = self._recorder.meta
         self.mark_changed()
-        # Times that differ by less than ``SAME`` count as one moment.
+        # Times that differ by less than ``SAME`` count as equal.
         if self._reacted["requests"] > time + SAME:
             self.say_old_times()
         elif self._reacted["faults"] > time + SAME and not meta.get("old_times"):
             add_origin(self._recorder, AFTER_WAITS)
 
     def say_old_times(self) -> None:
-        """Warn once that the user's code might make other requests here. This replaces the milder ``AFTER_WAITS``."""
+        """Warn, only once, that the user's code might have made different requests in this run.
+
+        This warning replaces the milder ``AFTER_WAITS``.
+        """
         meta = self._recorder.meta
         if not meta.get("old_times"):
             meta["old_times"] = True
@@ -148,7 +166,7 @@ class ForkNotes:
             add_origin(self._recorder, OLD_TIMES, log=True)
 
     def fault(self, verb: str, arguments: Any) -> None:
-        """Note a fault that comes now. Say so if it hit the leader in the recording, and does not here."""
+        """Called when a fault takes effect. Adds a sentence if it hit the leader in the recording, but does not now."""
         if verb in DISABLING and self._recorder.meta.get("changed"):
             peer, now = arguments[0], self._recorder.now()
             if _hit_leader(self._recording, verb, peer, now) and not _leads(self._recorder, peer, None):
@@ -156,19 +174,19 @@ class ForkNotes:
                 self._name(text, text, f"More faults miss the leader from {now:.4g} s on.", log=False)
 
     def impossible(self, what: str, why: str) -> None:
-        """Say and log that a recorded call has become impossible now."""
+        """Add and log a sentence saying that a recorded call has become impossible."""
         now = self._recorder.now()
         self._name(what, f"{what} at {now:.3f} s: {why}.", f"More calls have become impossible from {now:.3f} s on.")
 
     def _name(self, what: str, text: str, more: str, *, log: bool = True) -> None:
-        """Add ``text`` once for each ``what``. After ``MOST_NAMED`` of them, add ``more``, and then nothing."""
+        """Add ``text`` once for each ``what``. After ``MOST_NAMED`` such sentences, add ``more`` once and then stop."""
         if what not in self._named and len(self._named) <= MOST_NAMED:
             self._named.add(what)
             add_origin(self._recorder, more if len(self._named) > MOST_NAMED else text, log=log)
 
 
 def _hit_leader(recorder: Recorder, verb: str, peer: str, time: float) -> bool:
-    """Whether a run has this fault at ``time``, and its peer led just before."""
+    """Whether a run contains this fault at ``time``, and ``peer`` was the leader just before it."""
     rows, time_of = recorder.rows, itemgetter(TIME)
     for place in range(bisect_left(rows, time - SAME, key=time_of), bisect_right(rows, time + SAME, key=time_of)):
         match rows[place]:
@@ -178,7 +196,7 @@ def _hit_leader(recorder: Recorder, verb: str, peer: str, time: float) -> bool:
 
 
 def _leads(recorder: Recorder, peer: str, before: int | None) -> bool:
-    """Whether ``peer`` leads just before the row with the position ``before``; for None, after the last row."""
+    """Whether ``peer`` was the leader just before the row at index ``before``, or after the last row if it is None."""
     for place in reversed(range(len(recorder.rows) if before is None else before)):
         match recorder.rows[place]:
             case (_, "state", name, role, _, leader) if name == peer:
