@@ -1,11 +1,14 @@
-"""``when()``: futures for changes of a peer or of a cluster. Start with ``when.py``, then read ``changes.py``.
+"""The implementation of ``when()``, whose futures wait for changes in a peer or in a whole cluster.
 
-- ``when.py``: the public classes, with a method for each condition.
-- ``futures.py``: makes the future of a condition, with its timeout.
-- ``changes.py``: resolves futures when a host reports a change, and decides who leads the cluster.
-- ``obstacles.py``: explains why a wait cannot end, such as a lost majority.
-- ``outlook.py``: which of these reasons hold for a wait, also while clients write.
-- ``standstill.py``: whether a group only repeats itself, so that a script gives up without a known reason.
-- ``missed_changes.py``: explains a wait that was called after its change.
-- ``between_cells.py``: keeps a leader that was elected while no notebook cell ran.
+A *wait* is a groupkit future. Start with ``when.py``, then read ``changes.py``. Most of the other files diagnose waits
+that do not finish.
+
+- ``when.py``: the public classes, which have a method for each condition.
+- ``futures.py``: creates the future for a condition, and sets its timeout.
+- ``changes.py``: resolves futures when a host reports a change, and determines the cluster's leader.
+- ``obstacles.py``: detects what is blocking a group, such as a lost majority.
+- ``outlook.py``: decides which of those causes apply to a particular wait, taking background clients into account.
+- ``standstill.py``: detects that a group is making no progress, so that a script can fail even if no cause is known.
+- ``missed_changes.py``: explains that the change for which a future waits happened before the call.
+- ``between_cells.py``: remembers a leader that was elected while no notebook cell was running.
 """

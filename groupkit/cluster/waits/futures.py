@@ -1,4 +1,4 @@
-"""Makes the future of a condition of ``when()``, with its timeout and the explanation of why it does not end."""
+"""Creates the future for a ``when()`` condition, with its timeout and the functions that explain why it is stuck."""
 
 from __future__ import annotations
 
@@ -27,11 +27,13 @@ def future(
     describe: Callable[[], str],
     search: MissedChangeSearch | None,
 ) -> Wait[Any]:
-    """Returns a new future for the condition ``what``. The caller arranges that it is resolved.
+    """Returns a new future for the condition named ``what``. The caller is responsible for resolving it.
 
-    ``obstacle`` and ``likely_obstacle`` return why the wait does not end, see ``Outlook``. ``describe`` returns the
-    state of the peers, for the ``TimeoutError``. ``search`` finds a change that the wait has missed. Apps do not get
-    that advice, since no person delays their calls.
+    ``obstacle`` and ``likely_obstacle`` return a message explaining why the future is stuck; see ``Outlook``.
+    ``describe`` returns the state of the peers, for the ``TimeoutError``.
+
+    ``search`` looks for a change that happened before the call. It is not used for calls from apps (users' coroutines
+    that run on peers), because their timing does not depend on how quickly a person runs cells.
     """
     after = None if timeout is None else seconds(timeout, "timeout")
     wait: RevealingWait[Any]
@@ -45,7 +47,8 @@ def future(
     if after is not None:
         text = f"{what}: nothing within {after:g} virtual seconds"
         set_timeout(run.pump, wait, after, lambda: TimeoutError(f"{text}; {describe()}"))
-        if current_app.get() is None:  # a fault may end an app before its ``await``
-            now, calls = run.world.now, len(run.inputs or ())  # None if the run is not recorded
+        # Warn if a test never looks at this future. Apps are exempt, because a fault may end one before its ``await``.
+        if current_app.get() is None:
+            now, calls = run.world.now, len(run.inputs or ())  # ``inputs`` is None if the run is not recorded
             oversights.must_look(wait, lambda: run.world.now > now or len(run.inputs or ()) > calls)
     return wait

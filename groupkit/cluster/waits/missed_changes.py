@@ -1,24 +1,28 @@
-"""Explains a wait that was called too late: what changed, how long before the call, and how to miss nothing.
+"""Diagnoses a wait that was started too late, after the change that it is waiting for had already happened.
 
 For example, a user kills the leader, sleeps, and then awaits ``leader_changed()``. The election is over by then, so the
-wait hangs. ``futures.py`` makes such a wait a ``ChangeWait``, whose hint or ``TimeoutError`` names the missed election.
+wait hangs. ``futures.py`` creates such a wait as a ``ChangeWait``. Its hint or ``TimeoutError`` says what changed and
+how long before the call, and shows how to avoid missing it.
 
-The recorded rows, tuples ``(time, kind, peer, ...)``, are read only when such a text is needed:
+The diagnosis comes from the recorded *rows*, which are tuples ``(time, kind, peer, ...)``. They are read only when a
+message is needed:
 
-- A ``ChangeKind`` recognises the rows of the change that a wait is for.
-- ``MissedChangeSearch`` reads the rows backwards, until it finds such a change before the call. It skips changes that
-  an earlier wait of the same kind has returned.
-- A fault or a command that came later than the change may still end the wait. So the search stops at such a row, unless
-  the group has *settled*: all running peers follow one leader, and no command is under way.
+- A ``ChangeKind`` recognises the rows that show the awaited change.
+- ``MissedChangeSearch`` reads the rows backwards until it finds such a change from before the call. It skips changes
+  that an earlier wait of the same kind has already returned.
+- If a fault or a command came after the change, it may yet resolve the wait. The search therefore stops at such a row,
+  unless the group has *settled*, meaning that all running peers follow one leader and no command is in progress.
 
-After ``(time, kind, peer)``, the rows that are unpacked here have these fields (see ``timeline/schema.py``):
+The rows that this module unpacks have the following fields after ``(time, kind, peer)``. See ``timeline/schema.py``.
 
-- "state": role, term, the leader that the peer knows or None.
-- "log": first index, entries, last term, last index. The entries have replaced the log from the first index on.
-- "committed": the index. "online": whether the peer is online.
+- "state": the role, the term, and the leader that the peer knows of (or None).
+- "log": the first index, the entries, the last term and the last index. The entries replace the log from the first
+  index onwards.
+- "committed": the commit index.
+- "online": whether the peer is online.
 
-A row "bond" is about the connection of two peers, "transfer" about a transfer of leadership, and "change" about a
-change of the voters.
+A "bond" row is about the connection between two peers, a "transfer" row about a leadership transfer, and a "change" row
+about a membership change.
 """
 
 from __future__ import annotations
@@ -41,8 +45,9 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
 
 T = TypeVar("T")
-MOST_ROWS: Final = 20_000  # the most rows that one search reads
-# Gives the rows of one kind that came before the current row, the newest first. For a peer's wait, only that peer's.
+MOST_ROWS: Final = 20_000  # the maximum number of rows that one search reads
+# A function that yields the rows of a given kind that precede the current row, newest first. For a wait on one peer, it
+# yields only that peer's rows.
 Earlier = Callable[[str], Iterator["Row"]]
 
 # -- the kinds of changes
@@ -52,9 +57,9 @@ Earlier = Callable[[str], Iterator["Row"]]
 class ChangeKind:
     """A kind of change that a wait can miss, and how to recognise it in the recorded rows."""
 
-    row_kinds: tuple[str, ...]  # the kinds of rows that can show it
-    describe: Callable[[Row, Earlier], str]  # returns the change in words, or "" if the row is no such change
-    by_commands: bool = False  # whether a command can cause it, and not only a fault
+    row_kinds: tuple[str, ...]  # the kinds of rows that can show this change
+    describe: Callable[[Row, Earlier], str]  # returns a description, or "" if the row does not show this change
+    by_commands: bool = False  # whether commands can cause this change, as well as faults
 
 
 def _describe_row(row: Row, earlier: Earlier) -> str:
@@ -62,31 +67,31 @@ def _describe_row(row: Row, earlier: Earlier) -> str:
 
 
 def _describe_peer_leader(row: Row, earlier: Earlier) -> str:
-    """Describes a row "state" in which a peer has another leader than the last one that it knew."""
+    """Describes a "state" row in which a peer's leader differs from the last leader that it knew of."""
     *_, leader = row
     before = next((old_leader for *_, old_leader in earlier("state") if old_leader is not None), leader)
     return f"{leader} became the leader" if leader not in (None, before) else ""
 
 
 def _describe_cluster_leader(row: Row, earlier: Earlier) -> str:
-    """Describes a row "state" in which another peer leads than the last one that led."""
+    """Describes a "state" row in which a peer becomes the leader, unless it was also the previous leader."""
     _, _, peer, role, _, leader = row
     old_leaders = (old for _, _, old, old_role, _, known in earlier("state") if leads(old, old_role, known))
     return f"{peer} became the leader" if leads(peer, role, leader) and next(old_leaders, peer) != peer else ""
 
 
 def _describe_commit(row: Row, earlier: Earlier, *, forwards: bool, backwards: bool) -> str:
-    """Describes a row "committed" in which the index moves in one of the wanted directions."""
+    """Describes a "committed" row in which the commit index moves in one of the requested directions."""
     _, _, peer, index = row
     before = next((old_index for *_, old_index in earlier("committed")), 0)
     if index < before and next((role for _, _, _, role, *_ in earlier("state")), "") == "down":
-        return ""  # a peer that restarts begins at 0
+        return ""  # the commit index is reset to 0 by a restart, which does not count
     moved = (forwards and index > before) or (backwards and index < before)
     return f"the committed index of {peer} went from {before} to {index}" if moved else ""
 
 
 def _describe_log(row: Row, earlier: Earlier, *, forwards: bool, backwards: bool) -> str:
-    """Describes a row "log" in which the last entry moves in one of the wanted directions."""
+    """Describes a "log" row in which the end of the log moves in one of the requested directions."""
     _, _, peer, first, _, term, index = row
     old_term, old_index = next(((last_term, last_index) for *_, last_term, last_index in earlier("log")), (0, 0))
     if (term, index) == (old_term, old_index):  # a peer that restarts records its whole log again
@@ -97,13 +102,16 @@ def _describe_log(row: Row, earlier: Earlier, *, forwards: bool, backwards: bool
 
 
 def position_moved(name: str, forwards: bool, backwards: bool) -> ChangeKind:
-    """Returns the kind of change in which the position ``name``, "committed" or "log", moves."""
+    """Returns the ``ChangeKind`` for a move of the commit index or the end of the log.
+
+    ``name`` is "committed" or "log". ``forwards`` and ``backwards`` select the directions that count.
+    """
     describe = _describe_commit if name == "committed" else _describe_log
     return ChangeKind((name,), partial(describe, forwards=forwards, backwards=backwards), by_commands=forwards)
 
 
 def state_reached(holds: Callable[[str, str | None], bool]) -> ChangeKind:
-    """Returns the kind of change in which ``holds(role, leader)`` becomes true for a peer."""
+    """Returns the ``ChangeKind`` for ``holds(role, leader)`` becoming true for a peer."""
 
     def describe(row: Row, earlier: Earlier) -> str:
         _, _, _, role, _, leader = row
@@ -114,7 +122,7 @@ def state_reached(holds: Callable[[str, str | None], bool]) -> ChangeKind:
 
 
 def online_changed(online: bool) -> ChangeKind:
-    """Returns the kind of change in which a peer comes online, or with ``online=False`` goes offline."""
+    """Returns the ``ChangeKind`` for a peer coming online or, with ``online=False``, going offline."""
 
     def describe(row: Row, earlier: Earlier) -> str:
         _, _, peer, now_online = row
@@ -134,14 +142,16 @@ LEADER_OF_CLUSTER: Final = ChangeKind(("state",), _describe_cluster_leader)
 
 # -- the search
 
-# For each peer (None: the cluster) and call: how many rows there were when such a wait last returned.
+# For each recorder, maps ``(peer, call)`` to the number of rows that had been recorded when such a wait last finished.
+# The peer is None for a wait on the whole cluster.
 _returned: Final[WeakKeyDictionary[Recorder, dict[tuple[str | None, str], int]]] = WeakKeyDictionary()
 
 
 class MissedChangeSearch:
-    """Looks for the change that one wait has missed. It is made when the wait is called.
+    """Looks for a change that one wait has missed. It is created at the same time as the wait.
 
-    ``host`` is the peer that waits, or None for the cluster. ``call`` is the wait as users write it.
+    ``host`` is the peer being waited on, or None for the whole cluster. ``call`` is the expression that the user wrote,
+    such as "group.when().leader_changed()".
     """
 
     __slots__ = ("_call", "_peer", "_recorder", "_rows_at_call", "called_at", "change", "host", "run")
@@ -154,15 +164,15 @@ class MissedChangeSearch:
         self._rows_at_call = 0 if self._recorder is None else self._recorder.count
 
     def note_returned(self) -> None:
-        """Note that the wait has ended, so that no later wait counts the changes so far as missed."""
+        """Note that the wait has finished, so that later waits of this kind do not report earlier changes as missed."""
         if self._recorder is not None:
             _returned.setdefault(self._recorder, {})[self._peer, self._call] = self._recorder.count
 
     def explain(self, obstacle: str = "") -> str:
-        """Returns ``obstacle`` and the missed change as one text, or "" if there is neither.
+        """Returns a message that combines ``obstacle`` with the missed change, or "" if there is neither.
 
-        ``obstacle`` is another reason why the wait cannot end, such as a lost majority. If it only says that the group
-        has settled, it is left out in favour of a missed change.
+        ``obstacle`` is another reason why the wait cannot finish, such as a lost majority. If it merely says that the
+        group has settled, and a change was missed, only the missed change is reported.
         """
         group = self._group_hosts()
         settled = "" if obstacles.no_majority(group, obstacles.NO_LEADER) else obstacles.settled(group)
@@ -172,11 +182,11 @@ class MissedChangeSearch:
         return missed or obstacle
 
     def timeout_text(self, describe: Callable[[], str]) -> str:
-        """Returns the text for a ``TimeoutError``: the state from ``describe``, and then the missed change."""
+        """Returns the message for a ``TimeoutError``: the result of ``describe``, followed by any missed change."""
         missed = self.explain()
         if missed:
             return f"{describe()}. But {missed}"
-        self.note_returned()  # or a loop of timeouts would read the same rows again and again
+        self.note_returned()  # otherwise a loop that keeps timing out would search the same rows each time
         return describe()
 
     def _group_hosts(self) -> list[RaftHost]:
@@ -185,15 +195,16 @@ class MissedChangeSearch:
         return [host for host in hosts if isinstance(host, RaftHost) and group in (None, host.group)]
 
     def _find(self, *, beyond_causes: bool) -> str:
-        """Returns the advice about the newest missed change, or "" if there is none.
+        """Returns a message about the most recent missed change, or "" if there is none.
 
-        Without ``beyond_causes``, the search stops at a fault or a command that may still end the wait."""
+        Unless ``beyond_causes`` is true, the search stops at a fault or a command that may yet resolve the wait.
+        """
         recorder = self._recorder
         if recorder is None or not recorder.inputs:
             return ""
         rows = recorder.rows
-        _, first_call_time, *_ = recorder.inputs[0]  # earlier changes belong to the start of the cluster
-        # The stored counts include the old rows that the recorder has dropped. Positions in ``rows`` do not.
+        _, first_call_time, *_ = recorder.inputs[0]  # changes before the first call are part of the cluster's start-up
+        # The stored counts include old rows that the recorder has since dropped, but indexes into ``rows`` do not.
         first_unseen = _returned.get(recorder, {}).get((self._peer, self._call), 0) - recorder.dropped_rows
         oldest = max(0, len(rows) - MOST_ROWS)
         for place in reversed(range(max(oldest, first_unseen), len(rows))):
@@ -228,7 +239,7 @@ class MissedChangeSearch:
 
 
 class ChangeWait(RevealingWait[T]):
-    """The future of a wait that can be called too late for its change."""
+    """A future that waits for a change, and can explain that the change happened before the call."""
 
     __slots__ = ("search",)
 
@@ -237,13 +248,13 @@ class ChangeWait(RevealingWait[T]):
         super().__init__(search.run.pump, what, CONDITION)
 
     def resolve(self, value: T) -> None:
-        """Set the result, unless it is done already."""
+        """Set the result, unless the future is already done."""
         if not self.done():
             self.search.note_returned()
         super().resolve(value)
 
     def why(self) -> str:
-        """Returns the reason why the wait has not ended: an obstacle, a change before the call, or both."""
-        # ``changes_later``: planned or random faults, or the calls of a fork, may still end the wait. ``stuck`` returns
-        # the obstacle, or "".
+        """Returns a message explaining why the wait has not finished: an obstacle, a missed change, or both."""
+        # ``changes_later`` is true if scheduled faults, random faults or a fork's remaining calls may still resolve the
+        # wait. ``stuck`` returns the obstacle, or "".
         return "" if self.search.run.changes_later() else self.search.explain(self.stuck())

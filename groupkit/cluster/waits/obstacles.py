@@ -1,13 +1,18 @@
-"""Explains why a group makes no progress, such as "3 of 5 peers are down: no leader can be elected until ...".
+"""Explains why a group is making no progress, with messages such as "3 of 5 peers are down: no leader can ...".
 
-Waits that cannot end, failed commands and displays show these texts. Each function returns its reason, or "" if it
-finds none. It gives only reasons that are certain, since a script fails on them.
+These messages appear in the errors of stuck waits and failed requests, and in widgets and HTML tables. A function that
+looks for a cause returns a message, or "" if it finds none. Because a message can fail a script, the functions report
+only causes that are certain. The exception is ``slow_links``; see its docstring.
 
-The argument ``outcome`` is the part of the text that says what cannot happen, such as ``NO_LEADER``.
+The ``outcome`` argument is the part of the message that says what cannot happen, such as ``NO_LEADER``.
 
-A *host* runs the Raft node of one peer. It is ``awake`` if it runs or only waits for its disk. During a joint change,
-``node.before`` has the old voters; otherwise it is empty. With *bonded* quorum there are no fixed voters: a peer needs
-a majority of the peers that it has a connection (a *bond*) with.
+Terms used here:
+
+- A *host* runs Raft on one peer. It is ``awake`` if it is running or is only blocked on a disk write. In this module, a
+  *running* peer is one whose host is awake.
+- During joint consensus, ``node.before`` holds the old voters. Otherwise it is empty.
+- Under *bonded quorum*, there is no fixed set of voters. A peer needs a majority of the peers to which it has a
+  connection (a *bond*).
 """
 
 from __future__ import annotations
@@ -29,36 +34,39 @@ NO_LEADER = "no leader can be elected"
 NO_COMMIT = "no command can be committed"
 NO_ANSWER = "no strong query can be answered"
 NOT_YET_FOLLOWED = "elected, but not yet followed by a majority"
-MOST_NAMES = 4  # more peers are counted, so that a sentence fits above the ring
+MOST_NAMES = 4  # with more peers, give only their number, so that the message fits above the dashboard's ring
 
 
 # -- for displays
 
 
 def why_no_progress(network: Network) -> str:
-    """Returns the reason why a Raft group can elect no leader or commit nothing, and how many writes wait.
+    """Returns a message explaining why a Raft group cannot elect a leader or commit, and how many writes are waiting.
 
-    It is "" if there is no such obstacle, after the end of the simulation, and for users' protocols.
+    Returns "" if there is no such obstacle, if the simulation has ended, or if the peers run a user's protocol.
     """
     return next(filter(None, map(_no_progress, _raft_groups(network))), "")
 
 
 def why_no_leader(network: Network) -> str:
-    """Returns the reason why a Raft group can elect no leader; "" if it can, or if a peer still leads."""
+    """Returns a message explaining why a Raft group cannot elect a leader.
+
+    Returns "" if it can, or if a peer without a majority still considers itself the leader.
+    """
     reasons = (_no_election(hosts) for hosts in _raft_groups(network) if not _lone_leaders(hosts))
     return next(filter(None, reasons), "")
 
 
 def who_is_cut_off(network: Network) -> str:
-    """Returns which running peers of a Raft group are on the small side of a partition, or "".
+    """Returns a message naming the running peers that a partition separates from their group's majority, or "".
 
-    The group may make progress all the same, but a client of these peers does not.
+    The group can still make progress in this situation, but the clients of these peers cannot.
     """
     return next(filter(None, map(_cut_off, _raft_groups(network))), "")
 
 
 def _raft_groups(network: Network) -> Iterable[list[RaftHost]]:
-    from groupkit.cluster.network import run_of  # here, since it imports this module
+    from groupkit.cluster.network import run_of  # avoids a circular import
 
     groups: dict[str, list[RaftHost]] = {}
     for process in run_of(network).world.processes.values():
@@ -69,7 +77,7 @@ def _raft_groups(network: Network) -> Iterable[list[RaftHost]]:
 
 
 def _no_progress(hosts: Sequence[RaftHost]) -> str:
-    """Returns the text of ``why_no_progress`` for one group."""
+    """Returns the message of ``why_no_progress`` for one group."""
     lone_leaders = _lone_leaders(hosts)
     if not lone_leaders:
         why = _no_election(hosts)
@@ -77,10 +85,10 @@ def _no_progress(hosts: Sequence[RaftHost]) -> str:
     leader = max(lone_leaders, key=lambda host: host.node.term)
     if why := no_majority(hosts, NO_COMMIT):
         return f"{leader.id} leads without a majority; {why}{_waiting_writes(hosts)}"
-    outcome = "it can commit no command"  # the others can elect a leader, or have one
+    outcome = "it can commit no command"  # the other peers have a leader, or can elect one
     if leader.node.config.bonded:
         why = f"{outcome} until it loses its bonds with the peers that do not follow it"
-    elif can_lead(leader, hosts):  # it reaches a majority, so ``has_majority`` has failed only on the terms
+    elif can_lead(leader, hosts):  # it can reach a majority, so ``has_majority`` failed only because of the terms
         why = f"other peers are in a later term: {outcome}"
     else:
         why = _missing_voters(leader, hosts, outcome) or _links_cut(hosts, outcome)
@@ -89,18 +97,21 @@ def _no_progress(hosts: Sequence[RaftHost]) -> str:
 
 
 def _lone_leaders(hosts: Sequence[RaftHost]) -> list[RaftHost]:
-    """Returns the peers that lead without a majority."""
+    """Returns the running peers that consider themselves the leader, but do not have a majority."""
     leaders = [host for host in hosts if host.awake and host.node.role == LEADER]
     return [host for host in leaders if not has_majority(host, hosts)]
 
 
 def _no_election(hosts: Sequence[RaftHost]) -> str:
-    """Returns the reason why no peer of a group can win an election, or ""."""
+    """Returns a message explaining why no peer of a group can win an election, or ""."""
     return no_majority(hosts, NO_LEADER) or slow_links(hosts, NO_LEADER)
 
 
 def _cut_off(hosts: Sequence[RaftHost]) -> str:
-    """Returns the text of ``who_is_cut_off`` for one group. Under bonded quorum each side goes on alone."""
+    """Returns the message of ``who_is_cut_off`` for one group.
+
+    Under bonded quorum it is always "", because each side of a partition can continue on its own.
+    """
     sides = _sides(hosts)
     if len(sides) < 2 or any(host.node.config.bonded for host in hosts):
         return ""
@@ -114,7 +125,10 @@ def _cut_off(hosts: Sequence[RaftHost]) -> str:
 
 
 def has_majority(leader: RaftHost, hosts: Sequence[RaftHost]) -> bool:
-    """Whether a leader reaches a majority that is in no later term. Under bonded quorum, its bonded peers count."""
+    """Whether ``leader`` can reach a majority of peers that are not in a later term.
+
+    Under bonded quorum, the majority is taken among the voting peers with which it has a bond, plus itself.
+    """
     node = leader.node
     willing = [host for host in hosts if host.node.term <= node.term]
     if not node.config.bonded:
@@ -124,7 +138,7 @@ def has_majority(leader: RaftHost, hosts: Sequence[RaftHost]) -> bool:
 
 
 def _waiting_writes(hosts: Sequence[RaftHost]) -> str:
-    """Returns "; 2 writes wait" for the commands at these peers that have no outcome yet, or ""."""
+    """Returns a suffix such as "; 2 writes wait" that counts the unfinished commands at these peers, or ""."""
     queues = [queue for host in hosts for queue in (host.requests.pending, host.requests.waiting, host.requests.astray)]
     count = sum(len(submission.commands) for queue in queues for submission in queue)
     if not count:
@@ -136,9 +150,10 @@ def _waiting_writes(hosts: Sequence[RaftHost]) -> str:
 
 
 def for_group(hosts: Sequence[RaftHost], outcome: str) -> str:
-    """Returns the reason why a wait for a Raft group cannot end, if that is a lost majority; otherwise "".
+    """Returns a message explaining why a wait on a Raft group cannot finish, or "".
 
-    ``outcome`` says what is impossible without a majority. It is "" for a wait that needs no majority.
+    It detects a lost majority, and links that are too slow for the group to elect its first leader. ``outcome`` says
+    what is impossible in that case. If the wait does not need a majority, ``outcome`` is "" and so is the result.
     """
     if not outcome:
         return ""
@@ -146,7 +161,10 @@ def for_group(hosts: Sequence[RaftHost], outcome: str) -> str:
 
 
 def slow_links(hosts: Sequence[RaftHost], outcome: str) -> str:
-    """Returns the reason why no election can be won: the votes of a majority take longer than its timeout. Or ""."""
+    """Returns a message if no election can be won because the votes would arrive after the election timeout, or "".
+
+    Waits treat this diagnosis as certain only if ``_never_had_a_leader`` is true, and otherwise as likely.
+    """
     running = [host for host in hosts if host.awake]
     if len(running) < 2 or any(host.node.role == LEADER or host.node.config.bonded for host in running):
         return ""
@@ -154,9 +172,9 @@ def slow_links(hosts: Sequence[RaftHost], outcome: str) -> str:
         config, factor = host.spec.config, host.replica.machine.leadership.factor
         longest = (config.election_timeout + config.election_timeout_jitter) * factor / host.process.rate
         near = [other for other in running if other is host or _least_round_trip(host, other) <= longest]
-        if host.process.write_time or can_lead(host, near):  # a slow disk delays the timer, too
+        if host.process.write_time or can_lead(host, near):  # a slow disk also delays the election timer
             return ""
-    if no_majority(hosts, outcome):  # then quicker links would not help
+    if no_majority(hosts, outcome):  # faster links would not help
         return ""
     timeout = running[0].spec.config.election_timeout
     return (
@@ -170,25 +188,31 @@ def _least_round_trip(a: RaftHost, b: RaftHost) -> float:
 
 
 def _never_had_a_leader(hosts: Sequence[RaftHost]) -> bool:
-    """Whether the links are as they were built, and the logs empty. Else a former leader's messages may still come."""
+    """Whether all logs are empty and there has been no fault.
+
+    Otherwise, messages from a former leader may still be on their way.
+    """
     if not hosts or any(host.node.log.last for host in hosts):
         return False
     return not rows_of_kind(hosts[0].world.history, "fault")
 
 
 def for_peer(host: RaftHost, hosts: Sequence[RaftHost], outcome: str) -> str:
-    """Returns the reason why a wait at one peer cannot end. ``hosts`` is its group; see ``for_group``."""
+    """Returns a message explaining why a wait on the peer ``host`` cannot finish, or "".
+
+    ``hosts`` is the peer's whole group. For ``outcome``, see ``for_group``.
+    """
     if not host.awake:
         return peer_stopped(host.process)
     electable = [other for other in hosts if can_lead(other, hosts)] if outcome else []
-    # The group can elect a leader, but not this peer, and the link from each possible leader to this peer is cut.
+    # Some peers can be elected, but this one cannot, and the links from all of them to this peer are cut.
     if electable and host not in electable and all(host.world.peek_link(other.id, host.id).cut for other in electable):
         return f"{host.id} is cut off from the majority: it can follow no leader until the links are healed"
     return for_group(hosts, outcome)
 
 
 def peer_stopped(process: Process) -> str:
-    """Returns the reason why nothing happens on a peer that is down or frozen, or "" if it runs."""
+    """Returns a message saying that a peer is down or frozen, or "" if it is running."""
     name = process.id
     if not process.alive:
         return f"{name} is down: nothing happens on it until cluster.restart({name!r})"
@@ -196,22 +220,22 @@ def peer_stopped(process: Process) -> str:
 
 
 def all_stopped(processes: Iterable[Process]) -> str:
-    """Returns the reason why nothing happens if no peer runs, or "". This holds for any protocol."""
+    """Returns a message if every peer is down or frozen, or "". This check is valid for any protocol."""
     return _too_few_running(list(processes), 1, "peers", "nothing can happen")
 
 
 def no_majority(hosts: Sequence[RaftHost], outcome: str) -> str:
-    """Returns the reason why no peer of a Raft group can get a majority, or "" if one can."""
+    """Returns a message explaining why no peer of a Raft group can get a majority, or "" if one can."""
     if not hosts or any(can_lead(host, hosts) for host in hosts):
         return ""
     witness = next((host for host in hosts if host.awake), hosts[0])
-    if witness.node.config.bonded:  # one running peer is enough, since it can go on alone
+    if witness.node.config.bonded:  # one running peer is enough, because it can continue on its own
         return _too_few_running([host.process for host in hosts], 1, "peers", outcome)
     return _missing_voters(witness, hosts, outcome) or f"no peer reaches a majority, since {_links_cut(hosts, outcome)}"
 
 
 def _links_cut(hosts: Sequence[RaftHost], outcome: str) -> str:
-    """Returns the reason for a lost majority where links are cut. It also counts the peers that do not run."""
+    """Returns the message for a majority that was lost to cut links. It also counts the peers that are not running."""
     stopped = sum(not host.awake for host in hosts)
     if not stopped:
         return f"links are cut: {outcome} until some of them are healed"
@@ -220,7 +244,10 @@ def _links_cut(hosts: Sequence[RaftHost], outcome: str) -> str:
 
 
 def network_split(hosts: Sequence[RaftHost]) -> str:
-    """Returns the reason why the peers cannot converge: no message passes between sides of two or more peers."""
+    """Returns a message if the peers cannot converge because of a partition, or "".
+
+    This requires at least two sides with two or more peers each. ``converged()`` does not wait for an isolated peer.
+    """
     names = sorted(" ".join(sorted(host.id for host in side)) for side in _sides(hosts) if len(side) > 1)
     if len(names) < 2:
         return ""
@@ -228,17 +255,20 @@ def network_split(hosts: Sequence[RaftHost]) -> str:
 
 
 def side_of(host: RaftHost, hosts: Sequence[RaftHost]) -> list[RaftHost]:
-    """Returns the running peers that can affect ``host``, itself included; none if it does not run."""
+    """Returns the running peers on the same side of a partition as ``host``, including itself.
+
+    These are the peers that can affect it. The list is empty if ``host`` is not running.
+    """
     return next((side for side in _sides(hosts) if host in side), [])
 
 
 def _sides(hosts: Sequence[RaftHost]) -> list[list[RaftHost]]:
-    """Returns the running peers in lists between which no message passes."""
+    """Splits the running peers into *sides*, such that no message can pass directly from one side to another."""
     sides: list[list[RaftHost]] = []
     for host in hosts:
         if not host.awake:
             continue
-        # This peer merges all sides that it has a link with.
+        # Merge all the sides to which this peer has a working link, in either direction.
         linked = [side for side in sides if any(_passes(host, other) or _passes(other, host) for other in side)]
         sides = [side for side in sides if side not in linked]
         sides.append([host, *(other for side in linked for other in side)])
@@ -250,9 +280,9 @@ def _passes(source: RaftHost, destination: RaftHost) -> bool:
 
 
 def _missing_voters(witness: RaftHost, hosts: Sequence[RaftHost], outcome: str) -> str:
-    """Returns the reason why too few of the voters that ``witness`` knows are running, or "".
+    """Returns a message if too few of the voters are running, or "". It uses the voters known to ``witness``.
 
-    During a joint change, both the new and the old voters need a majority.
+    During joint consensus, a majority of the new voters and a majority of the old voters must both be running.
     """
     for voters in filter(None, (witness.node.voters, witness.node.before)):
         members = [host.process for host in hosts if host.id in voters]
@@ -266,7 +296,11 @@ def _missing_voters(witness: RaftHost, hosts: Sequence[RaftHost], outcome: str) 
 
 
 def lost_majority(host: RaftHost) -> str:
-    """Returns the end of the error of a request at a running peer, if its group has no majority; otherwise ""."""
+    """Returns a suffix for the error of a request at a running peer, if its group has no majority.
+
+    If the group has a majority but its links are too slow for an election, the suffix says that instead. Otherwise the
+    result is "".
+    """
     processes = host.world.processes.values()
     hosts: list[Any] = [process.hosts[host.group] for process in processes if host.group in process.hosts]
     voters = " and ".join([" ".join(names) for names in (host.node.before, host.node.voters) if names])
@@ -278,13 +312,16 @@ def lost_majority(host: RaftHost) -> str:
 
 
 def can_lead(host: RaftHost, hosts: Sequence[RaftHost]) -> bool:
-    """Whether ``host`` could get a majority of the votes, if its log allows it."""
+    """Whether ``host`` can reach a majority of the voters, and so could be elected if its log is up to date."""
     reached, sets = _reached(host, hosts), filter(None, (host.node.voters, host.node.before))
     return bool(reached) and all(2 * len(reached.intersection(voters)) > len(voters) for voters in sets)
 
 
 def _reached(host: RaftHost, hosts: Sequence[RaftHost]) -> set[str]:
-    """Returns the peers that could give ``host`` their vote, itself included; none if it cannot be elected."""
+    """Returns the names of the peers that could vote for ``host``, including itself.
+
+    The set is empty if ``host`` cannot be elected.
+    """
     if not host.awake or host.node.passive:  # ``passive``: an observer, which neither votes nor leads
         return set()
     able = [other.id for other in hosts if other is not host and other.awake and not other.node.passive]
@@ -292,7 +329,7 @@ def _reached(host: RaftHost, hosts: Sequence[RaftHost]) -> set[str]:
 
 
 def _too_few_running(processes: Sequence[Process], needed: int, noun: str, outcome: str) -> str:
-    """Returns how many ``processes`` are down or frozen if fewer than ``needed`` run, or else ""."""
+    """Returns a message that counts the down and frozen ``processes`` if fewer than ``needed`` are running, or ""."""
     count = len(processes)
     down = sum(not process.alive for process in processes)
     frozen = sum(process.frozen for process in processes)
@@ -315,7 +352,10 @@ def _too_few_running(processes: Sequence[Process], needed: int, noun: str, outco
 
 
 def settled(hosts: Sequence[RaftHost]) -> str:
-    """Returns the reason why a healthy Raft group does not change: all follow its leader, and all is committed."""
+    """Returns a message if a Raft group is healthy but idle, or "".
+
+    In such a group, all running peers follow one leader and have applied its whole log, and no request is pending.
+    """
     leader = steady_leader(hosts)
     if leader is None or not all(_is_idle(host, leader) for host in hosts if host.awake):
         return ""
@@ -326,32 +366,34 @@ def settled(hosts: Sequence[RaftHost]) -> str:
 
 
 def steady_leader(hosts: Sequence[RaftHost]) -> RaftHost | None:
-    """Returns the leader that all running peers will follow until the next fault, or None."""
+    """Returns the leader that all running peers will keep following until the next fault, or None."""
     running = [host for host in hosts if host.awake]
     leader = next((host for host in running if host.node.role == LEADER), None)
-    # A rule of ``cluster.drop`` may drop heartbeats. An alarm may wake a sleeping task, which then causes a fault.
+    # A rule added by ``cluster.drop`` may drop heartbeats. An alarm may wake a sleeping task, which could cause a
+    # fault.
     if leader is None or leader.world.rules or leader.world.alarms:
         return None
     return leader if all(_keeps_following(host, leader) for host in running) else None
 
 
 def _is_idle(host: RaftHost, leader: RaftHost) -> bool:
-    """Whether ``host`` has applied the whole log of ``leader``, and has no request."""
+    """Whether ``host`` has applied the whole log of ``leader``, and has no pending requests."""
     requests, log = host.requests, leader.node.log
     has_requests = requests.pending or requests.waiting or requests.astray or requests.reads or requests.admin
     return not has_requests and host.replica.applied == host.node.log.last == log.last
 
 
 def _keeps_following(host: RaftHost, leader: RaftHost) -> bool:
-    """Whether ``host`` follows ``leader``, and gets its heartbeats in time."""
+    """Whether ``host`` follows ``leader``, and will keep receiving its heartbeats in time."""
     node = host.node
-    if not host.running:  # it waits for its disk
+    if not host.running:  # it is blocked on a disk write
         return False
-    if host is leader:  # it may step down after a change of the voters (queued or joint), or a leadership transfer
+    if host is leader:  # it may step down after a membership change (queued or joint) or a leadership transfer
         return not (node.asked or node.before or node.transfer)
     links: list[Any] = [host.world.peek_link(*ends) for ends in ((host.id, leader.id), (leader.id, host.id))]
-    # The longest time from one heartbeat until the answer to the next one. ``rate`` is the speed of a peer's clock,
-    # and ``low + span`` the highest latency of a link. The election timeout must outlast it on the faster clock.
+    # ``slowest`` is the longest possible time from one heartbeat to the reply to the next. ``rate`` is the speed of a
+    # peer's clock, and ``low + span`` is a link's maximum latency. The election timeout must be longer than
+    # ``slowest``, even on the faster of the two clocks.
     longest_pause = max(leader.heartbeat_timer.pause_range) / leader.process.rate
     slowest = longest_pause + sum(link.low + link.span for link in links)
     return (
