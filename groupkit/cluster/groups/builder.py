@@ -99,6 +99,7 @@ class GroupBuilder(Handle):
         ------
         ValueError
             If no key was set, if the peer is down, or if the quorum is "members" but the configuration lists no voters.
+            Also raised if the state machine instance or the disk is already in use by a member of a group.
         """
         key, config, protocol, name = self._key, self._config, self._protocol, self._peer
         if key is None:

@@ -41,7 +41,7 @@ class OldRequests(ClientRequests):
         """Under bonded quorum, a read keeps its read index when the leader changes."""
 
     def _is_overtaken(self, submission: ClientSubmission) -> bool:
-        """An overwritten command is resent even if a later command has already been appended."""
+        """An overwritten command is resent even if this peer has already appended a later command as the leader."""
         return False
 
     def _queue_again(self, submission: ClientSubmission) -> None:

@@ -117,7 +117,8 @@ class ForkNotes:
     def user_call(self, by_client: bool) -> None:
         """Note that the user has made a call that changes the run.
 
-        ``by_client`` is true for a request or a call that starts or stops a client, and false for a fault.
+        ``by_client`` is true for a command, a query, a request to a node, or a call that starts or stops a client. It
+        is false for other calls, such as a fault or a membership change.
         """
         self._has_new_requests |= by_client
         self.differs_from(self._reactions.moment())

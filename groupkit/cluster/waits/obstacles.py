@@ -60,7 +60,7 @@ def why_no_leader(network: Network) -> str:
 def who_is_cut_off(network: Network) -> str:
     """Returns a message naming the running peers that a partition separates from their group's majority, or "".
 
-    The group can still make progress in this situation, but the clients of these peers cannot.
+    The rest of the group may still be making progress, but the clients of these peers are not.
     """
     return next(filter(None, map(_cut_off, _raft_groups(network))), "")
 
