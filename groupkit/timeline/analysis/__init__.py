@@ -1,30 +1,36 @@
-"""Derives facts from the rows of a run. Frames, plots and pictures show them.
+"""Analyses a recorded run, and derives the facts that DataFrames, plots and widgets display.
 
-Most classes here are *readers*: ``take(row)`` applies the next row, and the attributes have the result so far.
-Start with ``state.py``.
+A run is recorded as a list of *rows*, one tuple per event (see ``timeline/schema.py``). Most classes in this package
+are *readers*: you call ``take(row)`` for each row in order, and the reader's attributes hold the result so far.
+``state.py`` is a good place to start reading.
 
-- ``state.py``: the state of all peers at one time, and their indexes over time.
-- ``links.py``, ``faults.py``: the links at one time; each fault from its start to its end.
-- ``periods.py``: who led, who was down, and how each election ended. ``leaderships.py`` and ``elections.py`` are its
-  parts, and ``period_log.py`` stores the periods.
-- ``spans.py``: roles, voters, bonds and submitted commands, for their frames.
-- ``reads.py``: each query and its outcome, for its frame.
-- ``entries.py``: what became of each log entry, and which peer discarded it when.
-- ``writes.py``, ``losses.py``: the entries of each write; the acknowledged writes that are lost, and why.
-- ``divergence.py``, ``branches.py``: the peers that hold another history than the group; its line over time.
-- ``derived_rows.py``: puts discards, losses and divergences among the rows, for all other readers.
-- ``growth.py``: a quick check that a run has none of these.
-- ``statuses.py``: the status of each peer over time, with what it had committed before a restart.
-- ``committed_log.py``: the committed entries, and which commands of a lost call are among them.
-- ``steps.py``: a step line, the form of an index over time.
-- ``timers.py``, ``ballots.py``: election timers; the votes that reached a candidate.
+- ``state.py``: the state of all peers at a point in time, and their commit and log indexes over time.
+- ``links.py``: the state of the network links at a point in time.
+- ``faults.py``: the start and end of each fault.
+- ``periods.py``: who was leader, who was down, and how each election ended. It delegates to ``leaderships.py`` and
+  ``elections.py``, and stores the periods in the log that ``period_log.py`` defines.
+- ``spans.py``: the data for the DataFrames of roles, voters, bonds and submitted commands.
+- ``reads.py``: the data for the DataFrame of queries.
+- ``entries.py``: what happened to each log entry, including which peers discarded it and when.
+- ``writes.py``: matches each client write to its log entries.
+- ``losses.py``: finds acknowledged writes that were lost, and explains why.
+- ``divergence.py``: finds peers whose committed log conflicts with the group's.
+- ``branches.py``: the commit index of each conflicting log over time.
+- ``derived_rows.py``: inserts discards, losses and divergences among the recorded rows, for other readers to use.
+- ``growth.py``: a fast check that a run has no discards, losses or divergences.
+- ``statuses.py``: the status of each peer over time, including how far it had committed before a restart.
+- ``committed_log.py``: works out how much of a lost batch of commands was committed anyway.
+- ``steps.py``: a step function, used to represent an index over time.
+- ``timers.py``: election timers.
+- ``ballots.py``: the votes that each candidate has received.
 - ``majority.py``: when the group lost and regained its majority.
-- ``outages.py``: the outages of the group and of clients. ``unavailability.py`` and ``silence.py`` find those of the
-  group, ``attempts.py`` those of clients, and ``outage_causes.py`` words their causes.
+- ``outages.py``: group outages and client outages. ``unavailability.py`` and ``silence.py`` find the group's,
+  ``attempts.py`` finds the clients', and ``outage_causes.py`` describes their causes.
 - ``terms.py``: when each term began, and whether it had a leader.
-- ``causes.py``: the rows that led to a violation.
-- ``incremental.py``: keeps readers up to date with a growing run. ``present.py`` is such a reader, for still pictures.
-- ``past.py``: what the state no longer shows: a violation, an earlier leader, a removed voter.
-- ``excerpts.py``: a part of a run, for ``Timeline.until``, ``last`` and ``between``.
-- ``stored_outages.py``: the outages that such a part takes from the whole run.
+- ``causes.py``: selects the rows that led to a safety violation.
+- ``incremental.py``: keeps readers up to date as a run grows.
+- ``present.py``: a reader for the latest state and the commit indexes over time, used by static images.
+- ``past.py``: facts that the current state does not reveal, such as an earlier violation, leader or voter.
+- ``excerpts.py``: copies part of a run, for ``Timeline.until``, ``last`` and ``between``.
+- ``stored_outages.py``: stores the outages of the whole run in such an excerpt.
 """

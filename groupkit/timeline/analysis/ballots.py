@@ -1,7 +1,8 @@
-"""The votes that have reached each candidate, as rows for pictures.
+"""Tracks the votes that each candidate has received, and generates "ballot" rows for the visualisations.
 
-A "vote" row says when a voter answered. A picture must show when the answer arrived, if it did, so this module reads
-the messages beside the rows.
+A *row* is a recorded event, and a *ballot* is a candidate's tally in one election or pre-vote. The recorded "vote" row
+says when a voter replied, but a visualisation has to show whether and when that reply arrived. This module therefore
+reads the recorded messages as well as the rows.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Ballot(NamedTuple):
-    """The answers that a candidate has received in one election, or with ``pre`` in one pre-vote."""
+    """The replies that a candidate has received in one election, or in one pre-vote if ``pre`` is true."""
 
     term: int
     pre: bool
@@ -27,22 +28,24 @@ class Ballot(NamedTuple):
     refused: set[str]
 
     def counts(self, reply: Any) -> bool:
-        """Whether the candidate counts this answer.
+        """Whether the candidate counts this reply towards the ballot.
 
-        In a pre-vote, peers in term 4 are asked about term 5. A grant then carries term 5, and a refusal term 4."""
+        A pre-vote asks about the next term. If peers in term 4 are asked about term 5, a grant carries term 5 and a
+        refusal carries term 4.
+        """
         asked = self.term if reply.granted or not self.pre else self.term - 1
         return bool(reply.pre == self.pre and reply.term == asked and not reply.abstains)
 
     def as_list(self) -> list[Any]:
-        """Returns ``[is it a pre-vote, who granted, who refused]``."""
+        """Returns ``[is_pre_vote, voters who granted, voters who refused]``."""
         return [self.pre, sorted(self.granted), sorted(self.refused)]
 
 
 def with_ballots(rows: Iterable[Row], recorder: Recorder, end: float) -> Iterator[Row]:
-    """Yields ``rows``, and between them ``(time, "ballot", peer, answers)`` where a ballot opens or gets an answer.
+    """Yields ``rows``, inserting ``(time, "ballot", peer, answers)`` whenever a ballot opens or receives a reply.
 
-    ``rows`` must be in order, up to ``end`` (virtual seconds). ``answers`` is ``Ballot.as_list()``. An election whose
-    answers the recorder may have dropped is left out.
+    ``rows`` must be in time order, and extend no further than ``end`` (in virtual seconds). ``answers`` is the result
+    of ``Ballot.as_list()``. An election is omitted if the recorder may have dropped some of its replies.
     """
     count = _BallotCount(recorder)
     for row in rows:
@@ -53,17 +56,18 @@ def with_ballots(rows: Iterable[Row], recorder: Recorder, end: float) -> Iterato
 
 
 class _BallotCount:
-    """The open ballots, and the answers on their way to them. Messages are read only while a ballot is open."""
+    """Tracks the open ballots and the replies in flight to them. Messages are read only while a ballot is open."""
 
     def __init__(self, recorder: Recorder) -> None:
         self._recorder = recorder
         self._open: dict[str, Ballot] = {}
-        self._coming: list[tuple[float, int, str, str, Any]] = []  # a heap: arrival, number, voter, candidate, answer
-        self._frozen: dict[str, list[tuple[str, Any]]] = {}  # answers that wait for the thaw
-        self._position = 0  # of the first of the recorder's messages that was not read yet
+        # A heap of (arrival time, message number, voter, candidate, reply).
+        self._coming: list[tuple[float, int, str, str, Any]] = []
+        self._frozen: dict[str, list[tuple[str, Any]]] = {}  # Replies held until a frozen candidate is thawed.
+        self._position = 0  # The position of the first unread message in ``recorder.sent``.
 
     def take(self, row: Row) -> Iterator[Row]:
-        """Applies the next row, and yields the "ballot" rows that follow from it."""
+        """Applies the next row, and yields any "ballot" rows that result from it."""
         if row[KIND] not in ("election", "state", "fault"):
             return
         match row:
@@ -84,7 +88,7 @@ class _BallotCount:
                     yield from self._receive(time, voter, peer, reply)
 
     def up_to(self, time: float) -> Iterator[Row]:
-        """Yields a "ballot" row for each answer that arrived up to and at ``time``."""
+        """Yields a "ballot" row for each reply that arrived at or before ``time``."""
         if self._open:
             self._read_messages(time)
         while self._coming and self._coming[0][0] <= time:
@@ -101,12 +105,12 @@ class _BallotCount:
             yield time, "ballot", candidate, ballot.as_list()
 
     def _read_messages(self, time: float) -> None:
-        """Queues the answers to open ballots that were sent up to ``time``, and that arrive."""
+        """Queues the replies to open ballots that were sent at or before ``time`` and are going to be delivered."""
         messages, fates = self._recorder.sent, self._recorder.fates
         while self._position < len(messages) and messages[self._position][SENT_AT] <= time:
             number, _, arrival, voter, candidate, message = messages[self._position]
             self._position += 1
-            if type(message) is tuple:  # the recorder's compact form, which a vote reply never has
+            if type(message) is tuple:  # The recorder's compact form, which is never used for vote replies.
                 continue
             if message.kind != "vote_reply" or arrival is None or candidate not in self._open:
                 continue

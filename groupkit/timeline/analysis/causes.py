@@ -1,11 +1,13 @@
-"""Chooses the few rows that led to a violation, for ``Violation.events``.
+"""Selects the few recorded events (*rows*) that best explain a safety violation, for ``Violation.events``.
 
-A *row* is one recorded event, and ``broken`` is the violation. Each earlier row gets a weight.
-The peers that matter are those of the violation, and the one that first committed its index.
+Each row before the violation (``broken`` in the code) is given a weight. The *involved* peers are those named in the
+violation, plus the peer that first committed the violation's log index. The weights are, from highest to lowest:
 
-- ``MAIN``: what they logged and committed at that index, the votes and leaders of that term, and lost writes.
-- ``CAUSE``: their faults, and their other elections and leaderships.
-- ``OTHER``: their remaining rows. These only fill a list that would be too short.
+- ``MAIN``: what the involved peers appended and committed at that index, the votes and leaders in the violation's term,
+  and "lose_writes" faults.
+- ``CAUSE``: faults that affect the involved peers, and their other elections and periods as leader.
+- ``OTHER``: their remaining rows, which are used only to pad a list that would otherwise be too short.
+- ``UNRELATED``: rows that are never selected.
 """
 
 from __future__ import annotations
@@ -17,18 +19,19 @@ from groupkit.sim.recorder import BrokenProperty, Row
 from groupkit.timeline.schema import KIND, PEER, rows_of_kind
 from groupkit.timeline.verbs import CUTTING
 
-MAX_ROWS, MIN_ROWS = 12, 5  # rows that are chosen
+MAX_ROWS, MIN_ROWS = 12, 5  # Limits on the number of rows selected.
 MAIN, CAUSE, OTHER, UNRELATED = 3, 2, 1, 0
-KIND_WEIGHTS: Final = {  # of rows whose details do not matter; a kind that is not here has OTHER
+KIND_WEIGHTS: Final = {  # Weights that depend only on the kind of row. Unlisted kinds default to OTHER.
     **dict.fromkeys(("unseated", "applied", "rivals"), CAUSE),
     **dict.fromkeys(("online", "query", "answer"), UNRELATED),
 }
 
 
 def rows_leading_to(broken: BrokenProperty, rows: Sequence[Row]) -> list[Row]:
-    """Returns the latest ``rows`` of the highest weights, in order. ``rows`` are those before the violation.
+    """Returns the most relevant of ``rows``, which are the rows before the violation, in their original order.
 
-    A user's invariant names no peers. For it the result is the latest ``MAX_ROWS`` rows.
+    Higher weights are selected first, and later rows are preferred within a weight. If the violation names no peers, as
+    with a user-defined invariant, the result is simply the last ``MAX_ROWS`` rows.
     """
     if not broken.peers:
         return list(rows[-MAX_ROWS:])
@@ -80,7 +83,7 @@ def _weight_for_involved_peer(row: Row, broken: BrokenProperty) -> int:
 
 
 def _first_to_commit(rows: Sequence[Row], index: int) -> list[str]:
-    """Returns a list of the peer that first committed ``index``. It is empty if there is none, or for index 0."""
+    """Returns a list containing the peer that first committed ``index``, or [] if none did or ``index`` is 0."""
     if not index:
         return []
     return [peer for _, _, peer, committed in rows_of_kind(rows, "committed") if committed >= index][:1]

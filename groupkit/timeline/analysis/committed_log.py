@@ -1,7 +1,8 @@
-"""The committed entries of groupkit's Raft, and which commands of a lost call are among them.
+"""Reconstructs the committed log of the built-in Raft, to work out how much of a lost batch was committed.
 
-A leader sends a long batch in parts. If it fails in between, the first part may be committed, and the rest overwritten.
-The call then has only one row, "lost". The log shows how many of its commands are committed all the same.
+A leader replicates a long batch of commands in several parts. If the leader fails partway through, the first part may
+be committed while the rest is overwritten. The only outcome recorded for the request is then "lost", so the log is
+needed to tell how many of its commands were committed anyway.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class CommittedLog:
-    """The committed entries of a group, as far as its rows "log" and "committed" show them."""
+    """The committed entries of a group, as far as they can be reconstructed from its "log" and "committed" rows."""
 
     def __init__(self) -> None:
         self.committed: dict[str, int] = defaultdict(int)  # the committed index of each peer
@@ -25,11 +26,11 @@ class CommittedLog:
         self._uncommitted: dict[str, dict[int, Any]] = defaultdict(dict)  # by peer and index
 
     def append(self, peer: str, first_index: int, entries: Iterable[Any]) -> None:
-        """Note new entries in the log of a peer."""
+        """Records new entries in a peer's log."""
         self._uncommitted[peer].update(enumerate(entries, first_index))
 
     def commit(self, peer: str, last_index: int) -> None:
-        """Note that a peer has committed its log up to ``last_index``."""
+        """Records that a peer has committed its log up to ``last_index``."""
         entries = self._uncommitted[peer]
         for index in range(self.committed[peer] + 1, last_index + 1):
             if index in entries:
@@ -37,8 +38,11 @@ class CommittedLog:
         self.committed[peer] = last_index
 
     def committed_part(self, term: int, first_index: int, count: int) -> int:
-        """Returns how many of the first commands of a lost call are committed. The arguments are its "indexed" info."""
-        for index in range(first_index, first_index + count - 1):  # the last one is lost in any case
+        """Returns how many commands at the start of a lost batch were committed.
+
+        The arguments are the ``info`` of the request's "indexed" event.
+        """
+        for index in range(first_index, first_index + count - 1):  # The last command is known to be lost.
             entry_term, _, _ = self.entries.get(index, (None, None, None))
             if entry_term != term:
                 return index - first_index
@@ -46,8 +50,8 @@ class CommittedLog:
 
 
 def committed_parts(rows: Sequence[Row]) -> dict[int, int]:
-    """Returns, by the number of each lost call of several commands, how many of its first commands are committed."""
-    places: dict[int, tuple[int, int, int]] = {}  # by number: the term, the first index and the count
+    """Maps the request number of each lost batch to the number of commands at its start that were committed."""
+    places: dict[int, tuple[int, int, int]] = {}  # Maps a request number to (term, first index, count).
     lost = []
     for row in rows_of_kind(rows, "command"):
         match row:
@@ -57,7 +61,7 @@ def committed_parts(rows: Sequence[Row]) -> dict[int, int]:
                 places[number] = term, first_index, count
             case (_, "command", _, number, "lost", _) if number in places:
                 lost.append(number)
-    if not lost:  # as in most runs, whose logs need not be read
+    if not lost:  # The usual case, in which there is no need to read the logs.
         return {}
 
     log = CommittedLog()

@@ -1,13 +1,15 @@
-"""Finds the peers that have *diverged*: they have committed entries that are not in the group's history.
+"""Finds the peers that have *diverged*, meaning that they have committed entries that are not in the group's history.
 
-Example: all peers commit the entries 1 to 5. After a split, a and b commit x and y, and the new leader c commits z. Now
-the history is 1 to 5 and z, so a and b have diverged after index 5. They stay so until their logs lose x, even if they
-are down. A peer that has only the entries 1 to 4 is *behind*, and has not diverged.
+The *history* is the group's committed log. Suppose that all peers commit entries 1 to 5. After a partition, a and b
+commit x and y, and then the new leader c commits z. The history is now 1 to 5 followed by z, so a and b have diverged
+after index 5. They remain diverged until x is removed from their logs, even while they are down. A peer that has only
+entries 1 to 4 has not diverged; it is merely behind.
 
-With named voters, ``entries.py`` decides what the history is. Under bonded quorum either side may still win, and
-pictures show the highest committed index as that of the group. There the peers of the other sides have diverged.
+With a configured set of voters, ``entries.py`` decides what the history is. With a *bonded* quorum (a majority of the
+connected peers only), either side of a partition may still win. Plots then show the highest commit index as the
+group's, and the peers on the other sides count as diverged.
 
-``losses.py`` passes each recorded event (a *row*) to ``Divergences.take``. The results are derived rows "diverged".
+``losses.py`` passes each recorded event (a *row*) to ``Divergences.take``, which produces derived "diverged" rows.
 """
 
 from __future__ import annotations
@@ -25,27 +27,32 @@ LOG_KINDS: Final = frozenset({"committed", "log", "leave"})  # the rows that cha
 
 
 class Divergence(NamedTuple):
-    """How a peer has diverged. Peers with equal ``shared`` and ``since`` hold the same other history."""
+    """Describes how a peer has diverged. Peers with equal ``shared`` and ``since`` hold the same conflicting log."""
 
-    shared: int  # the last index that it has in common with the group
-    since: float  # when the entry after that was first committed
-    last: int  # the highest index that the peer had committed when it was found
-    lost_at: float | None  # when that history was replaced; None while it may still win
+    shared: int  # the last index at which the peer's log matches the group's history
+    since: float  # when the peer's first conflicting entry was first committed
+    last: int  # the peer's highest committed index when the divergence was detected
+    lost_at: float | None  # when the conflicting entries were replaced; None while they may still win
 
 
 class Divergences:
-    """Collects the ``rows`` (time, "diverged", peer, a ``Divergence`` or None), by the id of the causing row."""
+    """Collects derived rows of the form (time, "diverged", peer, divergence).
+
+    ``divergence`` is a ``Divergence``, or None if the peer has stopped being diverged. ``rows`` maps the ``id`` of a
+    recorded row to the derived rows that it caused.
+    """
 
     def __init__(self, entries: Entries, writes: Writes, is_bonded: bool) -> None:
         self.rows: dict[int, list[Row]] = {}
         self._entries, self._writes, self._is_bonded = entries, writes, is_bonded
         self._newest: dict[str, Entry] = {}  # by peer: the last entry that it has committed, and still holds
-        self._diverged: dict[str, tuple[Entry, bool]] = {}  # by peer: its first other entry, and if that is replaced
-        self._has_conflict = False  # false in most runs, whose logs then need no comparison
+        # For each diverged peer: its first conflicting entry, and whether that entry has been replaced.
+        self._diverged: dict[str, tuple[Entry, bool]] = {}
+        self._has_conflict = False  # Stays False in most runs, which saves comparing the logs.
         self._highest: str | None = None  # under bonded quorum, the peer whose log counts as the history
 
     def take(self, row: Row, changed: list[Entry]) -> None:
-        """Applies the next row, which has ``changed`` these entries."""
+        """Applies the next row. ``changed`` lists the entries that this row changed."""
         if row[KIND] in LOG_KINDS:
             self._follow(row)
         elif not changed:
@@ -60,7 +67,7 @@ class Divergences:
     def _follow(self, row: Row) -> None:
         """Updates ``_newest`` for the peer of this row."""
         newest, peer = self._newest.pop(row[PEER], None), self._entries.peers.get(row[PEER])
-        if peer is None:  # it has left
+        if peer is None:  # The peer has left the group.
             return
         while newest is not None and not peer.holds(newest):
             newest = newest.previous
@@ -79,7 +86,7 @@ class Divergences:
         self._highest = max(indexes, key=lambda name: (indexes[name], name == self._highest), default=None)
 
     def _judge(self, name: str, cause: Row) -> None:
-        """Adds a row if the peer has just diverged, or has rejoined the history."""
+        """Adds a "diverged" row if the peer has diverged, rejoined the history, or changed how it diverges."""
         before, first = self._diverged.get(name), self._first_other_entry(name)
         if first is not None and before != (first, first.is_replaced):
             self._diverged[name] = first, first.is_replaced
@@ -94,11 +101,11 @@ class Divergences:
         self.rows.setdefault(id(cause), []).append((cause[TIME], "diverged", name, divergence))
 
     def _first_other_entry(self, name: str) -> Entry | None:
-        """Returns the entry at which the committed log of a peer leaves the history, or None."""
+        """Returns the first entry in a peer's committed log that is not in the history, or None."""
         entry = self._newest.get(name)
         if entry is None or not self._is_other(entry):
             return None
-        if name in self._diverged:  # begin at the last result, or a long split would take quadratic time
+        if name in self._diverged:  # Resume from the previous result, or a long partition would take quadratic time.
             known, _ = self._diverged[name]
             if self._entries.peers[name].holds(known) and self._is_other(known):
                 entry = known
@@ -113,6 +120,6 @@ class Divergences:
             return False
         if not entry.is_replaced:
             return self._highest is not None and entries.peers[self._highest].log.get(entry.index, entry) is not entry
-        # A user's protocol may commit one command at one index with several terms, as Multi-Paxos does.
+        # A user-defined protocol may commit the same command at the same index in several terms, as Multi-Paxos does.
         successor, commands_of = entries.history.get(entry.index), self._writes.commands_of
         return successor is None or entry not in commands_of or commands_of.get(successor) != commands_of[entry]

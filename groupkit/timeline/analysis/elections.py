@@ -1,12 +1,12 @@
-"""Finds how each election ended. This is a part of ``periods.py``.
+"""Determines how each election ended, on behalf of ``periods.py``.
 
-A *candidacy* is one attempt of one peer to win a term, or a pre-vote for that term. It begins with a row "election",
-and gets its outcome once. Only the newest candidacy of a peer can be open.
+A *candidacy* is one peer's attempt to win a term, or to win the pre-vote for that term. It begins with an "election"
+row, and its outcome never changes once it is decided. Only a peer's newest candidacy can be open.
 
-Candidates that stand at the same time for the same term take part in one election. If none of them wins, each gets a
-``FAILED`` period. A candidate may give up before its rival wins; then its period is withdrawn, by giving it the
-length 0. A pre-vote counts as failed only while there is no leader, since a peer that is cut off from a healthy leader
-repeats it forever.
+Candidates that compete for the same term at the same time are part of the same election. If none of them wins, each
+gets a ``FAILED`` period. A candidate may give up before its rival wins, in which case its period is withdrawn by
+setting its length to 0. A pre-vote counts as failed only while there is no leader, because a peer that is cut off from
+a healthy leader repeats its pre-vote indefinitely.
 """
 
 from __future__ import annotations
@@ -22,18 +22,23 @@ if TYPE_CHECKING:
     from groupkit.plain import Reason
     from groupkit.sim.recorder import Row
 
-ABSTAINS: Final = ("catching_up",)  # Under bonded quorum, a vote with this reason counts neither way.
+ABSTAINS: Final = ("catching_up",)  # With a bonded quorum, a vote with this reason is an abstention.
 WITHOUT_PRE_VOTE: Final = ("timeout_now", "handed_over")  # An election with one of these reasons skips the pre-vote.
 ELECTION_OUTCOMES: Final = ("won", "lost", "timed out", "open")
 
 
 class Election(NamedTuple):
-    """One candidacy, or with ``pre`` one pre-vote. ``reason`` says why it began.
+    """The result of one peer's attempt to win an election, or a pre-vote if ``pre`` is true.
 
-    ``votes_for`` and ``votes_against`` count the voters that granted or refused it, the candidate's own vote included,
-    whether or not the answer reached the candidate.
-    ``outcome``: "won"; "lost" (too many refused, another leader or a later term appeared, or the candidate went down);
-    "timed out" (it started another election); "open" (undecided at the end of the run).
+    ``reason`` says why the attempt began. ``votes_for`` and ``votes_against`` count the voters that granted or refused
+    their vote, whether or not the reply reached the candidate. The candidate's own vote is included.
+
+    ``outcome`` is one of:
+
+    - "won";
+    - "lost": too many voters refused, another leader or a later term appeared, or the candidate went down;
+    - "timed out": the candidate started another election;
+    - "open": the election was still undecided at the end of the run.
     """
 
     peer: str
@@ -49,15 +54,15 @@ class Election(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class Candidacy:
-    """One election or pre-vote of one candidate, while its votes are counted. ``Election`` is the final form."""
+    """The mutable record of one candidate's election or pre-vote. ``as_election`` converts it to an ``Election``."""
 
     peer: str
     term: int
     pre: bool
     reason: Reason | str
     start: float
-    stood: float  # Since when the peer stands: the start of the pre-vote that it has won, or else ``start``.
-    # The voters, who may repeat. Sets would take too much memory in a long run.
+    stood: float  # When the peer became a candidate: the start of the pre-vote that it won, or else ``start``.
+    # The names of the voters, possibly with duplicates. Sets would use too much memory in a long run.
     granted: tuple[str, ...] = ()
     refused: tuple[str, ...] = ()
     outcome: str = "open"
@@ -65,7 +70,7 @@ class Candidacy:
 
     @property
     def answers(self) -> dict[str, bool]:
-        """Whether each peer that has answered has granted its vote. A grant outweighs a refusal of the same peer."""
+        """Maps each voter that replied to whether it granted its vote. If a voter did both, the grant counts."""
         return dict.fromkeys(sorted(self.refused), False) | dict.fromkeys(sorted(self.granted), True)
 
     def as_election(self, now: float) -> Election:
@@ -85,19 +90,19 @@ class Candidacy:
 
 
 class Elections:
-    """Collects the candidacies of a run, and keeps the ``FAILED`` periods of a log."""
+    """Collects the candidacies of a run, and maintains the ``FAILED`` periods in a ``PeriodLog``."""
 
     def __init__(self, log: PeriodLog, leaderships: Leaderships) -> None:
         self.candidacies: list[Candidacy] = []
         self._log = log
         self._leaderships = leaderships
-        self._newest: dict[str, Candidacy] = {}  # By the candidate.
-        # By the candidate, the term and ``pre``, which a vote names. Closed ones stay, since late votes count too.
+        self._newest: dict[str, Candidacy] = {}  # The latest candidacy of each peer.
+        # Keyed by (candidate, term, pre), as in a "vote" row. Closed candidacies are kept, since late votes count too.
         self._by_request: dict[tuple[str, int, bool], Candidacy] = {}
         self._won_at: dict[int, float] = {}  # When each term was won.
 
     def take_election(self, row: Row) -> None:
-        """Begins a candidacy, and closes the previous one of that peer."""
+        """Begins a candidacy, and closes the same peer's previous one."""
         time, _, peer, term, pre, why = row
         candidacy = Candidacy(peer, term, pre, reason=why, start=time, stood=time, granted=(peer,))
 
@@ -113,7 +118,7 @@ class Elections:
         self._newest[peer] = candidacy
         self._by_request[peer, term, pre] = candidacy
 
-        # A peer whose own vote is enough leads already, since the row "state" of an event is recorded first.
+        # If the peer's own vote is enough, it is already the leader, because an event's "state" row is recorded first.
         if self._leaderships.leads(peer, term):
             self._win(candidacy)
 
@@ -136,7 +141,10 @@ class Elections:
             self._fail(self._newest[peer], "lost")
 
     def take_standing(self, new: Standing) -> None:
-        """Closes the candidacy of a peer if its new role decides it. If it stands again, ``take_election`` does."""
+        """Closes a peer's candidacy if its new role decides the outcome.
+
+        If the new role is "candidate", ``take_election`` closes the previous candidacy instead.
+        """
         candidacy = self._newest.get(new.peer)
         if candidacy is None or new.role == "candidate":
             return
@@ -176,7 +184,7 @@ class Elections:
             self._log.add(Period(FAILED, candidacy.peer, start, end, details=(candidacy.term,)))
 
     def _times_without_leader(self, since: float) -> list[tuple[float, float]]:
-        """Returns the start and the end of each time without a leader, from now back to ``since``."""
+        """Returns (start, end) for each leaderless interval between ``since`` and now, newest first."""
         times = []
         for period in reversed(self._log.since(since).values()):
             start = max(since, period.start)
@@ -186,7 +194,7 @@ class Elections:
         return times
 
     def _withdraw_failures(self, winner: Candidacy) -> None:
-        """Withdraws the ``FAILED`` periods of the rivals that gave up while the ``winner`` stood."""
+        """Withdraws the ``FAILED`` periods of rivals that gave up while ``winner`` was a candidate."""
         for number in self._log.changed_after(winner.stood):
             period = self._log.by_number[number]
             if period.kind != FAILED:
@@ -199,7 +207,7 @@ class Elections:
 
 
 def _is_won_pre_vote(candidacy: Candidacy, followed_by: Candidacy) -> bool:
-    """Whether a candidacy is a pre-vote that was won. No row says so; it shows in the real election that follows."""
+    """Whether ``candidacy`` is a successful pre-vote. No row records this, so it is inferred from the next election."""
     if not candidacy.pre or followed_by.pre:
         return False
     return candidacy.term == followed_by.term and reason_code(followed_by.reason) not in WITHOUT_PRE_VOTE

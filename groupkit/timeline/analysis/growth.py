@@ -1,16 +1,17 @@
-"""A quick check that the logs of a run have only grown, which saves the slow search of ``losses.py``.
+"""A fast check that the logs in a run have only ever grown, in which case the slow search in ``losses.py`` is skipped.
 
-In groupkit's Raft two majorities of the same voters overlap. So some peer has to cut its log or to lose its end,
-before another entry can be committed at an index.
+In the built-in Raft, any two majorities of the same voters overlap. Before a different entry can be committed at an
+index, some peer therefore has to truncate its log or lose the end of it.
 
-A peer that restarts records its whole log again, and that alone cuts nothing. But its disk may have forgotten a vote.
-Then two leaders can share a term, and a follower confirms the entry of one while it holds that of the other. So a run
-with a restart passes only if each log is also a prefix of the longest one.
+A peer that restarts records its whole log again, which by itself truncates nothing. However, its disk may have lost a
+vote. Two leaders can then be elected in the same term, and a follower can confirm one leader's entry while it holds the
+other's. A run with a restart therefore passes the check only if every log is also a prefix of the longest one.
 
-In doubt the check fails, which costs only time. One discarded entry is enough for the whole run to be searched.
+When in doubt, the check fails, since that only costs time. A single discarded entry is enough to make ``losses.py``
+search the whole run.
 
-One limit: with the rule ``log_matching`` off, a follower can append and commit entries at wrong indexes. The check
-notices nothing of that until a log is cut or a peer restarts.
+There is one limitation. If the ``log_matching`` rule is disabled, a follower can append and commit entries at the wrong
+indexes. The check does not detect this until a log is truncated or a peer restarts.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class OnlyGrowth:
-    """A reader for the rows of a run. While ``holds`` is true, the run has no discard, loss or divergence."""
+    """Reads the rows of a run. As long as ``holds`` is true, the run has no discards, losses or divergences."""
 
     def __init__(self, meta: dict[str, Any]) -> None:
         self.holds = True
@@ -48,7 +49,7 @@ class OnlyGrowth:
             self._take_log(row)
         elif kind == "voters":  # Majorities of different sets of voters need not overlap.
             self.holds = False
-        elif kind == "state" and self._is_bonded:  # Nor need the majorities of two leaders under bonded quorum.
+        elif kind == "state" and self._is_bonded:  # The same is true of two leaders' bonded quorums.
             _, _, peer, role, _, _ = row
             if role == "leader":
                 self._first_leader = self._first_leader or peer
@@ -63,23 +64,25 @@ class OnlyGrowth:
         last_before = self._last_index.get(peer, 0)
         self._last_index[peer] = last
 
-        # A row without entries cuts a log, or installs a snapshot. A user's protocol need not wait for a majority.
+        # A row without entries truncates a log or installs a snapshot. User-defined protocols fail the check because
+        # they might not wait for a majority.
         if not entries or last < last_before or not self._is_raft:
             self.holds = False
             return
 
-        # A row that overwrites entries counts as a restart here. Its log then differs from the longest one.
+        # A row that overwrites entries is also treated as a restart. That log then conflicts with the longest one.
         if first <= last_before:
             self._has_restart = True
         self._longest_log.merge(first, entries)
 
-        # With rules off, a leader with a shorter log may serve a strong read, which shows the other entries as lost.
+        # If rules are disabled, a leader with a shorter log may serve a strong read, which marks the entries that it
+        # lacks as lost.
         if self._has_restart and (self._longest_log.has_conflict or self._has_rules_off):
             self.holds = False
 
 
 class _LongestLog:
-    """The longest log of a run. Unless it ``has_conflict``, each log so far was a prefix of it."""
+    """The longest log seen in a run. Unless ``has_conflict`` is true, every log so far has been a prefix of it."""
 
     def __init__(self) -> None:
         self.has_conflict = False
@@ -89,7 +92,7 @@ class _LongestLog:
         """Compares a part of a peer's log with this log, and appends the entries that go beyond its end."""
         longest = self._entries
         position = first_index - 1
-        if not 0 <= position <= len(longest):  # The log begins after a snapshot whose entries no row has shown.
+        if not 0 <= position <= len(longest):  # The log starts after a snapshot whose entries are in no row.
             self.has_conflict = True
             return
 

@@ -1,8 +1,8 @@
-"""Finds who led when, and how many peers followed. This is a part of ``periods.py``.
+"""Determines who was leader when, and how many followers each leader had, on behalf of ``periods.py``.
 
-A peer leads from the moment that it wins until it no longer leads that term. In a protocol without Raft's roles, a peer
-leads if it is its own ``leader``. Several peers may lead at once. After each row, a ``NO_LEADER`` period lasts exactly
-if no ``LEADER`` period does.
+A *leadership* lasts from the time a peer wins an election until it stops being the leader of that term. In a protocol
+that does not use Raft's roles, a peer counts as a leader if its ``leader`` attribute names itself. Several peers can be
+leaders at the same time. After each row, a ``NO_LEADER`` period is open if and only if no ``LEADER`` period is.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from groupkit.timeline.analysis.state import shown_role
 
 
 class LeaderSpan(NamedTuple):
-    """A period in which a peer led a term. ``followers_max``: how many others followed it at once, at most."""
+    """An interval in which a peer was the leader of a term. ``followers_max`` is its peak number of followers."""
 
     leader: str
     term: int
@@ -27,7 +27,7 @@ class LeaderSpan(NamedTuple):
 
 
 class Standing(NamedTuple):
-    """The role, the term and the leader that a peer has now. A peer that has left the group has none of them."""
+    """A peer's current role, term and leader. All three are empty for a peer that has left the group."""
 
     peer: str
     role: str = ""
@@ -36,17 +36,17 @@ class Standing(NamedTuple):
 
     @property
     def leads(self) -> bool:
-        """Whether the peer takes itself for the leader."""
+        """Whether the peer considers itself the leader."""
         return shown_role(self.peer, self.role, self.leader) == "leader"
 
     @property
     def follows(self) -> bool:
-        """Whether the peer is up, and takes another peer for the leader."""
+        """Whether the peer is up, and considers another peer to be the leader."""
         return self.role != "down" and self.leader not in (None, self.peer)
 
 
 class _Followed(NamedTuple):
-    """Whom a peer follows."""
+    """The leader and term that a peer is following."""
 
     leader: str
     term: int  # 0 in a protocol without terms.
@@ -60,15 +60,15 @@ class _Leadership:
 
 
 class Leaderships:
-    """Keeps the ``LEADER`` and ``NO_LEADER`` periods of a log."""
+    """Maintains the ``LEADER`` and ``NO_LEADER`` periods in a ``PeriodLog``."""
 
     def __init__(self, log: PeriodLog) -> None:
         self.leaders: set[str] = set()  # All peers that have led.
         self.terms: set[int] = set()  # All terms that had a leader.
         self._log = log
-        self._all: dict[int, _Leadership] = {}  # By the number of the period.
-        self._lasting: dict[str, _Leadership] = {}  # By the leader.
-        self._followed: dict[str, _Followed] = {}  # By the follower.
+        self._all: dict[int, _Leadership] = {}  # Keyed by period number.
+        self._lasting: dict[str, _Leadership] = {}  # The current leaderships, keyed by leader.
+        self._followed: dict[str, _Followed] = {}  # Keyed by follower.
         self._follower_counts: Counter[_Followed] = Counter()  # How often each value is in ``_followed``.
 
     def leads(self, peer: str, term: int | None) -> bool:
@@ -76,7 +76,7 @@ class Leaderships:
         return peer in self._lasting and self._lasting[peer].term == term
 
     def spans(self, start: float, now: float) -> list[LeaderSpan]:
-        """Returns the leaderships that had not ended before ``start``, in order. Those that last end ``now``."""
+        """Returns the leaderships that had not ended before ``start``, in order. Ongoing ones end at ``now``."""
         spans = []
         for number, period in self._log.since(start).items():
             if period.kind == LEADER:
@@ -93,7 +93,10 @@ class Leaderships:
         return sorted(spans, key=lambda span: (span.start, span.term))
 
     def leave_old_role(self, new: Standing) -> None:
-        """Ends what a peer did before its ``new`` standing. ``enter_new_role`` must follow."""
+        """Ends the peer's previous role as follower, or as leader unless it still leads the same term.
+
+        The caller must call ``enter_new_role`` afterwards.
+        """
         if new.peer in self._followed:
             followed = self._followed.pop(new.peer)
             self._follower_counts[followed] -= 1
@@ -104,7 +107,7 @@ class Leaderships:
             self._log.end(LEADER, new.peer)
 
     def enter_new_role(self, new: Standing) -> None:
-        """Notes that a peer follows or leads, as its ``new`` standing says."""
+        """Records that a peer is a follower or a leader, according to ``new``."""
         if new.follows:
             followed = _Followed(str(new.leader), new.term or 0)
             self._followed[new.peer] = followed
@@ -120,7 +123,7 @@ class Leaderships:
         self._log.end(NO_LEADER)
         number = self._log.begin(LEADER, leader, details=(term,))
         self._all[number] = self._lasting[leader] = _Leadership(leader, term)
-        self._update_most_followers(leader)  # In a user's protocol, others may follow a peer before it leads.
+        self._update_most_followers(leader)  # In a user-defined protocol, a peer may have followers before it leads.
 
         self.leaders.add(leader)
         if term:

@@ -1,7 +1,9 @@
-"""The links of a recorded run at one time: which are cut, and which have other settings.
+"""Tracks the network links in a recorded run: which ones are cut, and which have modified settings.
 
-``Links.take`` gets the recorded events (*rows*) in order. A fault or repair is ``(time, "fault", peer, verb, args)``,
-with the peer None if it concerns the whole network. A ``Pair`` is one direction of a link: (source, destination).
+``Links.take`` receives the recorded events (*rows*) in order. A fault or repair is recorded as
+``(time, "fault", peer, verb, args)``, where ``peer`` is None if it applies to the whole network. A ``Pair`` is one
+*direction* of a link: (source, destination). A direction can be cut for two *reasons*, possibly both at once:
+"partition", or "cut" for any other fault that cuts links.
 """
 
 from __future__ import annotations
@@ -18,25 +20,25 @@ from groupkit.timeline.verbs import LINK_SETTINGS, LINK_VERBS, pairs_cut
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
-UNKNOWN = Latencies((0.0, 0.0))  # for readers that need only the changes, and not the latencies as they were built
+UNKNOWN = Latencies((0.0, 0.0))  # A placeholder for readers that need only the changes, not the initial latencies.
 
 
 class Links:
-    """A reader for the links that differ from how the network was built. ``built`` has the latencies at first."""
+    """A reader that tracks how the links differ from their initial state. ``built`` holds the initial latencies."""
 
     __slots__ = ("_latency", "_peers", "_sides", "built", "cut", "cut_by", "tuned")
 
     def __init__(self, peers: Iterable[str], built: Latencies = UNKNOWN) -> None:
         self._peers = list(peers)
         self.built = built
-        self._latency: tuple[float, float] | None = None  # of all links, if it was set since
-        self._sides: tuple[Any, ...] = ()  # of the last partition
+        self._latency: tuple[float, float] | None = None  # the latency of all links, if "set_latency" changed it
+        self._sides: tuple[Any, ...] = ()  # the sides of the latest partition
         self.cut_by: dict[str, set[Pair]] = {"cut": set(), "partition": set()}  # a direction may have both reasons
         self.cut: dict[Pair, str] = {}  # direction -> the older of its reasons
         self.tuned: dict[Pair, dict[str, Any]] = {}  # direction -> all its settings, if any of them was changed
 
     def built_settings(self, pair: Pair) -> dict[str, Any]:
-        """Returns the settings with which one direction was built."""
+        """Returns the initial settings of one direction of a link."""
         return {"latency": list(self.built.between(*pair)), "loss": 0.0, "duplicate": 0.0, "reorder": 0.0}
 
     def carries(self, pair: Pair) -> bool:
@@ -53,13 +55,13 @@ class Links:
         if verb == "link":
             destination, setting, value = args
             self._tune((peer, destination), setting, value)
-        elif verb == "set_latency":  # ``args`` is (lowest, highest), or () for the latencies as they were built
+        elif verb == "set_latency":  # ``args`` is (lowest, highest), or () to restore the initial latencies.
             self._latency = args or None
             for pair in permutations(self._peers, 2):
                 self._tune(pair, "latency", args or self.built.between(*pair))
         elif verb == "partition":
             self._partition(args)
-        elif verb == "add_peer":  # its links are whole, except those to ``args``, the other side of a partition
+        elif verb == "add_peer":  # Its links work, except those to ``args``, the other side of a partition.
             self._heal([pair for pair in self.cut if peer in pair])
             self._cut(both_ways(peer, args), "partition")
         elif verb == "heal":
@@ -78,7 +80,7 @@ class Links:
                 self.cut.setdefault(pair, why)
 
     def _heal(self, pairs: Iterable[Pair], reasons: Sequence[str] = ("cut", "partition")) -> None:
-        """Takes these reasons from the directions. One that has another reason stays cut."""
+        """Removes ``reasons`` from each direction in ``pairs``. A direction that has another reason stays cut."""
         for pair in pairs:
             self.cut.pop(pair, None)
             for why, directions in self.cut_by.items():
@@ -95,7 +97,7 @@ class Links:
             del self.tuned[pair]
 
     def _partition(self, sides: Sequence[Sequence[str]]) -> None:
-        """Replaces an earlier partition by this one. Links that were cut one by one stay cut."""
+        """Replaces any earlier partition with this one. Links that were cut individually stay cut."""
         side_of = {peer: number for number, side in enumerate(sides) for peer in side}
         across = [(a, b) for a, b in permutations(self._peers, 2) if side_of.get(a) != side_of.get(b)]
         self._sides = tuple(sides)
@@ -103,17 +105,19 @@ class Links:
         self._cut(across, "partition")
 
     def verbs_after(self, rows: Iterable[Row]) -> Iterator[tuple[str | None, str, tuple[Any, ...]]]:
-        """Yields the faults and repairs (peer, verb, arguments) that must follow ``rows`` to lead to these links.
+        """Yields the faults and repairs, as (peer, verb, args), needed after ``rows`` to reproduce the current links.
 
-        ``RunState.rows`` sums up the past of a run in a few rows, and passes the faults that still last. These may cut
-        too much: after "isolate a" and "heal a b", the isolation lasts, and this yields the "heal"."""
+        ``RunState.rows`` summarises a run in a few rows, and passes in the faults that are still in effect. On their
+        own, those faults may cut too many links. For example, after "isolate a" and "heal a b", the isolation is still
+        in effect, so this method yields the "heal".
+        """
         before = Links(self._peers, self.built)
         for row in rows:
             before.take(row)
         for peer, verb, args in self._repairs_of(before):
             before.take((0.0, "fault", peer, verb, args))
             yield peer, verb, args
-        if self._latency is not None:  # it overwrites the latency of every link, so single links come after it
+        if self._latency is not None:  # This overwrites the latency of every link, so individual links come after it.
             before.take((0.0, "fault", None, "set_latency", self._latency))
             yield None, "set_latency", self._latency
         for src, dst in sorted({*before.tuned, *self.tuned}):
@@ -123,18 +127,25 @@ class Links:
                     yield src, "link", (dst, name, tuple(tuned[name]) if name == "latency" else tuned[name])
 
     def _repairs_of(self, before: Links) -> Iterator[tuple[str | None, str, tuple[Any, ...]]]:
-        """Yields the verbs that take the surplus reasons from ``before``. The caller applies each to it at once."""
+        """Yields the verbs that remove the cuts that ``before`` has in excess of the current links.
+
+        The caller must apply each verb to ``before`` before requesting the next one.
+        """
         for why in ("cut", "partition"):
-            if why == "partition" and self.cut_by[why] - before.cut_by[why]:  # the heals of cuts have made holes in it
+            # Healing the individual cuts also healed parts of the partition, so apply the partition again.
+            if why == "partition" and self.cut_by[why] - before.cut_by[why]:
                 yield None, "partition", self._sides
             for a, b in sorted({(min(pair), max(pair)) for pair in before.cut_by[why] - self.cut_by[why]}):
-                yield a, "heal", (b,)  # this heals both directions, so one that is still cut has to be cut again
+                yield a, "heal", (b,)  # This heals both directions, so one that should stay cut has to be cut again.
                 for src, dst in both_ways(a, [b]):
                     if (src, dst) in self.cut_by["cut"]:
                         yield src, "cut", (dst, "one way")
 
     def as_lists(self) -> list[list[Any]]:
-        """Returns ``[source, destination, why it is cut]`` for the browser, and the settings if one was changed."""
+        """Returns ``[source, destination, reason]`` for each cut or modified direction, for the browser.
+
+        ``reason`` is None if the direction is not cut. If any setting was changed, all the settings are appended.
+        """
         links = []
         for pair in sorted({*self.cut, *self.tuned}):
             settings = [self.tuned[pair][name] for name in LINK_SETTINGS] if pair in self.tuned else []

@@ -1,26 +1,28 @@
-"""Finds the acknowledged writes that are lost, and says why. All frames and pictures show this one finding.
+"""Finds acknowledged writes that have been lost, and explains why. All DataFrames and plots use these results.
 
-``derived_rows.py`` passes each recorded event (a *row*) to ``Losses.take``. There ``Entries`` follows the logs of the
-peers, and ``Writes`` links log entries to the calls of clients. If the row has changed what is lost, a ``Loss`` is
-added, with a sentence such as "c was elected without them". A *write* is one call, with one or more commands.
+``derived_rows.py`` passes each recorded event (a *row*) to ``Losses.take``. That method uses ``Entries`` to reconstruct
+the peers' logs, and ``Writes`` to match log entries to client requests. If the row changes what is lost, a ``Loss`` is
+added, with an explanation such as "c was elected without them". A *write* is one request with one or more commands.
 
-One ``Entry`` (``entries.py``) stands for all copies of a log entry. It is:
+A single ``Entry`` (see ``entries.py``) represents all copies of a log entry. An entry is:
 
-- *promised* if it was committed, or *acknowledged*: a client got the answer that it is committed;
-- *discarded* by a running peer that removes it from its log. A copy that a disk loses is not discarded;
-- *replaced* if the *history*, the committed log of the group, has other entries in its place, or a strong read has
-  shown that the group goes on without it. Copies may still exist;
-- *gone* if it is replaced, or no copy is left;
+- *acknowledged* if a client was told that it is committed;
+- *promised* if it was committed or acknowledged;
+- *discarded* by a running peer that removes it from its log. A copy that a disk loses does not count as discarded;
+- *replaced* if the *history* (the group's committed log) has other entries in its place, or if a strong read has shown
+  that the group is continuing without it. Copies of it may still exist;
+- *gone* if it has been replaced, or has no copies left;
 - *reverted* if it is both promised and gone.
 
-A command is lost when all of its entries are reverted. The cause makes no difference: a wiped disk, a wrong protocol,
-or a *rule* (a part of Raft) that the user has turned off.
+An acknowledged command is lost when none of its entries survives (see ``Writes.is_lost``). It does not matter whether
+the cause is a wiped disk, a buggy protocol, or a *rule* (one of Raft's mechanisms) that the user has disabled.
 
-A *bonded quorum* is a majority of the connected peers only. Then both sides of a split have a history, and either may
-still win. There an entry counts as replaced when the last running peer with a copy takes another log, or the peer that
-acknowledged it (the write's *origin*) does. That peer records this, too (``raft/acknowledged.py``).
+A *bonded* quorum is a majority of the connected peers only. With it, each side of a partition has its own history, and
+either side may still win. An entry then counts as replaced when it is discarded by the last running peer that has a
+copy, or by the peer that acknowledged it (the write's *origin*). In the latter case, the origin also records the loss
+itself; see ``raft/acknowledged.py``.
 
-A lost command can come back, as when a peer with a copy restarts and wins an election.
+A lost command can be recovered, for example if a peer that has a copy restarts and wins an election.
 """
 
 from __future__ import annotations
@@ -39,35 +41,36 @@ from groupkit.timeline.schema import CALL_KINDS, KIND, PEER, TIME, is_builtin_ra
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Input, Row
 
-DISK_WORDS: Final = {  # after the name of one peer, and of several
+DISK_WORDS: Final = {  # The singular and plural phrases that follow the names of the peers.
     WIPED: ("restarted with an empty disk", "restarted with empty disks"),
     UNSYNCED: ("crashed before its disk had synced them", "crashed before their disks had synced them"),
     RESTARTED: ("restarted without them", "restarted without them"),
 }
-# Without these rules, Raft still loses no write.
+# Disabling these rules does not cause Raft to lose writes.
 HARMLESS_RULES: Final = frozenset(
     {"pre_vote", "check_quorum", "read_index", "applied_once", "timers_randomised", "newcomers_catch_up"}
 )
 
 
 class LostWrite(NamedTuple):
-    """A write of which ``lost`` commands are lost now; 0 if all have come back."""
+    """A write, and how many of its commands are currently lost. ``lost`` is 0 if all of them have been recovered."""
 
     write: Write
     lost: int
 
 
 class Loss(NamedTuple):
-    """What one row has changed: committed entries are reverted, or writes are lost or have come back."""
+    """The effect of one row that reverted entries, or that caused writes to be lost or recovered."""
 
     time: float
     writes: tuple[LostWrite, ...]
-    more: int  # how many more commands are lost than before; negative if some have come back
-    total: int  # how many commands of the whole run are lost now
-    highest: int  # the highest committed index that is left
-    first: int  # the lowest and the highest index of the entries that are reverted by this row; 0 if there are none
+    more: int  # the change in the number of lost commands; negative if some were recovered
+    total: int  # the number of commands in the whole run that are currently lost
+    highest: int  # the highest commit index that remains
+    # ``first`` and ``last`` are the index range of the entries that this row reverted, or 0 if it reverted none.
+    first: int
     last: int
-    leadership: Leadership | None  # in which the last of them was made
+    leadership: Leadership | None  # the leadership during which the last of those entries was created
     why: str
 
 
@@ -81,7 +84,7 @@ class Losses:
         self._is_raft, self._is_bonded = is_builtin_raft(meta), meta.get("quorum") == "bonded"
         self.divergences = Divergences(self.entries, self.writes, self._is_bonded)
         self._rules_off = [rule for rule in rules_off(dict(meta)) if rule not in HARMLESS_RULES]
-        self._read = 0  # how many items of ``entries.changed`` are processed
+        self._read = 0  # how many items of ``entries.changed`` have been processed
         self._reverted: set[Entry] = set()
         self._lost: dict[Write, set[int]] = {}  # for each write, the positions of its lost commands
         self._total = 0
@@ -91,13 +94,12 @@ class Losses:
         entries = self.entries
         entries.take(row)
         self.writes.take(row)
-        # ``_set_lost`` fills this: for each write that it touches, the number of lost commands before this row.
+        # Filled by ``_set_lost``. Maps each affected write to its number of lost commands before this row.
         lost_before: dict[Write, int] = {}
         if self._is_bonded:
             self._take_bonded(row, lost_before)
-        # ``entries.changed`` only grows: an entry is appended whenever it is committed, loses a copy, goes or comes
-        # back. So the items from ``_read`` on are due to this row. Even without any, ``_take_bonded`` may have changed
-        # a write, which is then in ``lost_before``.
+        # ``entries.changed`` is append-only, so the items from ``_read`` onwards are the entries that this row changed.
+        # Even if there are none, ``_take_bonded`` may have changed a write, which is then in ``lost_before``.
         changed, self._read = entries.changed[self._read :], len(entries.changed)
         self.divergences.take(row, changed)
         if not (changed or lost_before) or not entries.shows_losses:
@@ -109,19 +111,19 @@ class Losses:
             elif entry not in self._reverted:
                 self._reverted.add(entry)
                 reverted.append(entry)
-            if not (self._lost or entry.is_gone):  # nothing can come back, and this entry loses nothing
+            if not (self._lost or entry.is_gone):  # There is nothing to recover, and this entry is not lost.
                 continue
             for write, position in self.writes.commands_of.get(entry, ()):
                 is_lost = self.writes.is_lost(write, position)
-                # An entry that an earlier row has reverted was not added above. If its command is acknowledged only
-                # now, the ``Loss`` still needs that entry. An entry that is added twice does no harm.
+                # An entry that was reverted by an earlier row was not added above. If its command has only now been
+                # acknowledged, the ``Loss`` still needs that entry. Adding an entry twice is harmless.
                 if is_lost and position not in self._lost.get(write, ()):
                     reverted.append(entry)
                 self._set_lost(write, position, is_lost, lost_before)
         self._note_loss(row, reverted, lost_before)
 
     def _take_bonded(self, row: Row, lost_before: dict[Write, int]) -> None:
-        """Under bonded quorum: marks entries as replaced when a peer discards them, or records them as reverted."""
+        """Marks entries as replaced when a peer discards them or records them as reverted (bonded quorum only)."""
         time, entries = row[TIME], self.entries
         if id(row) in entries.discards:  # in this row, a running peer has removed entries from its log
             # These are the entries that this row has changed. ``take`` reads them again and advances ``_read``.
@@ -139,14 +141,14 @@ class Losses:
             write = self.writes.by_number[number]
             for position in range(len(write.commands)):
                 acknowledged = [entry for entry in write.entries.get(position, ()) if entry.is_acknowledged]
-                if not acknowledged:  # the recorder has dropped the entries' rows, so only this event can decide
+                if not acknowledged:  # The recorder dropped the entries' rows, so rely on this event alone.
                     self._set_lost(write, position, event == "reverted", lost_before)
                 for entry in acknowledged:
                     if event == "reverted" and not entries.peers[origin].holds(entry):
                         entries.set_replaced(entry, True, time)
 
     def _set_lost(self, write: Write, position: int, is_lost: bool, lost_before: dict[Write, int]) -> None:
-        """Notes whether a command is lost. ``lost_before`` gets the write's count of lost commands before this row."""
+        """Records whether a command is lost, first saving the write's previous count in ``lost_before``."""
         if is_lost or write in self._lost:
             lost = self._lost.setdefault(write, set())
             lost_before.setdefault(write, len(lost))
@@ -177,10 +179,10 @@ class Losses:
     # -- the cause
 
     def _why(self, row: Row, reverted: Sequence[Entry]) -> str:
-        """Returns what the rows show of the reason why these entries are reverted by ``row``."""
+        """Returns an explanation of why ``row`` reverted these entries, based on what the recording shows."""
         disks = _disk_reason(reverted)
-        # A "log" row that discards nothing can remove entries by showing what a disk holds after a crash or restart.
-        # Then the disk has lost the last copy, and no leader is to blame.
+        # A "log" row can remove entries without discarding them, if it shows a disk's contents after a crash or
+        # restart. In that case the disk lost the last copy, and no leader is to blame.
         if disks and row[KIND] == "log" and id(row) not in self.entries.discards:
             return disks
         why = self._leader_reason(row[PEER], reverted, "" if disks else self._minority_reason(reverted))
@@ -198,8 +200,8 @@ class Losses:
         return f"{why}, while the rules {listed(self._rules_off)} were off" if self._rules_off else why
 
     def _minority_reason(self, reverted: Sequence[Entry]) -> str:
-        """Returns as text who has committed one of these entries that no majority ever held; "" if no peer has."""
-        if self._is_raft:  # it always waits for a majority of the peers that it counts
+        """Returns a phrase naming a peer that committed one of these entries without a majority, or "" if none did."""
+        if self._is_raft:  # The built-in Raft always waits for a majority of the peers that it counts.
             return ""
         # A node without a term and without a log may be a client or a proxy.
         servers = sum(peer.term is not None or peer.last > 0 for peer in self.entries.peers.values())
@@ -209,14 +211,15 @@ class Losses:
         return ""
 
     def _leader_reason(self, name: str, reverted: Sequence[Entry], mistake: str = "") -> str:
-        """Returns as text which leader has replaced the entries, after the ``mistake`` that allowed it, if any.
+        """Returns a phrase that says which leader replaced the entries.
 
-        ``name`` is the peer whose row reverted them.
+        ``name`` is the peer whose row reverted them. ``mistake``, if given, describes the bug that made this possible,
+        and is placed at the start of the phrase.
         """
         entries, first, last = self.entries, reverted[0], reverted[-1]
         peer = entries.peers[name]
-        # ``successor`` is an entry of the winning log. If this peer still holds the reverted entry, its own log has
-        # lost, so look in the history. That may end before ``last.index``; then take its last entry.
+        # ``successor`` is an entry from the winning log. If this peer still holds the reverted entry, its own log is
+        # the losing one, so look in the history instead. If the history ends before ``last.index``, use its last entry.
         if peer.holds(first):
             successor = entries.history.get(min(last.index, entries.highest_committed()))
         else:
@@ -231,7 +234,10 @@ class Losses:
         return before + ("another log won" if peer.holds(first) else f"{name} dropped them from its log")
 
     def _rivalry(self, lost: Entry, successor: Entry) -> str:
-        """Returns as text why the leaders of both entries could commit. In Raft, two leaders at once do no harm."""
+        """Returns a phrase that explains how the leaders of both entries were able to commit.
+
+        In Raft, merely having two leaders at once is harmless, so a more specific explanation is preferred.
+        """
         if mistake := self._minority_reason([successor]):
             return mistake
         both = listed(sorted([str(lost.leader), str(successor.leader)]))
@@ -243,7 +249,7 @@ class Losses:
 
 
 def _is_rival(leadership: Leadership | None, entry: Entry) -> bool:
-    """Whether another leadership had begun when ``entry`` was made, and overlaps with that of the entry."""
+    """Whether ``leadership`` differs from the entry's own, overlaps it, and had begun when the entry was made."""
     own = entry.leadership
     if leadership is None or own is None or leadership is own:
         return False
@@ -251,13 +257,13 @@ def _is_rival(leadership: Leadership | None, entry: Entry) -> bool:
 
 
 def _lead_other_voters(entry: Entry, other: Entry) -> bool:
-    """Whether the leaders that made both entries still lead, and count different voters."""
+    """Whether the leaders that created the two entries are both still leading, with different voter sets."""
     one, two = entry.leadership, other.leadership
     return one is not None and two is not None and one.end is None and two.end is None and one.voters != two.voters
 
 
 def _disk_reason(entries: Sequence[Entry]) -> str:
-    """Returns how disks have lost copies of these entries, or "" if none has."""
+    """Returns a phrase that describes how disks lost copies of these entries, or "" if none did."""
     by_fault: dict[str, set[str]] = {}
     for entry in entries:
         for peer, fault in (entry.lost_by or {}).items():

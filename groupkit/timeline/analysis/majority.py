@@ -1,15 +1,16 @@
-"""Whether a peer of a recorded run has a majority, and when its group lost the majority and regained it.
+"""Determines whether a peer in a recorded run has a majority, and when the group lost and regained its majority.
 
-A peer has a majority while it can exchange messages with more than half of the voters that it believes in. Under
-bonded quorum these are the peers to which it has a bond. This follows from the rows about peers, links and voters, so
-nothing more is recorded, and old files have it too.
+A peer *has a majority* while it can exchange messages with more than half of the voters, according to its own view of
+who the voters are. With a *bonded* quorum, the voters are the peer itself and those to which it has a *bond* (a
+connection). All of this is derived from the recorded events (*rows*) about peers, links and voters, so nothing extra
+has to be recorded, and it also works for old files.
 
-``quorum`` is the only rule for recordings. ``cluster/waits/obstacles.py`` has it for a running cluster, and a test
-compares them.
+``quorum`` is the only implementation of this rule for recordings. ``cluster/waits/obstacles.py`` implements it for a
+running cluster, and a test checks that the two agree.
 
-A *row* is a recorded event, ``RunState`` has the peers and links after some rows, and ``meta`` has the run's settings.
-A *bond* is a connection between two peers. A peer's role is "" while it is not in the group. In a user's own protocol,
-a node without a role has the role "peer", and its term may be None.
+In the functions below, ``state`` describes the peers and links at some point in the run, and ``meta`` holds the run's
+settings. A peer's role is "" while it is not in the group. In a user-defined protocol, a node that has no role of its
+own is given the role "peer", and its term may be None.
 """
 
 from __future__ import annotations
@@ -28,18 +29,18 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
     from groupkit.timeline.recording import Recording
 
-CAUSES: Final = frozenset({"fault", "join", "leave", "voters"})  # the kinds of rows whose sentence can name a change
+CAUSES: Final = frozenset({"fault", "join", "leave", "voters"})  # the kinds of rows to which a change is attributed
 
 
 class Quorum(NamedTuple):
-    """Of ``voters`` peers with a vote, ``connected`` run and can exchange messages with one peer."""
+    """The number of ``voters``, and how many of them are running and ``connected`` to a given peer."""
 
     connected: int
     voters: int
 
     @property
     def share(self) -> float:
-        """The part of the voters that is connected."""
+        """The fraction of the voters that are connected."""
         return self.connected / max(1, self.voters)
 
     @property
@@ -49,10 +50,13 @@ class Quorum(NamedTuple):
 
 
 def quorum(state: RunState, name: str, meta: Mapping[str, Any], *, as_leader: bool) -> Quorum:
-    """Returns how many of its voters the peer ``name`` reaches; during a joint change, of the set that lacks more.
+    """Returns how many of its voters the peer ``name`` can reach.
 
-    ``as_leader``: peers that have given up on it do not count. Under bonded quorum a leader needs no peer that has not
-    reached its term, such as one that was down at its election.
+    During joint consensus, the result is for the voter set with the smaller connected fraction.
+
+    If ``as_leader`` is true, voters that have given up on this peer as their leader do not count as connected. With a
+    bonded quorum, peers that have not reached the leader's term are then also removed from the voters. An example is a
+    peer that was down during the election.
     """
     peers, links, own = state.peers, state.links, state.peers[name]
     reached = {
@@ -64,7 +68,7 @@ def quorum(state: RunState, name: str, meta: Mapping[str, Any], *, as_leader: bo
         and links.carries((name, other))
         and links.carries((other, name))
     }
-    if name not in reached:  # a peer that is itself down or frozen, for example, reaches no other
+    if name not in reached:  # A peer that is itself down or frozen, for example, cannot reach anyone.
         reached.clear()
     sets = voter_sets(state, name, meta)
     if as_leader and meta.get("quorum") == "bonded":
@@ -75,29 +79,34 @@ def quorum(state: RunState, name: str, meta: Mapping[str, Any], *, as_leader: bo
 
 
 def _has_given_up(voter: PeerState, leader: PeerState) -> bool:
-    """Whether a voter is in a later term than a leader, or has stood for election. A pre-vote keeps its term."""
+    """Whether a voter is in a later term than the leader, or has become a candidate (a pre-vote keeps the term)."""
     if (voter.term or 0) > (leader.term or 0):
         return True
-    # ``has_stood`` lasts until the voter has a leader or another term. If a user's protocol lacks one of these two
-    # attributes, the loser of an election could seem to reject the winner for ever. So it is ignored there.
+    # ``has_stood`` stays true until the voter has a leader or a new term. If a user-defined protocol lacks either
+    # attribute, the loser of an election could appear to reject the winner forever, so the flag is ignored.
     protocol_has_term_and_leader = bool(leader.term) and leader.leader is not None
     return voter.has_stood and protocol_has_term_and_leader
 
 
 def serves(state: RunState, name: str, meta: Mapping[str, Any]) -> bool:
-    """Whether the peer ``name`` leads and has a majority. While no peer does, the group has an outage."""
+    """Whether the peer ``name`` is a leader that has a majority. While no peer is, the group is unavailable."""
     peer = state.peers[name]
     if shown_role(name, peer.role, peer.leader) != "leader":
         return False
-    if peer.role not in ("leader", "peer"):  # a protocol with other roles, such as "primary", may need no majority
+    if peer.role not in ("leader", "peer"):  # A protocol with other roles, such as "primary", may not need a majority.
         return "freeze" not in peer.faults
     return quorum(state, name, meta, as_leader=True).is_majority
 
 
 def voter_sets(state: RunState, name: str, meta: Mapping[str, Any]) -> list[Sequence[str]]:
-    """Returns the sets of which a peer needs a majority. Without named voters or bonds, all peers have a vote."""
+    """Returns the voter sets in each of which the peer needs a majority. There are two during joint consensus.
+
+    If there are no configured voters and the quorum is not bonded, every member of the group except observers is a
+    voter.
+    """
     own = state.peers[name]
-    # ``own.voters`` is (voters, old voters of a joint change or ()); None while those of the configuration count.
+    # ``own.voters`` is (voters, old voters), where the old voters are () except during joint consensus. It is None
+    # while the initial configuration applies.
     sets = own.voters or [meta.get("voters")]
     if named := [voters for voters in sets if voters]:
         return list(named)
@@ -106,9 +115,9 @@ def voter_sets(state: RunState, name: str, meta: Mapping[str, Any]) -> list[Sequ
 
 
 class MajorityChange(NamedTuple):
-    """The row at ``position`` ended the majority (``lost``), or brought it back.
+    """A loss of the majority (if ``lost`` is true) or its recovery, caused by the row at ``position``.
 
-    Of ``voters`` peers with a vote, at most ``connected`` run and reach one peer.
+    ``connected`` and ``voters`` are the ``Quorum`` of the best-connected peer after the change.
     """
 
     position: int
@@ -118,7 +127,7 @@ class MajorityChange(NamedTuple):
 
 
 def event_texts(run: Recording) -> list[str]:
-    """Returns the sentence of each row. If a row ends the majority or brings it back, its sentence says so."""
+    """Returns a sentence describing each row, which also mentions if the row lost or restored the majority."""
     texts = [sentence(row) for row in run.recorder.rows]
     for position, lost, connected, voters in majority_changes(run):
         texts[position] = with_majority(texts[position], lost, connected, voters)
@@ -126,10 +135,13 @@ def event_texts(run: Recording) -> list[str]:
 
 
 def majority_changes(run: Recording) -> Iterator[MajorityChange]:
-    """Yields each loss and each return of the majority, from the first majority on. It needs named voters."""
+    """Yields each loss and recovery of the majority, after the group first had one.
+
+    It yields nothing if the run has no configured voters.
+    """
     if not run.meta.get("voters"):
         return
-    had_majority: bool | None = None  # None until the first majority, which is not reported as a return
+    had_majority: bool | None = None  # None until the first majority, which is not reported as a recovery.
     if restated_rows(run) and Past.at_start(run.recorder).had_leader:
         had_majority = False  # The first majority lies before this excerpt.
     for position, state in _after_each_cause(run.recorder.rows, RunState(run.peers, Latencies.of_run(run.meta))):
@@ -141,9 +153,11 @@ def majority_changes(run: Recording) -> Iterator[MajorityChange]:
 
 
 def _after_each_cause(rows: Sequence[Row], state: RunState) -> Iterator[tuple[int, RunState]]:
-    """Yields position 0 and that of each row of the ``CAUSES``, with ``state`` as it is just before the next such row.
+    """Yields (position, state) for position 0, and for each row whose kind is in ``CAUSES``.
 
-    The state right after a cause would lack its effect: a killed peer gets the role "down" only in a later row."""
+    The state is the one just before the *next* such row. The state immediately after a cause would not show its effect
+    yet: for example, a killed peer gets the role "down" only in a later row.
+    """
     cause = 0
     for position, row in enumerate(rows):
         if row[KIND] in CAUSES:
@@ -155,7 +169,7 @@ def _after_each_cause(rows: Sequence[Row], state: RunState) -> Iterator[tuple[in
 
 
 def best_quorum(state: RunState, meta: Mapping[str, Any]) -> Quorum:
-    """Returns the quorum of the peer that is best connected."""
+    """Returns the quorum of the best-connected peer."""
     best = Quorum(0, len(meta.get("voters") or state.peers))
     for name in state.peers:
         best = max(best, quorum(state, name, meta, as_leader=False), key=lambda one: one.share)

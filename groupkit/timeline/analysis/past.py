@@ -1,13 +1,14 @@
-"""``Past``: the few facts about earlier events that pictures need, and that the present state of the peers lacks.
+"""``Past``: the few facts about earlier events that visualisations need, but that the peers' current state lacks.
 
-Two runs in the same state can need different words:
+Two runs that are in the same state may need to be described differently. For example:
 
-- No peer leads. The health line says "No leader yet" during the first election, and "No leader" if there was one.
-- d is down, and is no voter. That counts as a fault, unless d was removed from the voters.
-- All peers work. The health line is still red if a safety property was violated earlier.
+- If there is no leader, the health line says "No leader yet" during the first election, but "No leader" if there has
+  been one before.
+- If d is down and is not a voter, that counts as a fault, unless d was removed from the voters.
+- Even if all peers are working, the health line stays red if a safety property was violated earlier.
 
-Begin with ``Past.at_start(recorder)``, and call ``past = past.after(row)`` for each recorded event (a *row*). The end
-of a run (``Timeline.last``) lacks the earlier rows, so it keeps their result in ``meta["past"]``.
+Start with ``Past.at_start(recorder)``, and call ``past = past.after(row)`` for each recorded event (a *row*). An
+excerpt, such as the result of ``Timeline.last``, lacks the earlier rows, so it stores their result in ``meta["past"]``.
 """
 
 from __future__ import annotations
@@ -23,21 +24,21 @@ from groupkit.timeline.sentences import reason_text
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
 
-PAST_KINDS: Final = frozenset({"state", "changed", "violation"})  # of the rows that can change it
+PAST_KINDS: Final = frozenset({"state", "changed", "violation"})  # the kinds of rows that can change a ``Past``
 
 
 class Past(NamedTuple):
-    """The past of a run at one time. All of it is plain data."""
+    """Facts about a run up to a point in time. All fields are plain data."""
 
-    voters: Sequence[str]  # the last set that was committed
-    removed: Sequence[str] = ()  # the peers that were voters, and are none now
+    voters: Sequence[str]  # the most recently committed voter set
+    removed: Sequence[str] = ()  # the peers that used to be voters, but are not now
     had_leader: bool = False
     title: str = ""  # what the protocol calls its leader, such as "primary"; "" until a peer has had such a role
-    violation: Sequence[Any] | None = None  # the first one: its time, its property, and why
+    violation: Sequence[Any] | None = None  # the first violation, as (time, property, explanation)
 
     @classmethod
     def at_start(cls, recorder: Recorder) -> Past:
-        """Returns the past before the first row of a run. Of rows that the recorder has dropped, it can only guess."""
+        """Returns the ``Past`` before a run's first row. If the recorder has dropped rows, this is only a guess."""
         meta = recorder.meta
         if "past" in meta:
             return cls(*meta["past"])
@@ -46,7 +47,7 @@ class Past(NamedTuple):
         )
 
     def as_json(self) -> list[Any]:
-        """Returns it as ``meta["past"]`` has it."""
+        """Returns the form that is stored in ``meta["past"]``."""
         return [list(self.voters), list(self.removed), self.had_leader, self.title, self.violation]
 
     def after(self, row: Row) -> Past:
@@ -55,13 +56,13 @@ class Past(NamedTuple):
             return self
         match row:
             case (_, "state", peer, role, _, leader):
-                # These two are independent. A "peer" that names itself as ``leader`` leads, and has no title. A
-                # "primary" without the attribute ``leader`` has a title, and does not count as a leader.
+                # These two flags are independent. A "peer" that names itself as ``leader`` counts as a leader, but has
+                # no title. A "primary" without a ``leader`` attribute has a title, but does not count as a leader.
                 leads, has_title = shown_role(peer, role, leader) == "leader", role.lower() in LEADING
                 if leads or has_title:
                     return self._replace(had_leader=self.had_leader or leads, title=role if has_title else self.title)
-            case (_, "changed", _, voters, ()):  # new voters are committed; () means that no joint change is under way
-                # From a b c to a b d, c is removed. If c is added again later, it no longer counts as removed.
+            case (_, "changed", _, voters, ()):  # New voters are committed. () means that there is no joint consensus.
+                # A change from a b c to a b d removes c. If c is added again later, it stops counting as removed.
                 return self._replace(voters=voters, removed=sorted({*self.removed, *self.voters} - set(voters)))
             case (time, "violation", _, property, reason, *_) if self.violation is None:
                 return self._replace(violation=[time, str(property), reason_text(reason)])

@@ -1,8 +1,10 @@
-"""``PeriodLog``: stores the periods of a run, and notes each change to them.
+"""``PeriodLog``: stores the periods of a run, and records every change to them.
 
-- A period keeps its number, and is never removed. So a live page needs only the periods that have changed.
-- Changes are noted in order of time, and no period ends later than its last change. So the periods of a recent window
-  are among the recent changes and the lasting periods, and finding them costs the same in a long run as in a short one.
+A *period* is an interval during which a condition held, such as "a is the leader". The log has two useful properties:
+
+- A period keeps its number and is never removed, so a live widget needs to receive only the periods that have changed.
+- Changes are recorded in time order, and no period ends later than its last change. Every period in a recent window is
+  therefore either open or recently changed, so finding them takes no longer in a long run than in a short one.
 """
 
 from __future__ import annotations
@@ -11,34 +13,37 @@ from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-# The kinds of periods, and their ``details``. ``js/run/past.js`` uses these words, and reads the details by position.
-LEADER: Final = "leader"  # A peer led. Details: its term.
-NO_LEADER: Final = "nobody"  # No peer led.
+# The kinds of period, and their ``details``. ``js/run/past.js`` uses these strings, and reads details by position.
+LEADER: Final = "leader"  # A peer was the leader. Details: its term.
+NO_LEADER: Final = "nobody"  # There was no leader.
 DOWN: Final = "down"  # A peer was down.
 ABSENT: Final = "absent"  # A peer had not joined the group yet, or had left it.
-REMOVED: Final = "removed"  # A former voter was none, so no leader had to keep it up to date.
+REMOVED: Final = "removed"  # A peer had been removed from the voters, so no leader had to keep it up to date.
 FAULTY: Final = "faulty"  # A peer was frozen, or had a faulty disk or clock. Details: a dict of the labels by verb.
-FAILED: Final = "failed"  # A peer stood in an election that had no winner. Details: the term.
+FAILED: Final = "failed"  # A peer was a candidate in an election that had no winner. Details: the term.
 CUT: Final = "cut"  # At least one link was cut.
-REVERTED: Final = "reverted"  # The committed index of a peer went back. Details: the index before, the index after.
+REVERTED: Final = "reverted"  # A peer's commit index decreased. Details: the old index, the new index.
 
 
 @dataclass(slots=True, eq=False)
 class Period:
-    """A time in which something held, in virtual seconds. Change a stored one only through its ``PeriodLog``."""
+    """An interval during which a condition held, in virtual seconds.
+
+    Once a period is stored, change it only through its ``PeriodLog``.
+    """
 
     kind: str
-    peer: str | None  # None if it is about the whole group.
+    peer: str | None  # None if the period applies to the whole group.
     start: float
-    end: float | None = None  # None while it lasts.
+    end: float | None = None  # None while the period is open.
     details: tuple[Any, ...] = ()  # They depend on the kind, as listed above.
 
     def end_or(self, now: float) -> float:
-        """Returns its end, or ``now`` if it still lasts."""
+        """Returns the end of the period, or ``now`` if it is still open."""
         return now if self.end is None else self.end
 
     def as_json(self, number: int) -> list[Any]:
-        """Returns ``[number, kind, peer, start, end, *details]``, for pages."""
+        """Returns ``[number, kind, peer, start, end, *details]``, for the browser."""
         end = None if self.end is None else round(self.end, 6)
         return [number, self.kind, self.peer, round(self.start, 6), end, *self.details]
 
@@ -50,12 +55,13 @@ class PeriodLog:
     """The periods of one run, numbered in the order in which they were found."""
 
     def __init__(self, start: float = 0.0) -> None:
-        self.now = start  # The time of the row that is being read. ``Periods.take`` moves it.
+        self.now = start  # The time of the row being read. ``Periods.take`` advances it.
         self.by_number: list[Period] = []
-        self.changes: list[int] = []  # The number of a period, each time that it is added or replaced.
+        self.changes: list[int] = []  # A period's number is appended each time the period is added or replaced.
         self._changed_at: list[float] = []  # The time of each item of ``changes``.
         self._lasting: set[int] = set()  # The numbers of all periods without an end.
-        self._begun: dict[tuple[str, str | None], int] = {}  # Those of them that ``begin`` has made, by kind and peer.
+        # The open periods created by ``begin``, keyed by (kind, peer).
+        self._begun: dict[tuple[str, str | None], int] = {}
 
     # -- periods by their number
 
@@ -80,28 +86,28 @@ class PeriodLog:
         else:
             self._lasting.discard(number)
 
-    # -- periods of which a peer has at most one at a time
+    # -- periods of which at most one per kind and peer is open at a time
 
     def begin(self, kind: str, peer: str | None = None, details: tuple[Any, ...] = ()) -> int:
-        """Begins a period now, unless one of this kind and peer lasts. Returns the number of the lasting period."""
+        """Opens a period now, unless one is already open for this kind and peer. Returns the open period's number."""
         if not self.lasts(kind, peer):
             self._begun[kind, peer] = self.add(Period(kind, peer, self.now, details=details))
         return self._begun[kind, peer]
 
     def end(self, kind: str, peer: str | None = None) -> None:
-        """Ends the period of this kind and peer now, if one lasts."""
+        """Ends the open period for this kind and peer now, if there is one."""
         if self.lasts(kind, peer):
             number = self._begun.pop((kind, peer))
             self.replace(number, replace(self.by_number[number], end=self.now))
 
     def lasts(self, kind: str, peer: str | None) -> bool:
-        """Whether a period of this kind and peer was begun, and has not ended."""
+        """Whether ``begin`` has opened a period for this kind and peer that has not ended yet."""
         return (kind, peer) in self._begun
 
     # -- recent periods
 
     def since(self, start: float) -> dict[int, Period]:
-        """Returns the periods that had not ended before ``start``, by their number and in that order."""
+        """Returns the periods that had not ended before ``start``, keyed and ordered by number."""
         first_change = bisect_left(self._changed_at, start)
         numbers = self._lasting.union(self.changes[first_change:])
 

@@ -1,4 +1,4 @@
-"""The state at the end of a run and its committed indexes over time, kept up to date for still pictures."""
+"""Tracks the latest state of a run and its commit indexes over time, for static images."""
 
 from __future__ import annotations
 
@@ -17,13 +17,18 @@ from groupkit.timeline.schema import KIND, PEER, TIME
 
 
 class Present:
-    """A reader for the newest ``state``, and the committed index over time: of peers, ``group`` and ``branches``."""
+    """A reader for the latest ``state`` of a run, and for its commit indexes over time.
+
+    ``committed`` holds the commit index of each peer, ``group`` that of the group, and ``branches`` those of any
+    histories that conflict with the group's, as in a split brain.
+    """
 
     def __init__(self, recorder: Recorder) -> None:
         run = Recording(recorder)
         self.state = RunState(run.peers, Latencies.of_run(run.meta))
         self.committed = {peer: Steps([run.start], [0]) for peer in run.peers}
-        self.kept = {peer: Steps([run.start], [0]) for peer in run.peers}  # ``reached``, while that is higher
+        # Each peer's ``PeerState.reached`` while that is ahead of its commit index, and 0 otherwise.
+        self.kept = {peer: Steps([run.start], [0]) for peer in run.peers}
         self.group = Steps([run.start], [0])
         self.branches = Branches(self.group)
         self._left: set[str] = set()
@@ -65,15 +70,15 @@ class Present:
             return
         step = bisect_left(self.group.times, time) - 1
         if step < 0 or self.group.values[step] <= max(shared, self.group.values[-1]):
-            return  # the line of the group has not fallen
+            return  # The group's commit index has not dropped.
         last_rise = self.group.times[step]
         side = [peer for peer, line in self.committed.items() if line.at(last_rise) > shared]
         _, _, newest = max((one for one in self._elected if one[0] <= last_rise), default=(0.0, 0, None))
-        if side and newest is not None and newest not in side:  # a deposed leader has made the last rise
+        if side and newest is not None and newest not in side:  # The last increase came from a deposed leader.
             self.branches.move_lost(time, shared, side)
 
     def peers(self) -> dict[str, PeerState]:
-        """Returns a copy of the state of each peer that has not left, with the role that pictures show."""
+        """Returns a copy of the state of each peer that has not left, with its role replaced by ``shown_role``."""
         peers = {name: copy(peer) for name, peer in self.state.peers.items() if name not in self._left}
         for name, peer in peers.items():
             peer.role = shown_role(name, peer.role, peer.leader)

@@ -1,8 +1,9 @@
-"""Finds each read of a run and its outcome, for ``Timeline.queries``.
+"""Finds each read in a run and its outcome, for ``Timeline.queries``.
 
-A read has a row "query", and later a row "answer" or "unanswered" with the same number. Only ``group.query()`` at a
-peer that is down has no rows while its network has one group: it is among the recorder's ``inputs``, the calls that
-are kept for replays. These name no group, so a group that is made later lists that read, too.
+A read is recorded as a "query" row, followed later by an "answer" or "unanswered" row with the same number. There is
+one exception: if the network has a single group, calling ``group.query()`` on a peer that is down records no rows. Such
+a read is found in the recorder's ``inputs`` instead, which are the calls kept for replays. Inputs do not identify a
+group, so a group that is created later also lists that read.
 """
 
 from __future__ import annotations
@@ -23,14 +24,14 @@ _KINDS: Final = frozenset({"caller", "query", "answer", "unanswered"})
 
 @dataclass(slots=True)
 class Read:
-    """One query, as its caller saw it. Times are virtual seconds, or None for "not so far"."""
+    """One query, as its caller saw it. Times are in virtual seconds, or None if the event has not happened."""
 
     ident: int
     origin: str
     query: Any
     consistency: str
     submitted: float
-    client: int | None = None  # the number of its client, if that is one of ``cluster.client()``
+    client: int | None = None  # the client's number, if the read came from a ``cluster.client()``
     answered: float | None = None
     waited_until: float | None = None
     outcome: str = "pending"
@@ -42,13 +43,13 @@ class Read:
         self.outcome = {"no_answer": "timed out", "machine_raised": "error"}.get(code, "offline")
         self.waited_until, self.why = time, why
         if code == "is_down":
-            self.ident = 0  # as for a write that no peer has taken
+            self.ident = 0  # the same number as for a write that no peer accepted
 
 
 def reads(run: Recording) -> list[Read]:
     """Returns the reads that began in ``run``, in order of time."""
     found = []
-    callers: dict[int, int] = {}  # number of a call -> its client; a "caller" row comes just before the call begins
+    callers: dict[int, int] = {}  # Maps a request number to its client. A "caller" row precedes the request.
     waiting: dict[int, Read] = {}
     for row in run.recorder.rows:
         if row[KIND] not in _KINDS:
@@ -71,7 +72,7 @@ def reads(run: Recording) -> list[Read]:
         else:
             read.waited_until = run.end
 
-    # No input is ever dropped, and all groups of a network share one list of them.
+    # Inputs are never dropped, and all groups in a network share the same list, so filter by time and peer.
     start, peers = run.start, run.peers
     for call in run.recorder.inputs:
         match call:

@@ -1,12 +1,12 @@
-"""Computes when a leader lost contact with its majority, from the timeouts that followed.
+"""Works out when a leader lost contact with its majority, from the timeouts that followed.
 
-If messages get lost or a leader waits for its disk, no recorded event (*row*) shows when the outage began. Only a later
-timeout does. ``unavailability.py`` then calls ``Silence.start``, and dates the outage back. For example, with an
-election timeout of 2 s, followers that go offline at 7 s last heard from their leader at 5 s.
+If messages are lost or a leader is waiting for its disk, no recorded event (*row*) marks the start of the outage. The
+outage only becomes visible when a timeout expires. ``unavailability.py`` then calls ``Silence.start`` to backdate it.
+For example, with an election timeout of 2 s, followers that go offline at 7 s last heard from their leader at 5 s.
 
-A follower is *offline* if it still runs but has lost contact with its leader. It records a row "online" with False
-exactly one election timeout after the leader's last message. A leader steps down one election timeout after the last
-answer of a majority. Only groupkit's Raft records these moments.
+A follower is *offline* if it is still running but has lost contact with its leader. It records an "online" row with the
+value False exactly one election timeout after the leader's last message. Similarly, a leader steps down one election
+timeout after it last heard from a majority. Only the built-in Raft records these events.
 """
 
 from __future__ import annotations
@@ -28,9 +28,10 @@ if TYPE_CHECKING:
 
 
 class Silence:
-    """Tracks the last contacts, from the rows "state", "online", "fault" and "unseated" (a leader has stepped down).
+    """Tracks when peers last heard from their leader, and when a leader last heard from a majority.
 
-    The caller passes each row to ``state`` before it calls ``take``, and keeps ``faults`` up to date.
+    It reads "state", "online", "fault" and "unseated" rows; the last means that a leader has stepped down. The caller
+    must pass each row to ``state`` before calling ``take``, and must keep ``faults`` up to date.
     """
 
     def __init__(self, run: Recording, state: RunState, faults: FaultHistory) -> None:
@@ -39,8 +40,9 @@ class Silence:
         self._timeout = min(election_timeouts(run.meta), default=math.inf)
         self._heartbeat = config.get("heartbeat_interval", 0.0) + config.get("heartbeat_jitter", 0.0)
         self._shortest_heartbeat = config.get("heartbeat_interval", 0.0)
-        self._rates: dict[str, list[tuple[float, float]]] = {}  # by peer: (since when, the rate of its clock)
-        # When each peer last heard from a leader. inf: it still does. -inf: not since the first row that is kept.
+        self._rates: dict[str, list[tuple[float, float]]] = {}  # each peer's clock rates, as (start time, rate)
+        # When each peer last heard from a leader. inf means that it is still in contact, and -inf that it has had no
+        # contact since the first remaining row.
         self._heard: dict[str, float] = {}
         self._answered: dict[tuple[str, float], float] = {}  # when a majority last answered, by leader and term
 
@@ -57,7 +59,7 @@ class Silence:
             case (time, "online", peer, False) if self._heard.get(peer) == math.inf and peer in self._state.peers:
                 self._heard[peer] = self._timer_start(peer, time)
             case (time, "unseated", peer, term, why) if reason_code(why) == "no_quorum" and peer in self._state.peers:
-                # The leader has stepped down for lack of answers. Only the newest such case is kept.
+                # The leader stepped down because it received too few replies. Only the latest such case is kept.
                 self._answered = {(peer, term): self._timer_start(peer, time)}
             case (time, "fault", peer, "drift", (rate,)):
                 since = -math.inf if time == self._first_time else time
@@ -68,14 +70,14 @@ class Silence:
         return next((rate for since, rate in reversed(self._rates.get(peer, ())) if since <= time), 1.0)
 
     def _timer_start(self, peer: str, due: float) -> float:
-        """Returns when the shortest election timeout of a peer began, if it runs out at ``due``."""
+        """Returns when a peer's minimum election timeout must have started, given that it expired at ``due``."""
         for since, rate in reversed(self._rates.get(peer, ())):
             if (start := due - self._timeout / rate) >= since - SAME:
                 return start
         return due - self._timeout
 
     def start(self, leader: Leader, now: float) -> float | None:
-        """Returns when ``leader`` lost contact with its majority. None if no election timeout has passed since."""
+        """Returns when ``leader`` lost contact with its majority, or None unless that was an election timeout ago."""
         if math.isinf(self._timeout):  # the run's configuration has no election timeout
             return None
         heard = min(self._heard_by_majority(leader.name, voters) for voters in leader.voter_sets)
@@ -83,14 +85,16 @@ class Silence:
         shortest_timeout = self._timeout / max(self._rate_at(peer, last_message) for peer in self._state.peers)
         if last_message > now - shortest_timeout + SAME:  # ``SAME`` allows for rounding
             return None
-        # The silence began before the next heartbeat was due. A fault of that time is its likely beginning.
+        # The silence began before the next heartbeat was due. If a fault began in that interval, it is the likely
+        # start.
         rate = self._rate_at(leader.name, last_message)
-        if last_message + self._shortest_heartbeat / rate > now:  # its slow clock alone has cost it the majority
+        # The leader lost its majority purely because its clock is slow.
+        if last_message + self._shortest_heartbeat / rate > now:
             rate = 1.0
         faults = self._faults.begun_between(last_message, last_message + self._heartbeat / rate)
         return faults[-1].start if faults else last_message
 
     def _heard_by_majority(self, leader: str, voters: Sequence[str]) -> float:
-        """Returns the last time at which more than half of these voters heard from the leader, itself included."""
+        """Returns the last time at which a majority of ``voters`` heard from the leader, counting the leader itself."""
         times = [math.inf if voter == leader else self._heard.get(voter, -math.inf) for voter in voters]
         return sorted(times, reverse=True)[len(voters) // 2] if voters else math.inf

@@ -1,10 +1,11 @@
-"""The periods behind the frames ``roles()``, ``voters()`` and ``bonds()``, and the progress of submitted commands.
+"""Computes the intervals for the ``roles()``, ``voters()`` and ``bonds()`` DataFrames, and the progress of commands.
 
-The functions take the recorder's rows and ``end``, the time at which these end (virtual seconds). A period that had
-not ended by then has ``open`` set, and ``end`` as its end.
+The ``..._spans`` functions take the recorder's rows and ``end``, the virtual time at which the recording ends. An
+interval that is still in progress at that time has ``open`` set, and ends at ``end``.
 
-A *row* is a recorded event, ``(time, kind, peer, *details)``; ``timeline/schema.py`` lists the details. A *bond* is the
-connection between two peers. A *submission*, or *write*, is one call with commands, at a peer that is its *origin*.
+A *row* is a recorded event, ``(time, kind, peer, *details)``; see ``timeline/schema.py``. A *bond* is a connection
+between two peers. A *submission*, or *write*, is one request with one or more commands. Its *origin* is the peer at
+which it was submitted.
 """
 
 from __future__ import annotations
@@ -36,12 +37,15 @@ class RoleSpan(NamedTuple):
     open: bool
 
     def includes(self, time: float) -> bool:
-        """Whether the peer has this role after all events of the moment ``time``."""
+        """Whether the peer has this role once all events at ``time`` have happened."""
         return self.start <= time and (self.open or time < self.end)
 
 
 class BondSpan(NamedTuple):
-    """A period in which both ``a`` and ``b`` held their bond (a < b). ``reason``: why the first side lost it."""
+    """A period in which the bond between ``a`` and ``b`` was up on both sides.
+
+    The names are ordered so that ``a < b``. ``reason`` says why the first side to lose the bond lost it.
+    """
 
     a: str
     b: str
@@ -52,9 +56,9 @@ class BondSpan(NamedTuple):
 
 
 class VoterSpan(NamedTuple):
-    """A period in which a peer counted the votes of the same voters.
+    """A period in which a peer's view of the voter set stayed the same.
 
-    ``voters`` are names in order, with spaces between. ``before`` has the old voters during a joint change.
+    ``voters`` is a space-separated list of names. ``before`` lists the old voters during joint consensus.
     """
 
     peer: str
@@ -66,7 +70,10 @@ class VoterSpan(NamedTuple):
 
 
 def role_spans(rows: Iterable[Row], end: float) -> list[RoleSpan]:
-    """Returns every period of one role in one term, by its start. The periods of a peer touch and never overlap."""
+    """Returns every period in which a peer had one role in one term, sorted by start time.
+
+    The periods of a peer never overlap, and are contiguous while it is in the group.
+    """
     current: dict[str, tuple[str, int, float]] = {}  # peer -> role, term, since when
     spans: list[RoleSpan] = []
     for time, kind, peer, *details in (row for row in rows if row[KIND] in ("state", "leave")):
@@ -78,12 +85,15 @@ def role_spans(rows: Iterable[Row], end: float) -> list[RoleSpan]:
             spans.append(RoleSpan(peer, old_role, old_term, start, time, False))
         current[peer] = (role, term, time)
     spans += [RoleSpan(peer, role, term, start, end, True) for peer, (role, term, start) in current.items()]
-    spans.sort(key=lambda span: span.start)  # stable, so the periods of one moment keep their order
-    return [span for span in spans if span.role]  # a peer that has left has none
+    spans.sort(key=lambda span: span.start)  # The sort is stable, so periods with the same start keep their order.
+    return [span for span in spans if span.role]  # A peer that has left has no role.
 
 
 def voter_spans(rows: Iterable[Row], first_voters: Sequence[str], end: float) -> list[VoterSpan]:
-    """Returns every period in which a peer had the same voters, by its start. The configuration names the first."""
+    """Returns every period in which a peer's voter set stayed the same, sorted by start time.
+
+    ``first_voters`` is the voter set in the initial configuration.
+    """
     current: dict[str, tuple[str, str, float]] = {}  # peer -> voters, old voters, since when
     spans: list[VoterSpan] = []
     for row in rows:
@@ -115,9 +125,9 @@ def union(bands: Iterable[Band]) -> list[Band]:
 
 
 def bond_spans(rows: Iterable[Row], end: float) -> list[BondSpan]:
-    """Returns every period in which a bond was up on both sides, by its start."""
+    """Returns every period in which a bond was up on both sides, sorted by start time."""
     sides_up: dict[tuple[str, str], set[str]] = {}
-    since: dict[tuple[str, str], float] = {}  # of the bonds that are up on both sides
+    since: dict[tuple[str, str], float] = {}  # the start time of each bond that is up on both sides
     spans: list[BondSpan] = []
     for time, _, peer, other_peer, is_up, reason in rows_of_kind(rows, "bond"):
         pair = (peer, other_peer) if peer < other_peer else (other_peer, peer)
@@ -142,10 +152,11 @@ COMMAND_OUTCOMES = ("pending", "committed", *COMMAND_FAILURES)
 
 @dataclass(slots=True)
 class CommandProgress:
-    """How far one ``execute``, ``feed`` or ``request`` has come, as its origin saw it. It may have many commands.
+    """The progress of one ``execute``, ``feed`` or ``request`` call, as seen by the peer where it was submitted.
 
-    Times are virtual seconds, or None for never. ``committed`` is also the time of a node's answer, and ``ended`` that
-    of any first outcome. ``term`` and ``index`` are those of the first command, or 0 if it has no place in the log.
+    The call may contain several commands. Times are in virtual seconds, or None if the event has not happened. For a
+    user-defined node, ``committed`` is the time of its response. ``ended`` is the time of the first outcome of any
+    kind. ``term`` and ``index`` refer to the first command, and are 0 if it has not been assigned a log position.
     """
 
     ident: int
@@ -160,13 +171,15 @@ class CommandProgress:
     index: int = 0
     outcome: str = "pending"
     why: Reason | str = ""
-    client: int | None = None  # the number of its client, if that is one of ``cluster.client()``
+    client: int | None = None  # the client's number, if the call came from a ``cluster.client()``
 
     def take(self, time: float, event: str, info: Any) -> None:
         """Applies the next row of this submission.
 
-        For "indexed" (a leader has appended it) and "committed", ``info`` is (term, first index, number of commands).
-        For a failure, and for the ``REPLIES`` of a user's node ("answered", "refused"), it is a reason or None."""
+        For the events "indexed" (a leader has appended the commands) and "committed", ``info`` is (term, first index,
+        number of commands). For a failure, and for the ``REPLIES`` of a user-defined node ("answered" and "refused"),
+        it is a reason or None.
+        """
         if event in ("indexed", "committed"):
             self.term, self.index, self.count = info
         if event == "indexed":
@@ -179,19 +192,20 @@ class CommandProgress:
             self.committed = time
         if event != "indexed" and self.ended is None:
             self.ended = time
-        acknowledged = self.outcome == "committed"  # from then on it can only be reverted
+        acknowledged = self.outcome == "committed"  # Once committed, the outcome can only change to "reverted".
         if (event in COMMAND_OUTCOMES or event in REPLIES) and (event == "reverted" or not acknowledged):
             self.outcome = event
             self.why = "" if event in ("committed", "answered") or info is None else info
 
 
 def with_losses(rows: Sequence[Row], losses: Sequence[tuple[Row | None, Loss]]) -> list[CommandProgress]:
-    """Returns the ``submissions``, of which the lost ones are "reverted". ``losses`` is the result of ``losses_of``.
+    """Returns ``submissions(rows)``, with the outcome of each lost write set to "reverted".
 
-    ``rows`` may be only the last part of a run. Each loss comes with the row that caused it, or with None if that row
-    is left out; such a loss is ignored. Writes that were submitted before this part and are lost in it come first.
+    ``losses`` is the result of ``losses_of``. ``rows`` may cover only the last part of a run. A loss whose causing row
+    is None happened before that part, and is ignored. Writes that were submitted before that part but lost during it
+    are listed first.
     """
-    found = {}  # by the number of a write: (the write, how many of its commands are lost); the latest count wins
+    found = {}  # Maps a write number to (write, number of lost commands). The latest count wins.
     for cause, loss in losses:
         found.update({one.write.number: one for one in loss.writes if cause is not None})
     progress = submissions(rows)
@@ -205,9 +219,9 @@ def with_losses(rows: Sequence[Row], losses: Sequence[tuple[Row | None, Loss]]) 
     for one in progress:
         if one.ident in found:
             write, lost = found[one.ident]
-            if not lost:  # all have come back, as when a peer with a copy restarts and wins an election
+            if not lost:  # All commands were recovered, for example because a peer with a copy won an election.
                 one.outcome, one.why = write.outcome, ""
-            elif one.outcome != "reverted":  # otherwise its origin has recorded the loss, and that reason stays
+            elif one.outcome != "reverted":  # Otherwise the origin recorded the loss itself, and its reason is kept.
                 indexes = [entry.index for entries in write.entries.values() for entry in entries]
                 one.outcome, one.why = "reverted", ("acknowledged_then_lost", max(indexes, default=one.index))
     return progress
@@ -217,7 +231,7 @@ def with_losses(rows: Sequence[Row], losses: Sequence[tuple[Row | None, Loss]]) 
 def submissions(rows: Sequence[Row]) -> list[CommandProgress]:
     """Returns the progress of every submission, in order. ``submitted`` is None if the recorder dropped that row."""
     by_number: dict[int, CommandProgress] = {}
-    callers: dict[int, int] = {}  # number of a call -> its client; a "caller" row comes just before the call begins
+    callers: dict[int, int] = {}  # Maps a request number to its client. A "caller" row precedes the request.
     found = []
 
     def begin(number: int, peer: str, submitted: float | None, commands: Sequence[Any]) -> CommandProgress:
@@ -236,7 +250,7 @@ def submissions(rows: Sequence[Row]) -> list[CommandProgress]:
         if event == "submitted":
             _, commands = info
             begin(number, peer, time, commands)
-        elif event == "pending":  # stands for the left-out rows of a call that was under way when ``rows`` begin
+        elif event == "pending":  # Replaces the omitted rows of a request that was in progress when ``rows`` begin.
             submitted, commands, indexed, place = info
             progress = begin(number, peer, submitted, commands)
             if place is not None:
@@ -246,7 +260,7 @@ def submissions(rows: Sequence[Row]) -> list[CommandProgress]:
 
     if all(one.count == 1 for one in found):  # Only a batch can be committed in part.
         return found
-    for number, count in committed_parts(rows).items():  # of each lost call: how many commands are committed even so
-        if count:  # "lost" would promise that none of its commands is applied
+    for number, count in committed_parts(rows).items():  # ``count`` commands of this lost batch were committed anyway.
+        if count:  # The outcome "lost" would imply that none of its commands was applied.
             by_number[number].outcome, by_number[number].why = "unknown", ("partly_committed", count)
     return found

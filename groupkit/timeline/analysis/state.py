@@ -1,12 +1,13 @@
-"""The state of a run at one time, computed from its rows: peers, logs, links and faults.
+"""Reconstructs the state of a run at a point in time from its rows: the peers, their logs, the links and the faults.
 
-A *row* is one recorded event: ``(time, kind, peer, *details)``; ``schema.py`` lists the kinds. Pictures and the other
-modules of this package pass the rows to ``RunState.take`` in order, and read the state in between.
+A *row* is one recorded event, ``(time, kind, peer, *details)``; ``schema.py`` lists the kinds. The visualisations and
+the other modules in this package pass rows to ``RunState.take`` in order, and inspect the state between rows.
 
-``RunState.rows`` does the reverse: it returns a few rows that lead to the state. These replace the old rows that a
-recorder drops, so other code needs no special case for a run whose beginning is missing.
+``RunState.rows`` does the reverse: it returns a few rows that reproduce the current state. When a recorder drops its
+oldest rows, it keeps these in their place, so other code needs no special case for a run whose beginning is missing.
 
-The ``take`` methods run for every row of every picture. They test ``row[KIND]`` and unpack, since ``match`` is slower.
+The ``take`` methods run for every row whenever a run is drawn. They test ``row[KIND]`` and unpack the tuple by hand,
+because ``match`` is slower.
 """
 
 from __future__ import annotations
@@ -32,15 +33,16 @@ if TYPE_CHECKING:
 
 # The kinds of rows that can change a committed index. The last three are derived: see ``derived_rows.py``.
 INDEX_KINDS: Final = frozenset({"committed", "state", "leave", "diverged", "loss", "reached"})
-NOT_LEADING: Final = frozenset({"", "down", "follower", "candidate", "observer"})  # roles; ``leader`` may be stale
-LEADING: Final = frozenset({"leader", "primary", "master", "coordinator"})  # roles, in small letters
+# A peer in one of these roles is not a leader, even if a stale ``leader`` attribute names it.
+NOT_LEADING: Final = frozenset({"", "down", "follower", "candidate", "observer"})
+LEADING: Final = frozenset({"leader", "primary", "master", "coordinator"})  # role names, in lower case
 
 
 class RunState:
-    """The state of a run at one time: ``peers`` by name, ``links``, and the committed index of the ``group``.
+    """The state of a run at a point in time: the ``peers`` by name, the ``links``, and the ``group``'s commit index.
 
-    Rows of unknown kinds, and rows of peers that were not named, change nothing. ``built`` has the latencies with which
-    the network was built. ``later`` names the peers that a row will add.
+    Rows of unknown kinds are ignored, and no state is kept for peers that are not listed in ``peers``. ``built`` holds
+    the network's initial latencies. ``later`` lists the peers that are added to the network during the run.
     """
 
     __slots__ = ("_callers", "_pending", "faults", "group", "links", "peers")
@@ -50,8 +52,9 @@ class RunState:
         self.faults = Faults(self.peers, built, later)
         self.links = self.faults.links
         self.group = GroupIndex()
-        self._pending: dict[int, tuple[Any, ...]] = {}  # calls without an outcome, by number: peer and "pending" info
-        self._callers: dict[int, tuple[str, int]] = {}  # (peer, client number) of each waiting call, by its number
+        # Maps the number of each request that has no outcome yet to (peer, info of its "pending" event).
+        self._pending: dict[int, tuple[Any, ...]] = {}
+        self._callers: dict[int, tuple[str, int]] = {}  # Maps a pending request's number to (peer, client number).
 
     @classmethod
     def after(
@@ -82,11 +85,11 @@ class RunState:
             self._callers.pop(number, None)
 
     def _take_call(self, row: Row) -> None:
-        """Tracks the calls without an outcome, which ``rows`` returns as "pending" events.
+        """Tracks the requests that have no outcome yet, so that ``rows`` can return them as "pending" events.
 
-        A call is "submitted", may be "indexed" (it gets a place in the log), and ends with an outcome such as "lost".
-        The info of "pending" is (time submitted, commands, time indexed, place), where a place is (term, first index,
-        count). The last two items are None until the call is indexed.
+        A request is first "submitted", may then be "indexed" (assigned a log position), and ends with an outcome such
+        as "lost". The info of a "pending" event is (time submitted, commands, time indexed, position), where the
+        position is (term, first index, count). The last two items are None until the request is indexed.
         """
         time, _, peer, number, event, info = row
         if event == "submitted":
@@ -107,18 +110,21 @@ class RunState:
         return self.faults.lasting
 
     def rows(self, time: float) -> list[Row]:
-        """Returns rows of the moment ``time`` that lead to this state. Of a log they have only the end."""
+        """Returns rows, all stamped with ``time``, that reproduce this state.
+
+        For each log, only the last index and term are included, not the entries.
+        """
         peers = self.peers.items()
         logs = [(name, peer.log) for name, peer in peers if peer.log.last]
         rows: list[Row] = [(time, "log", name, log.last + 1, (), log.term, log.last) for name, log in logs]
-        # "committed" comes before "state": a peer that is down ignores it.
+        # "committed" must come before "state", because a peer that is down ignores "committed" rows.
         rows += [(time, "committed", name, peer.committed) for name, peer in peers if peer.committed]
         rows += [(time, "state", name, peer.role, peer.term, peer.leader) for name, peer in peers if peer.role]
         rows += [(time, "values", name, peer.values) for name, peer in peers if peer.values]
         rows += [(time, "voters", name, *peer.voters) for name, peer in peers if peer.voters is not None]
         rows += [(time, "online", name, True) for name, peer in peers if peer.online]
         rows += [(time, "bond", name, other, True, "") for name, peer in peers for other in sorted(peer.bonds)]
-        for name, peer in peers:  # faults that set a value, such as a drift, are not among the lasting ones
+        for name, peer in peers:  # Faults that set a value, such as a drift, are not in ``faults.lasting``.
             rows += [
                 (time, "fault", name, verb, args) for verb, args in peer.faults.items() if DESCRIPTIONS[verb].normal
             ]
@@ -129,7 +135,7 @@ class RunState:
         return [*rows, *lasting, *link_changes]
 
     def reached_rows(self, time: float) -> list[Row]:
-        """Returns the derived rows that complete ``rows``: the indexes from before restarts, and who has diverged."""
+        """Returns derived rows that supplement ``rows`` with the pre-restart indexes and the diverged peers."""
         rows: list[Row] = [(time, "reached", name, peer.reached) for name, peer in self.peers.items()]
         for name, divergence in self.group.diverged.items():
             last = max(divergence.last, int(self.peers[name].reached))
@@ -138,16 +144,17 @@ class RunState:
 
 
 def summarise(rows: Sequence[Row], peers: Sequence[str], time: float, built: Latencies = UNKNOWN) -> list[Row]:
-    """Returns the state after ``rows`` as a few rows of the moment ``time``, which a recorder keeps in their place."""
+    """Returns a few rows, stamped with ``time``, that reproduce the state after ``rows`` and can replace them."""
     return RunState.after(rows, peers, built).rows(time)
 
 
 def leads(peer: str, role: object, leader: object) -> bool:
-    """Whether a peer leads: its role is "leader", or it is its own ``leader`` as a "primary" or the like.
+    """Whether a peer is a leader, judging by its role and its ``leader`` attribute.
 
-    Capital letters do not matter, and a member of an ``Enum`` counts by its name and by its value. Waits, apps, storms,
-    invariants and pictures all use this test. To be its own ``leader`` is not enough: in some protocols a peer is that
-    while it is still "recovering", and refuses requests.
+    This is true if the role is "leader", or if it is another role in ``LEADING`` and the peer is its own ``leader``.
+    Roles are compared case-insensitively, and an ``Enum`` member matches by its name or its value. Waits, apps, storms,
+    invariants and visualisations all use this test. It is not enough for a peer to be its own ``leader``, because in
+    some protocols that is already the case while the peer is still "recovering" and refusing requests.
     """
     if isinstance(role, Enum):
         return leads(peer, role.name, leader) or leads(peer, role.value, leader)
@@ -158,20 +165,22 @@ def leads(peer: str, role: object, leader: object) -> bool:
 
 
 def shown_role(peer: str, role: str, leader: str | None) -> str:
-    """Returns the role of a peer in pictures: "leader" if it ``leads``.
+    """Returns the role to display for a peer, which is "leader" if ``leads`` is true, and otherwise normally ``role``.
 
-    A picture also gives the crown to a peer that is its own ``leader`` in an unknown role, such as "boss" or "peer".
+    A peer that is its own ``leader`` and has an unrecognised role, such as "boss" or "peer", is also shown as the
+    leader.
     """
     claims_to_lead = leader == peer and role.lower() not in NOT_LEADING
     return "leader" if claims_to_lead or leads(peer, role, leader) else role
 
 
 class GroupIndex:
-    """Tracks the committed ``index`` of the group: the highest that a peer has reached.
+    """Tracks the group's commit ``index``, which is the highest commit index that any peer has reached.
 
-    A restart does not lower it: the peer forgets what is committed, but the entries stay. It falls if committed entries
-    are lost, or if a running peer takes its index back. Then it is the highest that a running peer has.
-    A peer does not count while it holds a history that is already lost, as the old leader in a split brain does.
+    A restart does not lower it: the peer forgets its commit index, but keeps the entries. If committed entries are
+    lost, the index drops to the highest one that remains. If a running peer lowers its own commit index, the group's
+    becomes the highest among the running peers. Commits by a peer whose history has already been replaced, such as the
+    old leader in a split brain, are ignored.
     """
 
     __slots__ = ("_down", "_running", "diverged", "index")
@@ -183,7 +192,7 @@ class GroupIndex:
         self._down: set[str] = set()
 
     def copy(self) -> GroupIndex:
-        """Returns a copy that takes further rows independently."""
+        """Returns a copy that can take further rows without affecting this object."""
         other = GroupIndex()
         other.index, other._running, other._down = self.index, dict(self._running), set(self._down)
         other.diverged = dict(self.diverged)
@@ -220,7 +229,7 @@ class GroupIndex:
             self._limit(index)
 
     def _limit(self, index: int) -> None:
-        """Sets the group's index, and lowers each peer's index to it: the entries above it are lost."""
+        """Sets the group's index, and caps each peer's index at that value, because the entries above it are lost."""
         self.index = index
         self._running = {peer: min(own, index) for peer, own in self._running.items()}
 
@@ -237,16 +246,17 @@ class PeerState:
         self.role = ""  # "" before the first row about it, and after it has left the group
         self.term: int | None = 0  # None if its protocol has no terms
         self.leader: str | None = None
-        self.has_stood = False  # true from its candidacy until it has a leader or another term
-        self.committed = 0  # stays while the peer is down, and begins at 0 after a restart
-        # As ``committed``, but a restart lowers it only to the end of the log. The peer's lag is measured from here.
+        self.has_stood = False  # True from when the peer becomes a candidate until it has a leader or a new term.
+        self.committed = 0  # Kept while the peer is down, and reset to 0 when it restarts.
+        # Like ``committed``, except that a restart does not reset it, and only caps it at the end of the log. The
+        # peer's lag is measured from this index.
         self.reached = 0
         self.log = PeerLog()
         self.online = False
         self.bonds: set[str] = set()  # the peers to which it has a connection (a bond)
         self.faults: PeerFaults = {}
-        self.values: tuple[tuple[str, Any], ...] = ()  # (name, value) of each attribute that a user's node shows
-        # The voters whose votes it counts, and during a joint change the old ones. None: those of the configuration.
+        self.values: tuple[tuple[str, Any], ...] = ()  # (name, value) of each attribute that a user-defined node shows
+        # (voters, old voters during joint consensus) as this peer sees them. None means the initial configuration.
         self.voters: tuple[tuple[str, ...], tuple[str, ...]] | None = None
 
     def take(self, row: Row) -> None:
@@ -274,7 +284,7 @@ class PeerState:
         elif kind == "leave":
             self.role, self.leader, self.voters, self.reached = "", None, None, self.committed
             self.bonds.clear()
-        elif kind == "applied":  # a snapshot has replaced the entries, which may have been of another history
+        elif kind == "applied":  # A snapshot has replaced the entries, which may have belonged to a different history.
             self.log.put(1, (), self.log.term, self.log.last)
         elif kind == "bond":
             _, _, _, other_peer, is_up, _ = row
@@ -294,7 +304,7 @@ class PeerState:
             self.faults = faults_after(self.faults, verb, args)
 
     def end_log(self, last: int) -> None:
-        """Notes that its log ends at the index ``last``."""
+        """Records that the peer's log ends at index ``last``."""
         self.log.last = last
         if self.reached > last:
             self.reached = max(last, self.committed)
@@ -306,9 +316,9 @@ class PeerState:
 
 
 class PeerLog:
-    """The log of one peer at one time. It ends at the index ``last``, with an entry of ``term``.
+    """One peer's log at a point in time. Its last entry has the index ``last`` and the term ``term``.
 
-    It refers to the entries in the rows and does not copy them, since there may be millions.
+    It refers to the entries in the rows instead of copying them, because there may be millions.
     """
 
     __slots__ = ("_pieces", "last", "term")
@@ -318,7 +328,7 @@ class PeerLog:
         self.last = self.term = 0
 
     def put(self, first: int, entries: Sequence[Any], term: int, last: int) -> None:
-        """Cuts the log before the index ``first`` and adds ``entries``. Then it ends at ``term`` and ``last``."""
+        """Replaces the log from index ``first`` onwards with ``entries``. It then ends at ``term`` and ``last``."""
         while self._pieces and self._pieces[-1][0] >= first:
             self._pieces.pop()
         if self._pieces:
@@ -330,7 +340,10 @@ class PeerLog:
         self.term, self.last = term, last
 
     def entry(self, index: int) -> Any:
-        """Returns (term, command, identity) at an index; None after the end, in a snapshot, or if it was dropped."""
+        """Returns the entry at ``index`` as (term, command, identity).
+
+        Returns None if the index is beyond the end of the log or covered by a snapshot, or if its row was dropped.
+        """
         position = bisect_right(self._pieces, index, key=lambda piece: piece[0]) - 1
         if position < 0:
             return None
@@ -355,21 +368,24 @@ def entries_at(rows: Iterable[Row], peers: Sequence[str], time: float) -> dict[s
 
 
 def committed_steps(rows: Iterable[Row], peers: Sequence[str], start: float = 0.0) -> dict[str, Steps]:
-    """Returns the committed index of each peer. It stays while the peer is down, and begins at 0 after a restart."""
+    """Returns each peer's commit index over time. It is kept while the peer is down, and reset to 0 by a restart."""
     return _steps(rows, peers, start, INDEX_KINDS, attrgetter("committed"))
 
 
 def log_steps(
     rows: Iterable[Row], peers: Sequence[str], start: float = 0.0, *, terms: bool = False
 ) -> dict[str, Steps]:
-    """Returns the last log index of each peer, or with ``terms`` the term of that entry. A log outlives a kill."""
+    """Returns each peer's last log index over time, or the term of that entry if ``terms`` is true.
+
+    Killing a peer does not clear its log.
+    """
     return _steps(rows, peers, start, ("log",), attrgetter("log.term" if terms else "log.last"))
 
 
 def _steps(
     rows: Iterable[Row], peers: Sequence[str], start: float, kinds: Container[str], value: Callable[[PeerState], int]
 ) -> dict[str, Steps]:
-    """Returns a line of ``value(peer)`` for each peer. Only rows of these ``kinds`` may change that value."""
+    """Returns ``value(peer)`` over time for each peer. ``kinds`` must include every kind of row that can change it."""
     lines = {peer: Steps([start], [0]) for peer in peers}
     state = RunState(peers)
     for row in rows:

@@ -1,8 +1,8 @@
-"""The status of each peer over time, for ``Timeline.status``.
+"""Computes the status of each peer over time, for ``Timeline.status``.
 
-A peer that restarts has the committed index 0 until a leader reaches it, though the entries are still in its log. They
-are no lag. So each status also has the index that the peer has ``reached``: its committed index, or the one before its
-crash, as far as its log still goes (``PeerState``).
+A peer that restarts has a commit index of 0 until it hears from a leader, even though the entries are still in its log.
+Those entries should not count as lag. Each status therefore includes a second index, ``reached``, which is the peer's
+commit index or, if higher, its commit index before the crash, capped at the end of its log (see ``PeerState``).
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ class PeerStatuses:
     """Collects a peer's status after each recorded event (row). The role is None while the peer is not in the group."""
 
     def __init__(self, start: float) -> None:
-        # The ``FIELDS`` of each status in turn. A tuple for each would keep the garbage collector busy.
+        # A flat list of the ``FIELDS`` of each status. One tuple per status would keep the garbage collector busy.
         self._values: list[Any] = [start, None, *NOT_RUNNING]
         self._start = start
         self._peer = PeerState()
@@ -35,18 +35,18 @@ class PeerStatuses:
     def take(self, row: Row) -> None:
         """Applies the next row about this peer."""
         time, peer = row[TIME], self._peer
-        if row[KIND] == "log":  # only its end is needed, and not its entries
+        if row[KIND] == "log":  # Only the end of the log is needed, not its entries.
             _, _, _, _, _, _, last = row
             peer.end_log(last)
         else:
             peer.take(row)
-        # A row "reached" gives the index from the whole run. ``Timeline.last`` adds it for the rows that it cuts off.
+        # A "reached" row supplies the index from the whole run. ``Timeline.last`` adds one when it cuts off rows.
         if row[KIND] == "reached":
             self._is_unknown = False
         elif self._is_unknown or (time == self._start != 0 and row[KIND] == "state"):
-            # If ``_start`` is not 0, older rows were dropped, and a row "state" of that time stands for them. A peer
-            # with entries and no committed index may have just restarted, and no row says what it had committed before.
-            # So ``reached`` is unknown until the peer commits, or its log is empty.
+            # If ``_start`` is not 0, older rows were dropped, and a "state" row at that time summarises them. A peer
+            # that has entries but no commit index may have just restarted, and no row says what it had committed
+            # before. ``reached`` is therefore unknown until the peer commits something, or its log is empty.
             self._is_unknown = peer.reached == 0 < peer.log.last
         if peer.role in ("", "down"):
             status: tuple[Any, ...] = (time, peer.role or None, *NOT_RUNNING)
@@ -56,12 +56,12 @@ class PeerStatuses:
         self._values.extend(status)
 
     def columns(self) -> dict[str, list[Any]]:
-        """Returns the values of each of ``FIELDS``. Of several statuses of one moment, the last one counts."""
+        """Returns a list of values for each of the ``FIELDS``. If statuses have the same time, the last one applies."""
         return {field: self._values[position :: len(FIELDS)] for position, field in enumerate(FIELDS)}
 
 
 def statuses_of(rows: Iterable[Row], peers: Sequence[str], start: float) -> tuple[dict[str, PeerStatuses], Steps]:
-    """Returns the statuses of each peer, and the committed index of the group. ``rows`` include the derived ones."""
+    """Returns the statuses of each peer, and the group's commit index. ``rows`` must include the derived rows."""
     by_peer = {name: PeerStatuses(start) for name in peers}
     group, line = GroupIndex(), Steps([start], [0])
     for row in rows:

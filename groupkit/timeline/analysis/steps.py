@@ -1,4 +1,4 @@
-"""``Steps``: an index over time, as a step line."""
+"""``Steps``: a step function, used to represent an integer such as a commit index over time."""
 
 from __future__ import annotations
 
@@ -9,7 +9,10 @@ from typing import NamedTuple
 
 
 class Steps(NamedTuple):
-    """A step line: ``values[i]`` holds from ``times[i]`` (virtual seconds, strictly rising) until ``times[i + 1]``."""
+    """A step function, in which ``values[i]`` applies from ``times[i]`` until ``times[i + 1]``.
+
+    The times are in virtual seconds, and are strictly increasing.
+    """
 
     times: list[float]
     values: list[int]
@@ -32,8 +35,8 @@ class Steps(NamedTuple):
     def put(self, time: float, value: int) -> None:
         """Adds a step to ``value`` at ``time``.
 
-        Of several changes at one moment only the last is kept. But a step down is always kept: the change after it
-        moves to the next larger float.
+        If there are several changes at the same time, only the last is kept. The exception is a decrease followed by an
+        increase. The decrease is then kept, and the increase is moved to the next larger float.
         """
         times, values = self.times, self.values
         if values[-1] == value:

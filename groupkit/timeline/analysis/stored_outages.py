@@ -1,16 +1,17 @@
-"""Keeps the whole run's outages in an *excerpt*, which is the result of ``Timeline.between`` or ``Timeline.last``.
+"""Stores the whole run's outages in an *excerpt*, which is the result of ``Timeline.between`` or ``Timeline.last``.
 
 An excerpt cannot find the outages at its edges from its own rows. The fault that explains an outage may lie before the
-window, and the expired timer that reveals it may lie after the window. An excerpt therefore takes the group's outages
-and the clients' waits from the whole run, and keeps them in ``meta["window"]``, which is saved and pickled with it::
+window, and the expired timer that reveals it may lie after the window. An excerpt therefore takes the group outages and
+the client outages (*waits*) from the whole run. It keeps them in ``meta["window"]``, which is saved and pickled with
+the excerpt::
 
     {"start": 7.0, "end": 12.0, "run_end": 20.0, "outages": [{"start": 6.0, "end": 7.9, ...}], "waits": [...]}
 
-The periods are stored at their full length, so a figure of the excerpt shows the same as that window of the whole run.
-DataFrames and the bands of a saved page need periods that lie within the excerpt, and get them from ``cut_to``.
+The outages are stored unclipped, so that a figure of the excerpt matches the same window of the whole run. DataFrames
+and the bands on a saved page need outages that lie within the excerpt, and get them from ``cut_to``.
 
 ``start`` and ``end`` identify the excerpt for which the data is valid. Releases up to 0.15.0 copy ``meta`` unchanged
-when they cut an excerpt again, so data with other times is ignored.
+when they take an excerpt of an excerpt, so the data is ignored if these times do not match.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ from groupkit.timeline.schema import KIND
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.outages import Outage
 
-# A client's wait keeps these reasons when it is cut. Every other reason comes from an outage of the group.
+# A client's wait keeps these reasons when its start is clipped. Any other reason is replaced by "earlier".
 OWN_REASONS_OF_WAITS: Final = ("peer_down", "peer_frozen", "peer_cut_off", "unknown", "start")
 
 
@@ -60,7 +61,7 @@ def cut_to(run: Recording, outages: list[Outage]) -> list[Outage]:
     parts = []
     for outage in overlapping(outages, run.start, run.end):
         if run.start > 0 and outage.start <= run.start:
-            # Programs recognise a cut outage by the documented reason "earlier", so only ``why`` has the true cause.
+            # Programs recognise a clipped outage by the documented reason "earlier", so only ``why`` keeps the cause.
             keeps_reason = bool(outage.peer) and outage.reason in OWN_REASONS_OF_WAITS
             reason = outage.reason if keeps_reason else "earlier"
             outage = outage._replace(start=run.start, is_partial=True, reason=reason)
@@ -115,7 +116,7 @@ class _FaultNumbering:
             self._numbers[self._key(fault)].append(number)
 
     def numbers_for(self, outage: Outage, faults: Iterable[Fault]) -> tuple[int, ...]:
-        """Returns the excerpt's numbers for an outage that has these ``faults`` in the whole run."""
+        """Returns the excerpt's fault numbers for an outage, given the outage's ``faults`` in the whole run."""
         numbers = {number for fault in faults for number in self._numbers.get(self._key(fault), ())}
         for fault in self._history.mark_at(max(outage.start, self._start)).lasting:
             if fault.start == self._start and fault.number is not None:

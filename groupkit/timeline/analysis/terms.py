@@ -1,4 +1,4 @@
-"""When each term began, and whether it had a leader. ``outages.py`` asks which terms an outage has used up."""
+"""Tracks when each term began and whether it had a leader, so that ``outages.py`` can report failed elections."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ if TYPE_CHECKING:
 
 
 class Terms:
-    """A reader for the rows of the kind "state". A term begins when the first peer has it."""
+    """A reader for "state" rows. A term begins when the first peer enters it."""
 
     def __init__(self) -> None:
         self._began_at: dict[int, float] = {}
         self._won_at: dict[int, float] = {}
 
     def take(self, row: Row) -> None:
-        """Applies the next row of the kind "state"."""
+        """Applies the next "state" row."""
         time, _, peer, role, term, leader = row
         if not term:
             return
@@ -33,9 +33,10 @@ class Terms:
         return term in self._won_at and abs(self._won_at[term] - time) <= SAME
 
     def without_winner(self, before: int, since: float) -> tuple[int, int] | None:
-        """Returns the first and the last of the terms just below ``before`` that had no leader, or None.
+        """Returns (first, last) of the consecutive leaderless terms just before the term ``before``, or None.
 
-        Only terms that began at ``since`` or later count: a peer that is cut off counts up while a leader works.
+        Only terms that began at or after ``since`` are included, because a peer that is cut off can keep increasing its
+        term while the group has a working leader.
         """
         first = before
         while self._was_wasted(first - 1, since):

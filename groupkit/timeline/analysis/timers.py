@@ -1,8 +1,9 @@
-"""The election timers of a recorded run, for the frame ``timers()`` and as rows for pictures.
+"""Reads the election timers of a recorded run, for the ``timers()`` DataFrame and for the visualisations.
 
-A run is recorded as *rows*: one tuple ``(time, kind, peer, ...)`` for each event. Every heartbeat resets a timer, which
-would make too many rows. So ``recorder.waits[peer]`` is ``(factor, times)``, where ``times`` is a flat array of pairs:
-``[0.0, 0.4, 0.1, 0.6]`` means set at 0.0 s to run out at 0.4 s, then set at 0.1 s to run out at 0.6 s.
+A run is recorded as *rows*, with one tuple ``(time, kind, peer, ...)`` per event. Every heartbeat resets a timer, so
+recording the resets that way would produce too many rows. Instead, ``recorder.waits[peer]`` is ``(factor, times)``,
+where ``times`` is a flat array of pairs. For example, ``[0.0, 0.4, 0.1, 0.6]`` means that the timer was set at 0.0 s to
+expire at 0.4 s, and then reset at 0.1 s to expire at 0.6 s.
 """
 
 from __future__ import annotations
@@ -23,8 +24,8 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Recorder, Row
 
 
-WITHOUT_TIMER = frozenset({"leader", "observer", "down"})  # roles
-TIMED_OUT = frozenset({"no_leader", "leader_silent", "no_winner"})  # reasons for an election
+WITHOUT_TIMER = frozenset({"leader", "observer", "down"})  # the roles in which no election timer runs
+TIMED_OUT = frozenset({"no_leader", "leader_silent", "no_winner"})  # the election reasons that mean a timer expired
 
 
 def election_timeouts(meta: Mapping[str, Any]) -> list[float]:
@@ -36,13 +37,19 @@ def election_timeouts(meta: Mapping[str, Any]) -> list[float]:
 
 
 def election_time(meta: Mapping[str, Any]) -> float:
-    """Returns the shortest election timeout, in virtual seconds. Of users' protocols it is only a guess."""
+    """Returns the shortest election timeout, in virtual seconds.
+
+    If the run's configuration has none, as with user-defined protocols, the result is a guess based on the latency.
+    """
     _, highest_latency = Latencies.of_run(meta).extremes()
     return min(election_timeouts(meta), default=max(1.0, 20 * highest_latency))
 
 
 class TimerSetting(NamedTuple):
-    """At ``time`` the election timer of ``peer`` was set to run out at ``due``. ``ran_out``: an election followed."""
+    """A record that the election timer of ``peer`` was set at ``time`` to expire at ``due``.
+
+    ``ran_out`` is true if the timer expired and the peer started an election.
+    """
 
     time: float
     peer: str
@@ -51,7 +58,7 @@ class TimerSetting(NamedTuple):
 
 
 def timer_settings(recorder: Recorder) -> list[TimerSetting]:
-    """Returns every recorded setting of an election timer, in order of time."""
+    """Returns every recorded reset of an election timer, in time order."""
     elections = defaultdict(list)
     for row in recorder.rows:
         match row:
@@ -64,11 +71,12 @@ def timer_settings(recorder: Recorder) -> list[TimerSetting]:
             position = bisect_left(election_times, due)  # a frozen peer may start its election after it was due
             ran_out = position < len(election_times) and election_times[position] <= set_again
             settings.append(TimerSetting(time, peer, due, ran_out))
-    return sorted(settings, key=attrgetter("time", "peer"))  # of two at one moment, the last one holds
+    # If a timer is set twice at once, the last setting applies.
+    return sorted(settings, key=attrgetter("time", "peer"))
 
 
 class _ElectionTimer:
-    """The election timer of one peer. ``due``: when it runs out, in virtual seconds."""
+    """The election timer of one peer. ``due`` is the virtual time at which it expires."""
 
     __slots__ = ("due", "peer")
 
@@ -78,17 +86,18 @@ class _ElectionTimer:
 
     @property
     def runs(self) -> bool:
-        """Whether the timer counts: its peer has a role in which it would stand for election."""
+        """Whether the timer is running: it has been set, and the peer's role allows it to start an election."""
         return self.due is not None and self.peer.role not in WITHOUT_TIMER and bool(self.peer.role)
 
 
 def with_timers(
     rows: Iterable[Row], recorder: Recorder, start: float, end: float, before: RunState | None = None
 ) -> Iterator[Row]:
-    """Yields ``rows``, and between them ``(time, "timer", peer, (due, longest))`` where a timer is reset or starts.
+    """Yields ``rows``, inserting ``(time, "timer", peer, (due, longest))`` whenever a timer starts or is reset.
 
-    ``due`` is when the timer runs out, and ``longest`` how long it can be at most, in seconds. ``rows`` must be in
-    order, from ``start`` to ``end`` (virtual seconds). ``before`` is the state before the first row.
+    ``due`` is the time at which the timer expires, and ``longest`` is its maximum possible duration, in seconds.
+    ``rows`` must be in time order, from ``start`` to ``end`` (in virtual seconds). ``before`` is the state before the
+    first row.
     """
     timers = {peer: _ElectionTimer() for peer in recorder.waits}
     for name, (_, times) in recorder.waits.items():
@@ -99,7 +108,7 @@ def with_timers(
         if timer.runs:
             yield _timer_row(recorder, start, name, timer)
     resets = [_resets(recorder, peer, start, end) for peer in recorder.waits]
-    for row in merge(*resets, rows, key=itemgetter(TIME)):  # at one moment the resets come first, as in the run
+    for row in merge(*resets, rows, key=itemgetter(TIME)):  # For equal times, resets come first, as in the run.
         kind = row[KIND]
         if kind == "reset":
             time, _, name, due = row
@@ -115,12 +124,12 @@ def with_timers(
                 timer = timers[name]
                 was_running = timer.runs
                 timer.peer.take(row)
-                if timer.runs and (kind == "fault" or not was_running):  # a drift changes its longest length
+                if timer.runs and (kind == "fault" or not was_running):  # Clock drift changes the maximum duration.
                     yield _timer_row(recorder, time, name, timer)
 
 
 def _resets(recorder: Recorder, peer: str, start: float, end: float) -> Iterator[Row]:
-    """Yields ``(time, "reset", peer, due)`` for each setting of the peer's timer after ``start``, up to ``end``."""
+    """Yields ``(time, "reset", peer, due)`` for each reset of the peer's timer after ``start``, up to ``end``."""
     times = recorder.waits[peer].times
     set_times, dues = times[::2], times[1::2]
     for position in range(bisect_right(set_times, start), bisect_right(set_times, end)):
@@ -134,7 +143,7 @@ def _timer_row(recorder: Recorder, time: float, peer: str, timer: _ElectionTimer
 
 
 def resets_after(recorder: Recorder, start: float, view: Mapping[str, Any], most: int) -> list[Row] | None:
-    """Returns a row "timer" for each reset after ``start``, in order; None if there are more than ``most``."""
+    """Returns a "timer" row for each reset after ``start``, in order, or None if there are more than ``most``."""
     rows: list[Row] = []
     for name, (factor, times) in recorder.waits.items():
         timer = view["peers"].get(name, {}).get("timer")
@@ -146,7 +155,10 @@ def resets_after(recorder: Recorder, start: float, view: Mapping[str, Any], most
 
 
 def newest_timers_from(recorder: Recorder, end: float, most: int) -> float:
-    """Returns the time from which on at most ``most`` election timers were reset, up to ``end`` (virtual seconds)."""
+    """Returns the time from which to show timers so that only the last ``most`` resets up to ``end`` are included.
+
+    Returns 0 if there are no more than ``most`` resets. Times are in virtual seconds.
+    """
     newest: list[float] = []
     for waits in recorder.waits.values():
         set_times = waits.times[::2]

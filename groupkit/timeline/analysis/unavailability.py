@@ -1,17 +1,17 @@
-"""Finds the periods in which the group is unavailable, with their causes. ``outages.py`` makes outages of them.
+"""Finds the periods in which the group is unavailable, and their causes. ``outages.py`` turns them into outages.
 
-``Unavailability.take`` gets the recorded events of a run (its *rows*) in order. After each change of the state,
-``_begin_or_end`` opens or closes a period, and ``_explain`` sets the cause of the open one.
+``Unavailability.take`` receives the recorded events of a run (its *rows*) in order. After each state change,
+``_begin_or_end`` opens or closes a period, and ``_explain`` sets the cause of the open period.
 
-A peer *serves* while it leads and has a majority (``majority.py``). A period begins with the recorded row after which
-no peer serves. Outages that touch are one, and a period without a length is dropped. Several rows can have the same
-time (a *moment*), and the last of them decides.
+A peer *serves* while it is a leader and has a majority (see ``majority.py``). A period begins with the row after which
+no peer serves. Outages that touch are merged, and periods of zero length are dropped. Rows that have the same time form
+a *moment*, and the state after the last of them is the one that counts.
 
-``outage_causes.py`` words the cause. If a *fatal fault*, such as a kill or a partition, comes at the first moment of a
-period, that is the cause.
+``outage_causes.py`` describes the cause. If a *fatal fault*, such as a kill or a partition, occurs in the first moment
+of a period, it is reported as the cause.
 
-No row says that a leader waits for its disk, or that its messages get lost. That shows only when a timer runs out. The
-start of such a period is moved back to where the silence began (``silence.py``).
+No row records that a leader is waiting for its disk, or that its messages are being lost. Such a *silence* becomes
+visible only when a timer expires, so the period is backdated to when the silence began (see ``silence.py``).
 """
 
 from __future__ import annotations
@@ -38,37 +38,40 @@ if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
     from groupkit.timeline.recording import Recording
 
-FIRST_ELECTION_TIMEOUTS: Final = 3  # a first election that takes more election timeouts counts as an outage
-CHANGING_KINDS: Final = frozenset({"state", "fault", "voters", "leave"})  # of the rows that can change who serves
-EXPLAINING_KINDS: Final = frozenset({"election", "unseated", "rivals"})  # they follow such a row, and say why
+FIRST_ELECTION_TIMEOUTS: Final = 3  # A first election that takes longer than this many timeouts is an outage.
+CHANGING_KINDS: Final = frozenset({"state", "fault", "voters", "leave"})  # rows that can change who serves
+EXPLAINING_KINDS: Final = frozenset({"election", "unseated", "rivals"})  # rows that follow a change and explain it
 
 
 @dataclass(slots=True)
 class UnavailablePeriod:
-    """A period in which no leader has a majority. ``leader`` is the one that had it before."""
+    """A period in which no leader has a majority. ``leader`` is the last leader that had one, if any."""
 
     start: float
     leader: Leader | None
     first_faults: FaultMark
     cause: Cause = causes.FIRST_ELECTION
-    end: float | None = None  # None while it lasts
+    end: float | None = None  # None while the period is open
     last_faults: FaultMark | None = None
-    next_leader: Leader | None = None  # the one whose majority has ended it
-    is_dated_back: bool = False  # at its start, the rows still show a leader with a majority
+    next_leader: Leader | None = None  # the leader that ended the period by gaining a majority
+    is_dated_back: bool = False  # If true, the rows at ``start`` still show a leader with a majority.
 
     def until(self, now: float) -> float:
-        """Returns its end, or ``now`` while it lasts."""
+        """Returns the end of the period, or ``now`` if it is still open."""
         return now if self.end is None else self.end
 
 
 class Unavailability:
-    """Collects the ``periods`` of a run. Only a row whose kind is in ``kinds`` can change the periods or ``state``."""
+    """Collects the ``periods`` in which the group is unavailable.
+
+    Only rows whose kind is in ``kinds`` can change ``periods`` or ``state``.
+    """
 
     def __init__(self, run: Recording) -> None:
         self._meta, self._start = run.meta, run.start
         longest_timeout = max(election_timeouts(run.meta), default=election_time(run.meta))
         bootstrap_delay = run.meta.get("config", {}).get("bootstrap_delay", 0)
-        self._first_election = FIRST_ELECTION_TIMEOUTS * longest_timeout + bootstrap_delay  # the seconds it may take
+        self._first_election = FIRST_ELECTION_TIMEOUTS * longest_timeout + bootstrap_delay  # the time limit, in seconds
         # Under bonded quorum only connected peers count, so a connection (a "bond") can change the majority.
         self._changing = CHANGING_KINDS | {"bond"} if run.meta.get("quorum") == "bonded" else CHANGING_KINDS
         self.kinds = self._changing | EXPLAINING_KINDS
@@ -76,14 +79,15 @@ class Unavailability:
         self.faults = FaultHistory(self.state.faults)
         self.periods: list[UnavailablePeriod] = []
         self.serving: list[str] = []  # the leaders that have a majority now
-        self.fatal_faults: list[Fault] = []  # of the newest moment
+        self.fatal_faults: list[Fault] = []  # the fatal faults in the latest moment
         self._silence = Silence(run, self.state, self.faults)
-        self._leader: Leader | None = None  # the last one that had a majority
-        self._served_at = run.start  # when a leader last began to serve or committed; limits the dating back
+        self._leader: Leader | None = None  # the last leader that had a majority
+        # When a leader last started serving or committed. Periods are not backdated beyond this.
+        self._served_at = run.start
         self._left: dict[str, float] = {}  # when each peer last left the group
         self._election: Election | None = None  # the first election of the highest term
         self._last_timeout_now: dict[str | None, Fault] = {}  # the last "timeout_now" of each peer
-        # The newest moment: its time, its rows, and whether any peer had a majority before its first fatal fault.
+        # The latest moment: its time, its rows, and whether any peer had a majority before its first fatal fault.
         self._time = run.start
         self._moment: list[Row] = []
         self._had_majority = False  # computed only while a period is open
@@ -122,17 +126,17 @@ class Unavailability:
             self._explain(period, time)
 
     def _is_routine(self, row: Row) -> bool:
-        """Whether a row can neither begin nor end a period. To judge the state after each row would be slow."""
+        """Whether a row can neither begin nor end a period, in which case the slow majority check is skipped."""
         match row:
             case (_, "fault", _, verb, _) if verb in DISABLING or verb == "cut":
                 return self.open_period() is not None  # one more fault cannot end a period
             case (_, "state", name, "follower", term, _) if peer := self.state.peers.get(name):
-                # A follower stays one in the same term, and has not stood for election in it.
+                # The peer remains a follower in the same term, and has not been a candidate in that term.
                 return (peer.role, peer.term) == ("follower", term) and not peer.has_stood
         return False
 
     def _note(self, row: Row) -> Fault | None:
-        """Keeps what may be a part of a cause. Returns the fault of a row, if it has one; a leave counts as one."""
+        """Remembers details that may be needed for a cause. Returns the row's fault, if any; leaving counts as one."""
         match row:
             case (_, "fault", peer, verb, _):
                 self.faults.take(row)
@@ -143,22 +147,22 @@ class Unavailability:
             case (time, "leave", peer):
                 self._left[peer] = time
                 return Fault("leave", peer, (), time, time, open=False)
-            # ``False``: it is no pre-vote. The fault "timeout_now" makes a peer's election timer run out at once.
+            # ``False`` means that this is not a pre-vote. The "timeout_now" fault makes an election timer expire early.
             case (_, "election", peer, term, False, why) if self._election is None or term > self._election.term:
                 self._election = Election(peer, term, why, self._last_timeout_now.get(peer), self.faults.lasting)
         return None
 
     def open_period(self) -> UnavailablePeriod | None:
-        """Returns the period that lasts now, if there is one."""
+        """Returns the period that is currently open, or None."""
         return self.periods[-1] if self.periods and self.periods[-1].end is None else None
 
     def period_at(self, time: float) -> UnavailablePeriod | None:
-        """Returns the period that lasted at ``time``, if there is one."""
+        """Returns the period that includes ``time``, or None."""
         begun = bisect_right(self.periods, time, key=attrgetter("start"))
         return self.periods[begun - 1] if begun and time <= self.periods[begun - 1].until(time) else None
 
     def periods_since(self, start: float) -> list[UnavailablePeriod]:
-        """Returns the periods that had not ended before ``start``. Older ones cost no time."""
+        """Returns the periods that had not ended before ``start``, without scanning the older ones."""
         return self.periods[bisect_left(self.periods, start, key=lambda period: period.until(math.inf)) :]
 
     def _has_majority(self) -> bool:
@@ -186,8 +190,8 @@ class Unavailability:
             self._begin(time)
 
     def _begin(self, time: float) -> UnavailablePeriod:
-        """Begins a period at ``time``, or lets the last one go on if it is an outage and ended then."""
-        # An ordinary first election must not go on, or it would hide the outage of a leader that fails as it wins.
+        """Opens a period at ``time``, or reopens the previous one if it is an outage that had not ended before then."""
+        # A normal first election must not be reopened, or it would hide the outage when a leader fails just as it wins.
         last = self.periods[-1] if self.periods else None
         if last is None or time > last.until(time) + SAME or (self._leader and not self.is_outage(last, time)):
             self.periods.append(UnavailablePeriod(time, self._leader, self.faults.mark_at(time)))
@@ -196,8 +200,9 @@ class Unavailability:
         return period
 
     def _explain(self, period: UnavailablePeriod, time: float) -> None:
-        """Sets the cause of the open period. After a silence, it replaces the period by one that begins earlier."""
-        if time > period.start + SAME:  # it has a cause already; add the faults that now leave no peer a majority
+        """Sets the cause of the open period. If the cause is a silence, the period is replaced by a backdated one."""
+        # The period already has a cause. Add any new faults that leave no peer with a majority.
+        if time > period.start + SAME:
             if self._had_majority and not self._has_majority():
                 period.cause = period.cause._replace(later=tuple(self.fatal_faults))
             return
@@ -210,7 +215,7 @@ class Unavailability:
             self.periods.pop()
             period = self._begin(start)
             period.is_dated_back = True
-            if period.start < start:  # it has merged with the previous period, whose cause stays
+            if period.start < start:  # It has merged with the previous period, whose cause is kept.
                 return
         period.first_faults = self.faults.mark_at(start)
         period.cause = self._first_cause(period, is_silence=silent_since is not None)
@@ -226,18 +231,23 @@ class Unavailability:
         if is_silence:
             return causes.of_silence(leader, lasting)
         if self.fatal_faults:
-            # Peers that were killed and restarted at this moment have a majority again, and yet have taken it away.
+            # If peers were killed and restarted within this moment, there is a majority again, even though they briefly
+            # removed it.
             cycled = {fault.peer for fault in self.fatal_faults if fault.verb == "kill" and not fault.open}
             is_left = not any(2 * len(cycled.intersection(voters)) >= len(voters) for voters in leader.voter_sets)
             return causes.of_fatal_faults(leader, tuple(self.fatal_faults), lasting, is_left and self._has_majority())
         return causes.of_protocol(leader, self._moment, self._election, lasting)
 
     def _may_be_first_election(self, time: float) -> bool:
-        """Whether it is early in the run, and no peer shows a trace of a leader. The rows before ``time`` are gone."""
+        """Whether the first election may still be under way at ``time``, given that the earlier rows were dropped.
+
+        This is assumed if it is early in the run, and no peer has a leader or any log entries.
+        """
         has_trace = any(peer.leader or peer.log.last for peer in self.state.peers.values())
         return time <= self._first_election and not has_trace
 
     def is_outage(self, period: UnavailablePeriod, now: float) -> bool:
-        """Whether a period is an outage at ``now``. All are, except a first election that is short and unhindered."""
-        start = 0.0 if period.start == self._start else period.start  # the rows of its beginning may be gone
+        """Whether a period is an outage at ``now``. All are, except a short first election that no fault blocked."""
+        # The rows for its beginning may have been dropped.
+        start = 0.0 if period.start == self._start else period.start
         return period.cause != causes.FIRST_ELECTION or period.until(now) - start > self._first_election
