@@ -1,5 +1,8 @@
-"""Histories as data: what ``cluster.history()`` returns, and what the extension ``check`` judges.
+"""Data types for client histories, which ``cluster.history()`` returns and ``groupkit.check`` checks.
 
-- ``operation.py``: ``Operation``, one call of a client with its answer.
-- ``values.py``, ``short_text.py``: compare, hash and print the values in it.
+A *history* is a list of the requests that clients made, with their responses and times.
+
+- ``operation.py``: ``Operation``, one client request and its response.
+- ``values.py``: compares and hashes the values in a history.
+- ``short_text.py``: formats those values for display.
 """

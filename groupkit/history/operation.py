@@ -1,4 +1,4 @@
-"""`Operation`: one call of a client with its answer. A history is a list of them."""
+"""`Operation`: one client request and its response. A history is a list of operations."""
 
 from __future__ import annotations
 
@@ -12,24 +12,26 @@ from groupkit.history.short_text import short_repr, short_text, time_text
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One call of one client, with its answer.
+    """One request made by a client, together with its response.
 
-    An operation comes before another only if it returned *before* the other was called. With equal times they are
-    concurrent.
+    An operation precedes another only if it returned *strictly before* the other was called. If the two times are
+    equal, the operations are concurrent.
 
     Parameters
     ----------
     client : object
-        Who called; any value, shown by its `str`. Operations of one client that overlap are concurrent.
+        The client that made the request. It can be any value, and is displayed using `str`. Overlapping operations are
+        concurrent even if they come from the same client.
     call : float
-        The time of the call, a finite number. All times have one unit; groupkit's own histories use virtual seconds.
+        The time of the request, which must be finite. All times in a history must use the same unit. Histories recorded
+        by groupkit use virtual seconds.
     ret : float or None
-        The time of the return, finite and not before `call`. None means that no answer came: the operation may take
-        effect at any time after its call, or never, and its output is not checked.
+        The time of the response, which must be finite and not earlier than `call`. Pass None if no response arrived.
+        The operation may then take effect at any time after `call`, or not at all, and its output is not checked.
     input : object
-        The request, a plain value as the model expects it, such as `("write", 1)`.
+        The request, as a plain value in the form that the model expects, such as `("write", 1)`.
     output : object, optional
-        The answer, a plain value.
+        The response, as a plain value.
     """
 
     client: Any
@@ -53,7 +55,7 @@ class Operation:
         return f"{short_text(self.client)}: {self.summary()} (called {time_text(self.call)}, {end})"
 
     def summary(self) -> str:
-        """Returns input and output in a few characters: `read -> 3`, `put 'x', 1`, `cas 1, 2 -> True`."""
+        """Returns the input and output in short form, such as `read -> 3`, `put 'x', 1` or `cas 1, 2 -> True`."""
         input = self.input
         named = isinstance(input, tuple | list) and len(input) > 0 and isinstance(input[0], str)
         text = short_repr(input)
@@ -65,10 +67,10 @@ class Operation:
             return text  # writes return nothing
         return f"{text} -> {short_repr(self.output)}"
 
-    deed = summary  # the name in 0.1.0
+    deed = summary  # the name of this method in release 0.1.0
 
     def cut_off(self) -> Operation:
-        """Returns this operation as it was before it returned: without `ret` and `output`."""
+        """Returns a copy of this operation as it was before it returned, with `ret` and `output` set to None."""
         return Operation(self.client, self.call, None, self.input)
 
 
@@ -82,21 +84,22 @@ def _check_time(name: str, value: object, operation: Operation) -> None:
 
 
 class FailedOperation(Operation):
-    """A call that certainly had no effect, so the checker leaves it out. ``output`` is its outcome."""
+    """An operation that definitely had no effect, so the checker ignores it. ``output`` says how it failed."""
 
     __slots__ = ()
 
 
 class RegisterSwap(tuple[str, Any, Any]):
-    """The input `("cas", old, new)` of a `SwapOperation`, as a model gets it."""
+    """The input `("cas", old, new)` of a `SwapOperation`, in the form that is passed to a model."""
 
     __slots__ = ()
 
 
 class SwapOperation(Operation):
-    """A compare-and-set of a `groupkit.Register`, for which `True` equals `1`. It equals the plain `Operation`.
+    """A compare-and-set on a `groupkit.Register`, whose comparison treats `True` and `1` as equal.
 
-    The class carries this fact, so that `input` is a plain tuple, which YAML and other formats can store.
+    It compares equal to a plain `Operation` with the same fields. The marker is the operation's class rather than the
+    input's, so that `input` remains a plain tuple, which YAML and other formats can store.
     """
 
     __slots__ = ()
@@ -117,6 +120,6 @@ class SwapOperation(Operation):
 
 
 def model_input(operation: Operation) -> Any:
-    """Returns the input that a model's `step` gets for this operation."""
+    """Returns the input to pass to a model's `step` method for this operation."""
     is_swap = type(operation) is SwapOperation and type(operation.input) is tuple
     return RegisterSwap(operation.input) if is_swap else operation.input

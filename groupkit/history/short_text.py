@@ -1,4 +1,4 @@
-"""Short texts of values and times, for errors, explanations and pictures."""
+"""Formats values and times as short strings, for error messages, explanations and plots."""
 
 from __future__ import annotations
 
@@ -10,19 +10,19 @@ _short.maxlong = 24
 
 
 def time_text(time: object) -> str:
-    """Returns a time as text, with at most six decimals."""
+    """Formats a time with at most six decimal places."""
     return str(round(time, 6)) if isinstance(time, float) else short_text(time)
 
 
 def short_repr(value: object) -> str:
-    """Returns the repr of a value, cut to about 40 characters."""
+    """Returns an abbreviated repr of a value. Long strings are cut to 40 characters, and containers to a few items."""
     try:
         return _short.repr(value)
-    except ValueError:  # an integer of too many digits for repr()
+    except ValueError:  # an integer with too many digits for repr()
         return f"<{type(value).__name__}>"
 
 
 def short_text(value: object) -> str:
-    """Returns the str of a value, cut to about 40 characters."""
+    """Returns ``str(value)``, truncated to 40 characters."""
     text = str(value)
     return text if len(text) <= 40 else text[:37] + "..."

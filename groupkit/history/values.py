@@ -1,13 +1,14 @@
-"""Compares and hashes the values of a history, which may be lists, dicts or any other objects.
+"""Compares and hashes the values in a history, which may be lists, dicts or arbitrary objects.
 
-A history is a list of recorded calls. The linearizability checker (`groupkit.check`) replays them on a *model*, such as
-a register. It needs several kinds of equality:
+A history is a list of recorded operations. The linearizability checker (`groupkit.check`) replays them against a
+*model*, such as a register. To do so, it needs several notions of equality:
 
-- `same` compares a recorded output with that of the model.
-- `alike` is looser. A compare-and-set may succeed if the state is `alike` the value that it expects.
-- `token` and `alike_token` give dict keys for these two, for example to look up the writes of a value that was read.
-- `frozen` and `exact` give dict keys by which the checker recognises a state that it has seen before: `frozen` for
-  groupkit's own models, and the stricter `exact` for those of users.
+- `same` compares a recorded output with the model's output.
+- `alike` is looser. A compare-and-set may succeed if the state is `alike` the expected value.
+- `token` and `alike_token` return dict keys that correspond to these two comparisons. They are used, for example, to
+  look up the writes that could have produced a value that was read.
+- `frozen` and `exact` return dict keys that let the checker recognise a state it has already seen. `frozen` is used for
+  the built-in models, and the stricter `exact` for user-defined ones.
 """
 
 from __future__ import annotations
@@ -21,18 +22,22 @@ from dataclasses import fields, is_dataclass
 from functools import cached_property
 from typing import Any
 
-Token = tuple[str, Hashable]  # a hashable stand-in for a state: see `token`
+Token = tuple[str, Hashable]  # a hashable key that represents a state; see `token`
 
 
 def native(value: Any) -> Any:
-    """Returns Python's `bool` or `int` for one of numpy, and any other value as it is."""
+    """Converts a NumPy boolean or integer to a Python `bool` or `int`. Any other value is returned unchanged."""
     numpy = sys.modules.get("numpy")
     is_scalar = numpy is not None and isinstance(value, numpy.generic)
     return value.item() if is_scalar and value.dtype.kind in "biu" else value
 
 
 def same(left: Any, right: Any) -> bool:
-    """Whether two plain values are equal: as `==`, but `True` is not `1`, and NaN equals NaN, in containers too."""
+    """Whether two plain values are equal.
+
+    This is like `==`, except that `True` differs from `1`, and NaN equals NaN. Both exceptions also apply inside lists,
+    tuples and dict values.
+    """
     if left is right:
         return True
     if type(left) is not type(right):
@@ -46,12 +51,12 @@ def same(left: Any, right: Any) -> bool:
             return len(left) == len(right) and all(map(same, left, right))
     try:
         return bool(left == right) or (left != left and right != right)
-    except Exception:  # numpy's arrays compare element by element
+    except Exception:  # NumPy arrays compare element by element.
         return frozen(left) == frozen(right)
 
 
 def alike(left: Any, right: Any, booleans: bool) -> bool:
-    """Whether two values are the `same` if a list counts as a tuple, and with `booleans` `True` as `1`."""
+    """Like `same`, but treats lists and tuples as interchangeable. If `booleans` is true, `True` also equals `1`."""
     if isinstance(left, list | tuple) and isinstance(right, list | tuple):
         return len(left) == len(right) and all(alike(*pair, booleans) for pair in zip(left, right))
     if isinstance(left, dict) and isinstance(right, dict):
@@ -65,7 +70,7 @@ def alike(left: Any, right: Any, booleans: bool) -> bool:
 
 
 def alike_token(stand_in: Token) -> Hashable:
-    """Returns a stand-in that is equal for the tokens of all values that are `alike`."""
+    """Converts a token into a coarser key, which is equal for all values that are `alike`."""
     kind: str
     content: Any
     kind, content = stand_in
@@ -77,7 +82,11 @@ def alike_token(stand_in: Token) -> Hashable:
 
 
 def token(value: Any) -> Token | None:
-    """Returns a hashable stand-in, equal for two values exactly if they are the `same`. None for other classes."""
+    """Returns a hashable key that is equal for two values if and only if they are the `same`.
+
+    Only None, bools, ints, floats, strings and bytes are supported, along with lists, tuples and dicts that hold them.
+    For any other value, the result is None.
+    """
     kind = type(value)
     if value is None or kind is str or kind is bytes or kind is bool:
         return kind.__name__, value
@@ -93,9 +102,10 @@ def token(value: Any) -> Token | None:
 
 
 def frozen(value: Any) -> Hashable:
-    """Returns a hashable stand-in for any value, equal only for equal values of the same type.
+    """Returns a hashable key for any value. Two keys are equal only if the values are equal and have the same type.
 
-    So 1, 1.0 and True all differ, whereas `same(1, 1.0)` is true. The order of a plain dict or a set does not count.
+    For example, 1, 1.0 and True all get different keys, even though `same(1, 1.0)` is true. The order of the items in a
+    plain dict or a set is ignored.
     """
     kind: Any = type(value)  # Any, since mypy does not accept a class as `Hashable`
     if value is None or kind is str or kind is int or kind is bytes:
@@ -124,21 +134,23 @@ def _frozen_object(value: Any) -> Hashable:
 
 
 def exact(value: Any) -> Hashable:
-    """Returns a hashable stand-in for any value, equal only for values that a model cannot tell apart.
+    """Returns a hashable key for any value. Two keys are equal only if a model cannot tell the values apart.
 
-    So types count, the order of dicts and sets, attributes that `==` ignores, and which parts are one object. To take
-    two states for one could make the verdict wrong. The opposite mistake only costs time.
+    The key reflects types, the iteration order of dicts and sets, attributes that `==` ignores, and which parts of the
+    value are the same object. Treating two different states as equal could make the checker's verdict wrong, whereas
+    treating equal states as different only costs time.
     """
     try:
         return _exact(value, {})
-    except Exception:  # it cannot be taken apart
+    except Exception:  # The value cannot be decomposed.
         return _ByIdentity(value)
 
 
 def _exact(value: Any, seen: dict[int, tuple[int, Any]]) -> Hashable:
-    """The recursion of `exact`. `seen` maps the id of each visited mutable object to its number and the object.
+    """The recursive part of `exact`. `seen` maps the id of each visited mutable object to (serial number, object).
 
-    A second visit gives only the number, which marks sharing and ends cycles. Holding the object keeps its id unique.
+    A second visit to an object returns only its number, which records the sharing and breaks cycles. Keeping a
+    reference to the object prevents its id from being reused.
     """
     kind: Any = type(value)
     if value is None or kind is str or kind is int or kind is bytes:
@@ -157,18 +169,18 @@ def _exact(value: Any, seen: dict[int, tuple[int, Any]]) -> Hashable:
         return kind, *[_exact(part, seen) for part in value]
     if kind is dict:
         return kind, *[_exact(part, seen) for pair in value.items() for part in pair]
-    # Take any other object apart as pickle does.
+    # Decompose any other object in the same way as pickle.
     reduced: Any = copyreg.dispatch_table.get(kind, lambda _: value.__reduce_ex__(4))(value)
     if isinstance(reduced, str):  # the name of a global
         return _ByIdentity(value)
     make, arguments, state, items, pairs = (*reduced, None, None, None)[:5]
-    if type(state) is dict:  # leave out cached properties, or reading one would look like a change of the state
+    if type(state) is dict:  # Omit cached properties, or reading one would look like a state change.
         state = {name: part for name, part in state.items() if type(getattr(kind, name, None)) is not cached_property}
     return kind, make, _exact((arguments, state or None, tuple(items or ()), tuple(pairs or ())), seen)
 
 
 def hashable_key(key: Any) -> Hashable:
-    """Returns a model's key in a form that a dict takes. Equal keys, such as 1 and 1.0, stay equal."""
+    """Converts a model's key into a form that can be used as a dict key. Equal keys, such as 1 and 1.0, stay equal."""
     if key is None or type(key) is str:
         return key
     if type(key) is tuple:
@@ -182,7 +194,7 @@ def hashable_key(key: Any) -> Hashable:
 
 
 def is_hashable(value: object) -> bool:
-    """Whether `hash` takes the value. A tuple with a list in it is `Hashable`, but has no hash."""
+    """Whether `hash(value)` succeeds. A tuple that contains a list is a `Hashable`, but cannot be hashed."""
     try:
         hash(value)
     except TypeError:
@@ -191,10 +203,10 @@ def is_hashable(value: object) -> bool:
 
 
 class _ByIdentity:
-    """Stands for a value whose content is not known. It equals only itself."""
+    """Wraps a value whose contents are unknown, so that it is compared and hashed by identity."""
 
     def __init__(self, value: object) -> None:
-        self._value = value  # held, so that its id is not given to another
+        self._value = value  # Keeping a reference prevents the id from being reused.
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, _ByIdentity) and self._value is other._value
