@@ -1,8 +1,10 @@
-"""Writes Python source for the cells and scripts that groupkit prints. Start with ``source_writer.py``.
+"""Generates Python source for the notebook cells and scripts that groupkit prints, for example to reproduce a failure.
 
-- ``source_writer.py``: writes a value as an expression.
-- ``preamble.py``: writes the imports and definitions that such expressions need.
-- ``find_source.py``: finds the statements with which a script or a notebook has defined a name.
-- ``call_effects.py``: finds what such a statement changes through its calls and decorators.
-- ``import_paths.py``: writes the lines that import a user's file in a script.
+``source_writer.py`` is a good place to start reading.
+
+- ``source_writer.py``: converts a value into a Python expression.
+- ``preamble.py``: generates the imports and definitions that those expressions need.
+- ``find_source.py``: finds the statements that defined a name in the user's script or notebook.
+- ``call_effects.py``: finds the variables that such a statement modifies through its calls and decorators.
+- ``import_paths.py``: generates the lines that a script needs in order to import the user's modules.
 """

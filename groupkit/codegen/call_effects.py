@@ -1,8 +1,8 @@
-"""Finds the variables that a statement changes through the functions that it calls, as a decorator fills a dict.
+"""Finds the variables that a statement modifies indirectly, through the functions and decorators that it calls.
 
-groupkit prints scripts that repeat a failure, and copies the user's definitions into them. A script that needs the
-dict ``handlers`` also needs each ``@register`` that has filled it. This module reads the syntax, and follows calls by
-their names. So the result is a heuristic: where it is unsure, the script copies more.
+groupkit prints scripts that reproduce a failure, and copies the user's definitions into them. If a script needs the
+dict ``handlers``, it also needs every ``@register`` definition that added to that dict. This module inspects the syntax
+tree and follows calls by name, so the result is a heuristic. When in doubt, it errs towards copying more.
 """
 
 from __future__ import annotations
@@ -17,27 +17,29 @@ from groupkit.plain.user_code import MAIN_MODULES, is_library, module_of, packag
 FUNCTION_NODES: Final = ast.FunctionDef | ast.AsyncFunctionDef
 DEFINITION_NODES: Final = FUNCTION_NODES | ast.ClassDef
 MUTATING_METHODS: Final = ("add", "append", "appendleft", "extend", "insert", "register", "setdefault", "update")
-# Used like the name of a variable. It stands for whatever a decorator from another of the user's files may change.
+# A pseudo variable name that represents anything a decorator from another of the user's modules might modify.
 OTHER_MODULE: Final = "another module"
 
 
 class CallEffects:
-    """Knows the functions that a script has defined so far. ``variables`` are its global variables."""
+    """Tracks the functions that the user's program has defined so far. ``variables`` holds the program's globals."""
 
     def __init__(self, variables: Mapping[str, Any]) -> None:
         self.variables = variables
-        # What a call of each name runs, with the global names that it uses. Methods count by their own names.
+        # Maps a name to the function bodies that calling it may run, each with the global names that it uses. Methods
+        # are stored under their bare name, without the class.
         self._bodies: dict[str, list[tuple[ast.AST, set[str]]]] = {}
 
     def note(self, node: ast.stmt, global_names: set[str]) -> None:
-        """Note the function, or the methods of the class, that a statement defines."""
+        """Records the function that a statement defines or, for a class, its methods."""
         if isinstance(node, FUNCTION_NODES):
             self._bodies[node.name] = [(node, global_names)]
         elif isinstance(node, ast.ClassDef):
             self._bodies[node.name] = []
             for method in node.body:
                 if isinstance(method, FUNCTION_NODES):
-                    # A base class counts as called (see ``_calls``), and what runs then is its ``__init_subclass__``.
+                    # Subclassing counts as calling the base class (see ``_calls``), which runs its
+                    # ``__init_subclass__``.
                     name = node.name if method.name == "__init_subclass__" else method.name
                     self._bodies.setdefault(name, []).append((method, global_names))
 
@@ -49,15 +51,15 @@ class CallEffects:
         for callee, arguments in calls:  # the loop appends the calls inside each called function
             owner = self.variables.get(root_name(callee))
             # A statement such as ``asyncio.run(main())`` may run a simulation, which the printed script must not
-            # repeat. So it counts as changing nothing, whatever ``main`` changes.
+            # repeat. It is therefore treated as modifying nothing, whatever ``main`` does.
             if not is_definition and package_of(owner) in ("groupkit", "asyncio"):
                 return set()
             called_name = getattr(callee, "attr", None) or root_name(callee)  # "f" for both ``x.f()`` and ``f()``
             for body, global_names in self._bodies.get(called_name, ()):
                 inside = _changed_inside(body)
                 changed |= inside & global_names
-                # The body changes a local name, which may be an argument or ``self``. Which one is not tracked, so
-                # ``registry.put(table)`` counts as a change of both ``registry`` and ``table``.
+                # The body modifies a local name, which may be an argument or ``self``. We do not track which, so
+                # ``registry.put(table)`` is treated as modifying both ``registry`` and ``table``.
                 if inside - global_names:
                     changed.update(filter(self._can_change, map(root_name, [callee, *arguments])))
                 if body not in seen:
@@ -72,18 +74,21 @@ class CallEffects:
         return changed
 
     def _can_change(self, name: str) -> bool:
-        """Whether a variable has an object with a state: no module, no plain function, and no number or text."""
+        """Whether a global variable holds an object that may have mutable state.
+
+        Modules, functions without attributes, strings, bytes, ints, floats, tuples and None are assumed to have none.
+        """
         value = self.variables.get(name)
         if isinstance(value, FunctionType):
             return bool(vars(value))  # a function with attributes, such as one of ``functools.singledispatch``
         return not isinstance(value, ModuleType | str | bytes | int | float | tuple | None)
 
 
-Calls = Iterator[tuple[ast.expr, list[ast.expr]]]  # what is called, with its arguments
+Calls = Iterator[tuple[ast.expr, list[ast.expr]]]  # (callee, arguments) for each call
 
 
 def _executed_nodes(node: ast.AST) -> Iterator[ast.AST]:
-    """Yields the parts of a statement that run with it: all but the bodies of its functions."""
+    """Yields the AST nodes that run when ``node`` is executed. Of a function definition, only the decorators count."""
     yield node
     parts = node.decorator_list if isinstance(node, FUNCTION_NODES) else ast.iter_child_nodes(node)
     for part in () if isinstance(node, ast.Lambda) else parts:
@@ -91,7 +96,7 @@ def _executed_nodes(node: ast.AST) -> Iterator[ast.AST]:
 
 
 def _calls(nodes: Iterable[ast.AST]) -> Calls:
-    """Yields the calls among ``nodes``. A decorator and a base class count as called."""
+    """Yields the calls among ``nodes``. Applying a decorator and inheriting from a base class also count as calls."""
     for node in nodes:
         if isinstance(node, ast.Call):
             yield node.func, [*node.args, *[keyword.value for keyword in node.keywords]]
@@ -107,7 +112,7 @@ def _decorators(nodes: Iterable[ast.AST]) -> Calls:
 
 
 def _changed_inside(function: ast.AST) -> set[str]:
-    """Returns the names whose values a function may change, and the global variables that it sets."""
+    """Returns the names of the objects that a function may mutate, and the names that it declares ``global``."""
     changed = set()
     for node in ast.walk(function):
         match node:

@@ -1,8 +1,9 @@
-"""Finds the source of what was defined in a script or a notebook, so that another script can define it, too.
+"""Finds the source of definitions in the user's script or notebook, so that a generated script can repeat them.
 
-``MainModule`` parses the cells that have run, or the script up to its running line. For each name it notes the
-top-level statement that defined it last, and those that have changed it since, such as ``x.append(1)``. A statement
-also changes what the functions change that it calls, as a decorator does that fills a dict of handlers.
+``MainModule`` parses the notebook cells that have run, or the script up to the line that is currently running. For each
+name, it records the top-level statement that last defined it, and any statements that have modified it since, such as
+``x.append(1)``. A statement can also modify a name through the functions that it calls. An example is a decorator that
+adds the decorated function to a dict of handlers.
 """
 
 from __future__ import annotations
@@ -25,7 +26,8 @@ from groupkit.internal.bytecode import globals_read, globals_read_outside_functi
 BLOCKS: Final = ast.If | ast.For | ast.AsyncFor | ast.While | ast.With | ast.AsyncWith | ast.Match
 FUTURE_IMPORT: Final = "from __future__ import annotations"
 LAZY_ANNOTATIONS: Final = __future__.annotations.compiler_flag
-TOP_LEVEL: Final = ("<module>", "<cell line:")  # how the name of such code begins; the second in Colab's IPython 7.34
+# The prefixes of ``co_name`` for top-level code. The second is used by IPython 7.34, as in Colab.
+TOP_LEVEL: Final = ("<module>", "<cell line:")
 
 
 class Statement(NamedTuple):
@@ -33,8 +35,8 @@ class Statement(NamedTuple):
 
     text: str
     code: CodeType
-    block: bool  # such as ``if`` or ``for``: its text does not show which values it has set
-    inputs: dict[str, list[int]]  # the ``positions`` that the names which it reads had when it ran
+    block: bool  # True for statements such as ``if`` and ``for``, whose text does not show which values they set.
+    inputs: dict[str, list[int]]  # for each name that it reads, ``MainModule.positions`` at the time it ran
 
 
 class MainModule:
@@ -43,7 +45,8 @@ class MainModule:
     def __init__(self) -> None:
         self.variables = vars(sys.modules["__main__"])
         self.statements: list[Statement] = []
-        self.positions: dict[str, list[int]] = {}  # for each name, the positions in ``statements`` that make its value
+        # For each name, the positions in ``statements`` of the statements that produce its value.
+        self.positions: dict[str, list[int]] = {}
         self.lazy = False  # whether ``from __future__ import annotations`` has run
         self._submodules: dict[str, dict[str, int]] = {}  # by package: the position of each ``import package.module``
         self._effects = CallEffects(self.variables)
@@ -57,8 +60,9 @@ class MainModule:
         return list(self.variables.get("In", ())) or ["".join(linecache.getlines(file))]
 
     def _read(self, cell: str) -> None:
-        """Add the statements of a cell that have run. A ``%%time`` cell counts as its body."""
-        lines, running = re.split(r"\r\n?|\n", cell), self._running_line(cell)  # ``splitlines`` knows more line ends
+        """Adds the statements of a cell that have started running. For a ``%%time`` cell, its body is used."""
+        # ``splitlines`` would also split at characters that Python source does not treat as line endings.
+        lines, running = re.split(r"\r\n?|\n", cell), self._running_line(cell)
         for node in ast.parse(cell).body:
             if node.lineno > running:
                 break
@@ -79,18 +83,20 @@ class MainModule:
         return sys.maxsize
 
     def _add(self, node: ast.stmt, lines: list[str], ended: bool) -> None:
-        """Add a statement, and note which names it defines and which it changes.
+        """Adds a statement, and records which names it defines and which it modifies.
 
-        A definition replaces the ``positions`` of a name, and a change adds to them. After ``x = []`` and
-        ``x.append(1)`` they are [0, 1]; after a further ``x = []`` they are [2]. ``x += [1]`` counts as a change.
+        A definition resets the ``positions`` of a name, whereas a modification appends to them. After ``x = []`` and
+        ``x.append(1)``, the positions are [0, 1]. After another ``x = []``, they are [2]. ``x += [1]`` counts as a
+        modification.
 
-        ``ended`` is False for the statement that is running now, such as the ``main()`` that has led here. What its
-        calls change is ignored, or the other script would copy that call as a part of a variable's definition.
+        ``ended`` is False for the statement that is currently running, such as the ``main()`` call that led here. The
+        effects of its calls are ignored. Otherwise, the generated script would copy that call as part of a variable's
+        definition.
         """
         first = min(part.lineno for part in (node, *getattr(node, "decorator_list", ())))
         text = "\n".join(lines[first - 1 : node.end_lineno])
         if node.col_offset and self.statements and self.statements[-1].text == text:
-            self.statements.pop()  # the statements of ``a(); b()`` share a position, or their line would run twice
+            self.statements.pop()  # The statements in ``a(); b()`` share a position, or the line would run twice.
         position = len(self.statements)
         code = compiled(text, self.lazy)
         text = f"\n\n{text}\n\n" if isinstance(node, DEFINITION_NODES) else text
@@ -109,7 +115,7 @@ class MainModule:
             if alias.asname is None:  # ``import xml.sax`` defines ``xml`` again, but ``import xml.dom`` is still needed
                 package, _, submodule = alias.name.partition(".")
                 imported = self._submodules.setdefault(package, {})
-                if submodule and alias.name in sys.modules:  # a notebook also keeps an import that has failed
+                if submodule and alias.name in sys.modules:  # A notebook's history also includes failed imports.
                     imported[submodule] = position
                 self.positions[package] = sorted({*imported.values(), position})
         if isinstance(node, ast.ImportFrom) and node.names[0].name == "*":  # may define anything
@@ -131,7 +137,7 @@ class MainModule:
 
 
 def compiled(text: str, lazy: bool) -> CodeType:
-    """Returns the code of the statements in ``text``. With ``lazy``, their annotations are not evaluated."""
+    """Compiles the statements in ``text``. If ``lazy`` is true, their annotations will not be evaluated."""
     flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT | (LAZY_ANNOTATIONS if lazy else 0)
     code: CodeType = compile(text, "", "exec", flags, dont_inherit=True)
     return code

@@ -1,4 +1,4 @@
-"""Writes the paths of users' files, and the lines with which a printed script imports them."""
+"""Formats paths to the user's files, and generates the lines that a printed script needs in order to import them."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from groupkit.plain.user_code import MAIN_MODULES, file_name_of, file_of, is_lib
 
 
 def short_path(path: str | os.PathLike[str], start: str | os.PathLike[str] = os.curdir) -> str:
-    """Returns ``path`` relative to ``start``, or the whole path if it is on another drive."""
+    """Returns ``path`` relative to ``start``, or unchanged if it is on another drive."""
     try:
         return os.path.relpath(path, start)
     except ValueError:
@@ -23,7 +23,7 @@ def short_path(path: str | os.PathLike[str], start: str | os.PathLike[str] = os.
 def import_line(module: str, names: Sequence[str]) -> str:
     """Returns a line of Python that imports ``names`` from a module that is loaded in this process."""
     file, listed = _user_file(module), ", ".join(names)
-    if file is not None and _import_root(module) is None:  # it was loaded under another name than that of its file
+    if file is not None and _import_root(module) is None:  # The module's name does not match the path of its file.
         return f"import runpy; [{listed}] = map(runpy.run_path({file.as_posix()!r}).get, {list(names)})"
     if all(part.isidentifier() and not keyword.iskeyword(part) for part in module.split(".")):
         return f"from {module} import {listed}"
@@ -31,9 +31,10 @@ def import_line(module: str, names: Sequence[str]) -> str:
 
 
 def path_lines(modules: Iterable[str]) -> list[str]:
-    """Returns the lines that set ``sys.path``, so that these modules and their imports are found from any folder.
+    """Returns lines that extend ``sys.path``, so that ``modules`` and their imports can be found from any directory.
 
-    They also have relative paths, for a copy of the project on another computer.
+    Directories under the current one are also added as relative paths, so that the script can work in a copy of the
+    project on another computer. The list is empty if none of ``modules`` is the user's own.
     """
     user_modules = [module for module in modules if _user_file(module) is not None]
     if not user_modules:
@@ -56,7 +57,7 @@ def _user_file(module: str) -> Path | None:
 
 
 def _import_root(module: str) -> Path | None:
-    """Returns the folder from which ``import`` finds a user's module by its name, or None if there is none."""
+    """Returns the directory that must be on ``sys.path`` to import a user's module by name, or None."""
     file, parts = _user_file(module), tuple(module.split("."))
     if file is None:
         return None
@@ -66,8 +67,9 @@ def _import_root(module: str) -> Path | None:
 
 @cache
 def _cached_import_root(module: str, file_name: str | None) -> Path | None:
-    """Returns ``_import_root(module)``. A notebook has thousands of modules, and each printed storm asks for all.
+    """A cached ``_import_root``. A notebook has thousands of modules, and printing a storm looks up all of them.
 
-    ``file_name`` is part of the cache's key, since a later module of the same name may come from another folder.
+    ``file_name`` is only used as part of the cache key, because a module that is loaded later under the same name may
+    come from a different directory.
     """
     return _import_root(module)

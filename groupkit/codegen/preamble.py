@@ -1,29 +1,32 @@
-"""Writes the imports and definitions with which a printed cell or script begins, so that it can use the user's values.
+"""Generates the imports and definitions at the top of a printed cell or script, so that it can use the user's values.
 
-For example, groupkit prints a script that repeats a failed run. If that script has ``Cluster(3, machine=Bank)``, it
-must first define the user's class ``Bank``, and all that ``Bank`` uses.
+For example, groupkit prints a script that reproduces a failed run. If that script contains
+``Cluster(3, machine=Bank)``, it must first define the user's class ``Bank``, and everything that ``Bank`` uses.
 
-``SourceWriter`` notes the classes and functions that the text of a value names. Each of them is provided in one way:
+``SourceWriter`` collects the classes and functions that the source of a value refers to. Each one is *provided* in one
+of these ways, depending on where it was defined:
 
-- From a module, it is imported.
-- From the top level of ``__main__``, its statements are copied, with everything that they use. Only a script needs
-  that, since a cell runs in the notebook that has defined it.
-- From inside a function, it is defined again at the top level, with the variables that it uses.
-- Otherwise a comment asks the user to define it.
+- If it was defined in a module, it is imported.
+- If it was defined at the top level of ``__main__``, its statements are copied, along with everything that they use.
+  Only a script needs this, because a cell runs in the notebook that already has the definition.
+- If it was defined inside a function, it is redefined at the top level, along with the variables that it uses.
+- Otherwise, a comment asks the user to define it.
 
 How it works
 ------------
-``Preamble.__init__`` does a depth-first search through these dependencies, and ``lines`` only formats what it has
-collected. Each step of the search has one method:
+``Preamble.__init__`` performs a depth-first search through these dependencies, and ``lines`` only formats the result.
+The search consists of four methods:
 
 - ``_add_value`` chooses one of the ways above for each class and function in a value.
-- ``_add_global`` adds a name to ``_imports``, or its statements to ``_texts``. It goes on with the names in them.
-- ``_add_local`` adds to ``_texts`` a new definition, which is made from the current value of a name. It goes on with
-  ``_add_names_used_by`` for a class or a function, and with ``_add_value`` for data.
-- ``_add_names_used_by`` chooses ``_add_global`` or ``_add_local`` for each name that a piece of code reads.
+- ``_add_global`` adds a name to ``_imports``, or adds its statements to ``_texts`` and continues with the names that
+  they use.
+- ``_add_local`` generates a new definition from the current value of a name, and adds it to ``_texts``. It continues
+  with ``_add_names_used_by`` for a class or a function, and with ``_add_value`` for data.
+- ``_add_names_used_by`` calls ``_add_global`` or ``_add_local`` for each name that a piece of code reads.
 
-A step that fails adds the name to ``_missing``. Definitions may use each other, so a statement enters ``_texts``, and a
-name enters ``_locals``, before the search goes on from it. The search stops at those that are there already.
+If a step fails, the name is added to ``_missing``. Definitions can depend on each other in a cycle, so a statement is
+added to ``_texts``, and a name to ``_locals``, before its dependencies are visited. The search skips anything that is
+already there.
 """
 
 from __future__ import annotations
@@ -46,17 +49,18 @@ from groupkit.codegen.source_writer import SourceWriter, lambda_source
 from groupkit.internal.bytecode import globals_read, imports
 from groupkit.plain import class_name, short_repr
 
-STRING: Final = r"""'(?:[^'\\\n]|\\.)*'|"(?:[^"\\\n]|\\.)*\""""  # matches a string literal in one line
-# A copied statement has its index in ``MainModule.statements`` as its position. Other definitions may have these:
+STRING: Final = r"""'(?:[^'\\\n]|\\.)*'|"(?:[^"\\\n]|\\.)*\""""  # matches a single-line string literal
+# Definitions are sorted by position. A copied statement's position is its index in ``MainModule.statements``. Other
+# definitions can use these two positions:
 _BEFORE_STATEMENTS: Final = -1
 _AFTER_STATEMENTS: Final = float("inf")
 
 
 class Preamble:
-    """The imports and definitions that the source of ``values`` needs, as ``SourceWriter`` writes it.
+    """The imports and definitions needed by the source that ``SourceWriter`` generates for ``values``.
 
-    ``main`` has the statements of the user's program. It is given for a script, and is None for a cell. ``lines``
-    returns the result. Each line that uses one of the values has to pass through ``adapted``.
+    For a script, pass the statements of the user's program as ``main``. For a notebook cell, leave it as None. Call
+    ``lines`` to get the result. Every line that uses one of the values must be passed through ``adapted``.
     """
 
     def __init__(self, values: Iterable[Any], main: MainModule | None = None) -> None:
@@ -68,21 +72,24 @@ class Preamble:
         self._texts: dict[tuple[float, str], str] = {}
         self._missing: list[str] = []  # the names that cannot be defined
         self._locals: dict[str, Any] = {}  # the names that are defined from their current values
-        self._variables: list[tuple[float, str]] = []  # the keys of the ``_texts`` that assign a written value
+        self._variables: list[tuple[float, str]] = []  # the keys in ``_texts`` of generated assignments
         self._writer = SourceWriter()
-        self._meanings: dict[str, Any] = {}  # each class and function by its name, to notice two with the same name
+        self._meanings: dict[str, Any] = {}  # each class and function by name, to detect name clashes
         self.names: set[str] = set()  # all global names that the values need
         for value in values:
             self._add_value(value)
         if main is not None:
             self._add_implicit_dependencies(main)
-        # All names are known now, so each module in a text such as ``datetime.date(...)`` can get a name that is free.
+        # Now that all names are known, choose an unused name for each module in source such as ``datetime.date(...)``.
         modules = sorted({path.partition(".")[0] for path in self._writer.dotted_names})
         self._aliases = {module: self._free_name(module) for module in modules}
         self._texts |= {key: self.adapted(self._texts[key]) for key in self._variables}
 
     def _free_name(self, module: str) -> str:
-        """Returns a name for a module: ``datetime_`` if the user has written ``from datetime import datetime``."""
+        """Returns a name under which ``module`` can be imported without a clash.
+
+        For example, the name is ``datetime_`` if the user has written ``from datetime import datetime``.
+        """
         variables = vars(sys.modules["__main__"]) | self._locals
 
         def is_taken(name: str) -> bool:
@@ -97,11 +104,11 @@ class Preamble:
 
     @property
     def has_user_code(self) -> bool:
-        """Whether it defines or imports something of the user's."""
+        """Whether the values depend on any of the user's own definitions or modules."""
         return bool(self._texts or self._missing or _has_user_module(self._imports))
 
     def adapted(self, line: str) -> str:
-        """Returns ``line`` with the names under which this preamble imports modules. String literals stay."""
+        """Returns ``line`` with module names replaced by this preamble's aliases. String literals are unchanged."""
 
         def renamed(match: re.Match[str]) -> str:
             module, _, rest = match[0].partition(".")
@@ -133,7 +140,7 @@ class Preamble:
         ]
 
     def _import_lines(self, first: list[str]) -> Iterator[str]:
-        """Yields the imports of the values' classes and functions, except those that the lines ``first`` have."""
+        """Yields the imports for the values' classes and functions, omitting names that ``first`` already imports."""
         for module, names in self._imports.items():
             start = f"from {module} import "
             done = [name for line in first if line.startswith(start) for name in line.removeprefix(start).split(", ")]
@@ -141,20 +148,20 @@ class Preamble:
                 yield import_line(module, rest)
 
     def _add_implicit_dependencies(self, main: MainModule) -> None:
-        """Copy the statements that may be needed, although no name leads to them.
+        """Copies statements that may be needed even though no name refers to them.
 
-        ``main.positions`` lists them under two keys that are no variables: "*" and ``OTHER_MODULE``.
+        ``main.positions`` lists them under two keys that are not variable names: "*" and ``OTHER_MODULE``.
         """
         names_not_imported = self.names.difference(*self._imports.values())
         if names_not_imported:  # any ``from module import *`` may have defined them
             self._add_global("__main__", "*")
-        # A decorator from another of the user's files, such as ``@register``, may fill a table in that file. Any code
-        # of the user's, copied or imported, may read the table. So the decorated definitions have to run, too.
+        # A decorator from another of the user's modules, such as ``@register``, may add to a table in that module. Any
+        # user code, whether copied or imported, may read that table, so the decorated definitions must run too.
         if OTHER_MODULE in main.positions and (self._texts or _has_user_module(self._imports)):
             self._add_global("__main__", OTHER_MODULE)
 
     def _add_value(self, value: Any) -> None:
-        """Provide each class and function that the source of ``value`` names."""
+        """Provides each class and function that the source of ``value`` refers to."""
         count_before = len(self._writer.definitions)
         self._writer.write(value)
         for definition in dict.fromkeys(self._writer.definitions[count_before:]):
@@ -167,11 +174,11 @@ class Preamble:
                 self._add_local(definition.__name__, definition)
             elif hasattr(sys.modules.get(definition.__module__), name):
                 self._add_global(definition.__module__, name)
-            else:  # such as a class that namedtuple() has made inside a function
+            else:  # for example, a class that namedtuple() created inside a function
                 self._missing.append(name)
 
     def _add_global(self, module: str, name: str) -> None:
-        """Provide a global name of ``module``: import it, or copy its statements from ``__main__``."""
+        """Provides a global name of ``module``, by importing it or by copying its statements from ``__main__``."""
         self.names.add(name)
         if module not in ("__main__", "builtins"):
             self._imports.setdefault(_public_module(module, name), {})[name] = None
@@ -179,9 +186,9 @@ class Preamble:
             self._copy_statements(self._main, name)
 
     def _copy_statements(self, main: MainModule, name: str) -> None:
-        """Copy the statements that define or change the global ``name``, and provide the names that they read."""
+        """Copies the statements that define or modify the global ``name``, and provides the names that they read."""
         positions = main.positions.get(name, [])
-        # A loop or an ``if`` is not copied. If one has set the name, the script assigns its current value.
+        # Blocks such as loops and ``if`` are not copied. If one of them set the name, assign its current value instead.
         if any(main.statements[position].block for position in positions):
             if name in main.variables:
                 self._add_local(name, main.variables[name], positions[-1])
@@ -194,21 +201,21 @@ class Preamble:
         self._copy_positions(main, positions)
 
     def _copy_positions(self, main: MainModule, positions: list[int]) -> None:
-        """Copy the statements at these ``positions``, and provide the names that they read."""
+        """Copies the statements at these ``positions``, and provides the names that they read."""
         for position in positions:
             if (position, "") not in self._texts:
                 self._texts[position, ""] = main.statements[position].text
                 self._copied_imports += imports(main.statements[position].code)
                 for used in globals_read(main.statements[position].code):
                     self._add_global("__main__", used)
-                    # After ``n = 3``, ``x = n + 4`` and ``n = 5``, the statement of ``x`` needs the first ``n``.
+                    # After ``n = 3``, ``x = n + 4`` and ``n = 5``, the assignment to ``x`` needs the first ``n``.
                     inputs = main.statements[position].inputs.get(used, [])
                     replaced = [earlier for earlier in inputs if earlier not in main.positions[used]]
                     if not any(main.statements[earlier].block for earlier in replaced):
                         self._copy_positions(main, replaced)
 
     def _add_local(self, name: str, value: Any, position: float = _AFTER_STATEMENTS) -> None:
-        """Define ``name`` from its current value, at ``position`` among the copied statements."""
+        """Defines ``name`` from its current value, at ``position`` among the copied statements."""
         self.names.add(name)
         if name in self._locals:
             if self._locals[name] is not value:  # two different values have this name
@@ -220,13 +227,13 @@ class Preamble:
             self._texts[position, name] = text  # after its dependencies, which ``_definition`` has just stored
             if text.startswith(f"{name} = "):
                 self._variables.append((position, name))
-        except (OSError, SyntaxError, TypeError):  # its source is not known, or sets variables of a function around it
+        except (OSError, SyntaxError, TypeError):  # For example, the source is unavailable, or uses ``nonlocal``.
             self._missing.append(name)
 
     def _definition(self, name: str, value: Any) -> str:
         """Returns the source that binds ``name`` to ``value``: an import, a definition or an assignment.
 
-        It also provides all that this source uses.
+        It also provides everything that this source uses.
         """
         if isinstance(value, ModuleType):
             return _import_as(value.__name__, name)
@@ -238,15 +245,15 @@ class Preamble:
             self._lazy |= any(function.__code__.co_flags & LAZY_ANNOTATIONS for function in functions)
             self._add_names_used_by(compiled(text, self._lazy), functions, value)
             return f"\n\n{text}\n\n"
-        # The writer puts "?" for each part that it cannot write, such as an open file. Then the text does not compile,
-        # and the SyntaxError makes ``_add_local`` list the name as missing.
+        # The writer emits "?" for any part that it cannot express, such as an open file. The text then fails to
+        # compile, and the SyntaxError makes ``_add_local`` list the name as missing.
         text = SourceWriter("?").write(value)
         compiled(text, lazy=False)
         self._add_value(value)
         return "" if text == name else f"{name} = {text}"  # an imported class needs no ``Bank = Bank``
 
     def _add_names_used_by(self, code: CodeType, functions: list[FunctionType], owner: Any = None) -> None:
-        """Provide the names that ``code`` reads, which defines ``functions`` again at the top level.
+        """Provides the names read by ``code``, which is the compiled source that redefines ``functions`` at top level.
 
         ``owner`` is the class or function that ``code`` defines, or None for a lambda.
         """
@@ -269,9 +276,9 @@ class Preamble:
 
 
 def _enclosing_variables(function: FunctionType) -> Mapping[str, Any]:
-    """Returns the variables that ``function`` takes from the functions around it.
+    """Returns the variables that ``function`` captures from its enclosing functions.
 
-    This includes those that give a default, as in ``lambda n=n: ...``.
+    This includes variables that are used as default values, as in ``lambda n=n: ...``.
     """
     variables: dict[str, Any] = {}
     for name, parameter in inspect.signature(function).parameters.items():
@@ -291,7 +298,7 @@ def _import_as(module: str, name: str) -> str:
 
 
 def _has_user_module(modules: Iterable[str]) -> bool:
-    """Whether one of ``modules`` is a file of the user's. Only those need lines that extend ``sys.path``."""
+    """Whether any of ``modules`` is the user's own. Only such modules need lines that extend ``sys.path``."""
     return bool(path_lines(modules))
 
 
@@ -300,7 +307,7 @@ def _is_installed_module(value: Any) -> bool:
 
 
 def _public_module(module: str, name: str) -> str:
-    """Returns the module to import ``name`` from. For groupkit, that is the outermost package that has it."""
+    """Returns the module to import ``name`` from. For groupkit's names, this is the outermost package that has it."""
     parts = module.split(".")
     packages = [".".join(parts[:length]) for length in range(1, len(parts))] if parts[0] == "groupkit" else []
     return next((package for package in packages if hasattr(import_module(package), name)), module)

@@ -1,8 +1,8 @@
-"""Writes values as Python source, and notes what that source needs.
+"""Converts values into Python source, and records what that source needs to have imported or defined.
 
-Text and imports come from one walk through the value, so a script cannot name something that it does not import.
-Classes of the standard library and of numpy are written with their module, ``collections.Counter(...)``, because users
-have classes with the same names.
+The source and its dependencies are collected in the same traversal of the value, so a script cannot refer to something
+that it does not import. Classes from the standard library and NumPy are qualified with their module, as in
+``collections.Counter(...)``, because users may have classes with the same names.
 """
 
 from __future__ import annotations
@@ -30,27 +30,27 @@ from groupkit.plain.text import is_named_tuple
 from groupkit.plain.user_code import is_library, package_of
 from groupkit.raft.config import Rules
 
-Arguments = list[tuple[str, Any]]  # of a call; positional ones have the name ""
+Arguments = list[tuple[str, Any]]  # (name, value) for each argument of a call; positional ones have the name ""
 CONTAINERS: Final[tuple[Any, ...]] = (list, tuple, set, frozenset, dict)
 
 
 def written(value: Any, placeholder: str = "...") -> str:
-    """Returns Python source that makes the same value. Parts that cannot be written become the ``placeholder``."""
+    """Returns Python source that recreates ``value``. Parts that cannot be expressed become ``placeholder``."""
     return SourceWriter(placeholder).write(value)
 
 
 class SourceWriter:
-    """Writes values as Python source, and collects what that source needs."""
+    """Converts values into Python source, and collects the dependencies of that source in its attributes."""
 
     def __init__(self, placeholder: str = "...") -> None:
         self._placeholder = placeholder
         self._inside: set[int] = set()  # ids of the values that are being written
-        self.definitions: list[Any] = []  # the classes and functions that the source names
-        self.dotted_names: set[str] = set()  # its names that begin with a module, such as "datetime.date"
-        self.unwritten: list[Any] = []  # the values for which it has the placeholder
+        self.definitions: list[Any] = []  # the classes and functions that the source refers to
+        self.dotted_names: set[str] = set()  # the module-qualified names in the source, such as "datetime.date"
+        self.unwritten: list[Any] = []  # the values that were replaced by the placeholder
 
     def write(self, value: Any) -> str:
-        """Returns the source of ``value``, and adds what it needs to the attributes of this writer."""
+        """Returns the source for ``value``, and adds its dependencies to this writer's attributes."""
         if id(value) in self._inside:  # it contains itself
             return self._give_up(value)
         self._inside.add(id(value))
@@ -85,7 +85,7 @@ class SourceWriter:
         return self._standard_object(value) if _is_standard(kind) else self._other_object(value)
 
     def _name(self, definition: Any) -> str:
-        """Returns the name of a class or a function, or the source of a lambda, and notes that it is needed."""
+        """Returns the name of a class or function, or the source of a lambda, and records it as a dependency."""
         name = class_name(definition)
         if name == "<lambda>":
             name = lambda_source(definition)
@@ -117,12 +117,12 @@ class SourceWriter:
         # ``Enum("Kind", ["class", "a-b"])`` has members whose names cannot follow a dot.
         if member.name in kind.__members__ and _is_python(f"kind.{member.name}") and member.name.isidentifier():
             return f"{self._name(kind)}.{member.name}"
-        return self._call(kind, _positional(member.value))  # several flags have no single name
+        return self._call(kind, _positional(member.value))  # A combination of flags has no single name.
 
     def _numpy_value(self, value: Any) -> str:
-        """Returns the source of an array or a scalar of numpy.
+        """Returns the source for a NumPy array or scalar.
 
-        Its ``repr`` will not do: it has no module in numpy 1, and that of a large array lacks elements.
+        ``repr`` is not suitable: it omits the module name in NumPy 1, and it omits elements of large arrays.
         """
         dtype = getattr(value, "dtype", None)
         # Only booleans (b), numbers (iufc), text (U) and bytes (S) are written. Long doubles (gG) do not fit a float.
@@ -156,10 +156,10 @@ class SourceWriter:
         return self._give_up(value)
 
     def _other_object(self, value: Any) -> str:
-        """Returns the source of any other object: its ``repr`` if that can run, or else a guess of its call."""
+        """Returns source for any other object: its ``repr`` if it looks runnable, or a guessed constructor call."""
         kind, text = type(value), full_repr(value)
         arguments = _base_arguments(value) or _guessed_arguments(value)
-        # A second writer finds the classes inside the object, which its repr may name.
+        # A second writer finds the classes inside the object, which its repr may refer to.
         inner = SourceWriter()
         inner._inside = self._inside  # shared, so that an object which contains itself ends the recursion
         inner._listed(arguments or [])  # only to fill ``inner.definitions``
@@ -186,7 +186,10 @@ def _positional(*values: Any) -> Arguments:
 
 
 def _record_arguments(value: Any) -> Arguments | None:
-    """Returns the fields of a named tuple or a dataclass as arguments, or None if its class does not take them."""
+    """Returns the fields of a named tuple or dataclass as constructor arguments.
+
+    Returns None for any other value, or if the constructor does not accept the fields.
+    """
     kind = type(value)
     if is_named_tuple(kind):
         names = list(value._fields)
@@ -200,16 +203,18 @@ def _record_arguments(value: Any) -> Arguments | None:
         return None
     if package_of(kind) != "groupkit":
         return [(name, getattr(value, name)) for name in names]
-    # ``KeyValue.Put('x', 1)`` is clear without names. A field that needs its name is left out if it has its default.
+    # groupkit's own records, such as ``KeyValue.Put('x', 1)``, are clear without argument names. A keyword-only field
+    # is omitted if it has its default value.
     by_name = {field.name: field.default for field in fields(kind) if field.kw_only} if is_dataclass(kind) else {}
     arguments = [("", getattr(value, name)) for name in names if name not in by_name]
     return arguments + [(name, getattr(value, name)) for name in by_name if getattr(value, name) != by_name[name]]
 
 
 def _remakes(arguments: Arguments, record: Any) -> bool:
-    """Whether a call with ``arguments`` gives ``record`` again.
+    """Whether calling the record's class with ``arguments`` recreates ``record``.
 
-    This is tried only for a user's frozen dataclass that computes fields. For other records it is assumed.
+    This is tested only for a user's frozen dataclass that has ``__post_init__`` or a field with ``init=False``. For
+    other records, it is assumed to be true.
     """
     kind = type(record)
     if not is_dataclass(kind) or package_of(kind) == "groupkit" or not kind.__dataclass_params__.frozen:  # type: ignore[attr-defined]
@@ -223,9 +228,10 @@ def _remakes(arguments: Arguments, record: Any) -> bool:
 
 
 def _base_arguments(value: Any) -> Arguments | None:
-    """Returns the content of an object as arguments, if its class extends a container, a number or text.
+    """Returns an object's contents as constructor arguments, if its class extends a container, number or string.
 
-    It is None for other objects, and if the class has a constructor of its own.
+    Returns None for other objects. Except for deques and defaultdicts, it also returns None if the class has a
+    constructor from outside the standard library.
     """
     kind = type(value)
     if isinstance(value, deque):
@@ -243,9 +249,9 @@ def _base_arguments(value: Any) -> Arguments | None:
 
 
 def _guessed_arguments(value: Any) -> Arguments | None:
-    """Returns as arguments the attributes that are named like the parameters of the object's class.
+    """Guesses an object's constructor arguments, from the attributes that are named after the parameters.
 
-    It is None if a parameter without a default has no such attribute.
+    Returns None if the signature is unavailable, or if a required parameter has no matching attribute.
     """
     arguments: Arguments = []
     try:
@@ -273,7 +279,7 @@ def _guessed_arguments(value: Any) -> Arguments | None:
 
 
 def _names_in(text: str) -> set[str]:
-    """Returns the global names in the expression ``text``; none if it is not Python."""
+    """Returns the global names in the expression ``text``, or an empty set if it is not valid Python."""
     return set(globals_read(compile(text, "", "eval"))) if _is_python(text) else set()
 
 
@@ -290,12 +296,12 @@ def lambda_source(function: Any) -> str:
     code = function.__code__
     with suppress(SyntaxError, ValueError):
         tree = ast.parse("".join(linecache.getlines(code.co_filename)))
-        # ``math.floor(x)`` has other instructions if it is compiled together with ``import math``. That is so in a
-        # file, but not in a cell, where each statement is compiled alone.
+        # ``math.floor(x)`` compiles to different bytecode if ``import math`` is compiled together with it. This happens
+        # in a file, but not in a notebook cell, where each statement is compiled separately.
         names = [node.asname or node.name for node in _executed_nodes(tree) if isinstance(node, ast.alias)]
         imports = "".join(f"import {name}\n" for name in names if name != "*")
         lambdas = [one for one in ast.walk(tree) if isinstance(one, ast.Lambda) and one.lineno == code.co_firstlineno]
-        # ``lambda n=1: n`` and ``lambda n=2: n`` have the same instructions, so the one at their columns comes first.
+        # ``lambda n=1: n`` and ``lambda n=2: n`` have the same bytecode, so try the one whose columns match first.
         ends = {(line, column) for _, line, _, column in code.co_positions()}
         for node in sorted(lambdas, key=lambda one: (one.body.end_lineno, one.body.end_col_offset) not in ends):
             text = ast.unparse(node)
@@ -304,7 +310,7 @@ def lambda_source(function: Any) -> str:
             outer = f"lambda {', '.join(code.co_freevars)}: {text}"
             for source in (outer, imports + outer):
                 enclosing = _first_function(compile(source, "", "exec"))
-                if same_instructions(_first_function(enclosing), code):  # there may be several in this line
+                if same_instructions(_first_function(enclosing), code):  # There may be several lambdas on this line.
                     return text
     return ""
 
