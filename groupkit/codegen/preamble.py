@@ -104,7 +104,7 @@ class Preamble:
 
     @property
     def has_user_code(self) -> bool:
-        """Whether the values depend on any of the user's own definitions or modules."""
+        """Whether this preamble defines or imports any of the user's own code, or asks the user to define some."""
         return bool(self._texts or self._missing or _has_user_module(self._imports))
 
     def adapted(self, line: str) -> str:

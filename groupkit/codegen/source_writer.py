@@ -1,8 +1,8 @@
 """Converts values into Python source, and records what that source needs to have imported or defined.
 
-The source and its dependencies are collected in the same traversal of the value, so a script cannot refer to something
-that it does not import. Classes from the standard library and NumPy are qualified with their module, as in
-``collections.Counter(...)``, because users may have classes with the same names.
+The source and its dependencies are collected in the same traversal of the value, which keeps a script's imports
+consistent with its code. Most classes from the standard library and NumPy are qualified with their module, as in
+``collections.Counter(...)``, because users may have classes with the same names. Built-ins and ``partial`` are not.
 """
 
 from __future__ import annotations

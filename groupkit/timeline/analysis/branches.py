@@ -12,7 +12,7 @@ already risen to 56, and now drops to 51. How this is drawn depends on what a do
   at 56 until a discards its entries.
 - If a commits entry 57, the arrow moves along with the branch. The rise since 10 s is then *moved* from the group's
   line to the branch, so that the lines separate at index 50 and neither of them drops without an arrow.
-- The rise is also moved if a committed entry 56 after the new leader was elected; see ``Branches.move_lost``.
+- The rise is also moved if peer a had committed entry 56 after the new leader was elected; see ``Branches.move_lost``.
 
 With a *bonded* quorum (a majority of the connected peers only), the group's line follows whichever side is ahead. Each
 time one side overtakes the other, one branch ends and another begins. When the loss occurs, ``Branches.untangle`` joins
@@ -87,7 +87,7 @@ class Branches:
         ]
 
     def diverge(self, time: float, peer: str, divergence: Divergence | None) -> None:
-        """Applies a "diverged" row. ``divergence`` is None if the peer has rejoined the group's history."""
+        """Applies a "diverged" row. ``divergence`` is None if the peer has stopped being diverged."""
         before, branch = self._of_peer.pop(peer, None), None
         if divergence is not None:
             history = divergence.shared, divergence.since

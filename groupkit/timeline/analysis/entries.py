@@ -11,13 +11,14 @@ partition to commit. The logs are reconstructed according to these rules:
 - Two entries are the same if they have the same index, term and command. With a bonded quorum, the term also identifies
   its leader. As an exception, if wiped peers start a term for the second time, its leader's entries are new.
 - A user-defined node may edit a command in its log, for example in ``apply`` or to save memory. If an entry's command
-  changes to a value not seen in any earlier request or entry, it is therefore treated as the same entry. With such a
-  command, only an entry that a leader appends is new.
+  changes to a value not seen in any earlier request or entry, it is therefore treated as the same entry. However,
+  an entry that a leader appends to its own log is still new.
 - A snapshot counts as holding the entries that it covers. Its row identifies only the last of them, so each ``Entry``
   links to its predecessor. This works because logs that share an entry also share all earlier ones (Raft paper, 5.3).
 - A running peer *discards* the entries that it removes from its log. Copies that vanish because a disk was wiped or had
   not synced are not discards.
-- A peer that is down keeps its copies. A peer that leaves the group has none, but leaving does not revert any entry.
+- A peer that is down keeps its copies. A peer that leaves the group has none, but leaving does not revert committed
+  entries.
 
 With configured voters, the group has a single committed log, called its *history*. An entry is *replaced* when the
 history has a different entry at its index, or differs from its log at an earlier index. An entry that was committed or
@@ -279,8 +280,8 @@ class Entries:
 
         The row replaces the log from index ``first`` onwards with ``recorded``, a list of (term, command, identity).
         Afterwards, the log ends at ``last``. For example, a row with first=8, no entries and last=7 truncates a log of
-        9 entries. For a log of 3 entries, the same row means a snapshot up to index 7, so the peer gains entries 4 to
-        7.
+        9 entries. For a log of 3 entries, the same row means a snapshot up to index 7, so the peer gains the entries
+        from 4 to 7.
 
         ``from_disk`` is true if the row shows the peer's disk after a start or crash. Entries missing from such a row
         were lost rather than discarded.

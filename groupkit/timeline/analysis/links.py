@@ -132,7 +132,7 @@ class Links:
         The caller must apply each verb to ``before`` before requesting the next one.
         """
         for why in ("cut", "partition"):
-            # Healing the individual cuts also healed parts of the partition, so apply the partition again.
+            # If healing the individual cuts also healed parts of the partition, apply the partition again.
             if why == "partition" and self.cut_by[why] - before.cut_by[why]:
                 yield None, "partition", self._sides
             for a, b in sorted({(min(pair), max(pair)) for pair in before.cut_by[why] - self.cut_by[why]}):

@@ -77,7 +77,10 @@ class Silence:
         return due - self._timeout
 
     def start(self, leader: Leader, now: float) -> float | None:
-        """Returns when ``leader`` lost contact with its majority, or None unless that was an election timeout ago."""
+        """Returns when ``leader`` lost contact with its majority, or None.
+
+        The result is None unless at least an election timeout has passed since the last contact.
+        """
         if math.isinf(self._timeout):  # the run's configuration has no election timeout
             return None
         heard = min(self._heard_by_majority(leader.name, voters) for voters in leader.voter_sets)
@@ -88,7 +91,7 @@ class Silence:
         # The silence began before the next heartbeat was due. If a fault began in that interval, it is the likely
         # start.
         rate = self._rate_at(leader.name, last_message)
-        # The leader lost its majority purely because its clock is slow.
+        # If that heartbeat is not due yet, the leader lost its majority purely because its clock is slow.
         if last_message + self._shortest_heartbeat / rate > now:
             rate = 1.0
         faults = self._faults.begun_between(last_message, last_message + self._heartbeat / rate)

@@ -155,8 +155,9 @@ class CommandProgress:
     """The progress of one ``execute``, ``feed`` or ``request`` call, as seen by the peer where it was submitted.
 
     The call may contain several commands. Times are in virtual seconds, or None if the event has not happened. For a
-    user-defined node, ``committed`` is the time of its response. ``ended`` is the time of the first outcome of any
-    kind. ``term`` and ``index`` refer to the first command, and are 0 if it has not been assigned a log position.
+    user-defined node, ``committed`` is the time at which it answered, and stays None if it refused. ``ended`` is the
+    time of the first outcome of any kind. ``term`` and ``index`` refer to the first command, and are 0 if it has not
+    been assigned a log position.
     """
 
     ident: int

@@ -4,7 +4,7 @@ A *row* is one recorded event, ``(time, kind, peer, *details)``; ``schema.py`` l
 the other modules in this package pass rows to ``RunState.take`` in order, and inspect the state between rows.
 
 ``RunState.rows`` does the reverse: it returns a few rows that reproduce the current state. When a recorder drops its
-oldest rows, it keeps these in their place, so other code needs no special case for a run whose beginning is missing.
+oldest rows, it replaces them with this summary, so other code needs no special case for a missing beginning.
 
 The ``take`` methods run for every row whenever a run is drawn. They test ``row[KIND]`` and unpack the tuple by hand,
 because ``match`` is slower.

@@ -39,7 +39,8 @@ def election_timeouts(meta: Mapping[str, Any]) -> list[float]:
 def election_time(meta: Mapping[str, Any]) -> float:
     """Returns the shortest election timeout, in virtual seconds.
 
-    If the run's configuration has none, as with user-defined protocols, the result is a guess based on the latency.
+    If the run's configuration has none, as with user-defined protocols, the result is a guess: 20 times the highest
+    initial latency, but at least 1 s.
     """
     _, highest_latency = Latencies.of_run(meta).extremes()
     return min(election_timeouts(meta), default=max(1.0, 20 * highest_latency))
@@ -71,7 +72,7 @@ def timer_settings(recorder: Recorder) -> list[TimerSetting]:
             position = bisect_left(election_times, due)  # a frozen peer may start its election after it was due
             ran_out = position < len(election_times) and election_times[position] <= set_again
             settings.append(TimerSetting(time, peer, due, ran_out))
-    # If a timer is set twice at once, the last setting applies.
+    # The sort is stable. If a timer is set twice at the same time, the last setting applies.
     return sorted(settings, key=attrgetter("time", "peer"))
 
 
@@ -157,7 +158,8 @@ def resets_after(recorder: Recorder, start: float, view: Mapping[str, Any], most
 def newest_timers_from(recorder: Recorder, end: float, most: int) -> float:
     """Returns the time from which to show timers so that only the last ``most`` resets up to ``end`` are included.
 
-    Returns 0 if there are no more than ``most`` resets. Times are in virtual seconds.
+    Resets at exactly that time are all included, so there can be a few more. Returns 0 if there are no more than
+    ``most`` resets. Times are in virtual seconds.
     """
     newest: list[float] = []
     for waits in recorder.waits.values():

@@ -201,7 +201,7 @@ class Unavailability:
 
     def _explain(self, period: UnavailablePeriod, time: float) -> None:
         """Sets the cause of the open period. If the cause is a silence, the period is replaced by a backdated one."""
-        # The period already has a cause. Add any new faults that leave no peer with a majority.
+        # A period that began earlier already has a cause. Add any new faults that leave no peer with a majority.
         if time > period.start + SAME:
             if self._had_majority and not self._has_majority():
                 period.cause = period.cause._replace(later=tuple(self.fatal_faults))
@@ -248,6 +248,6 @@ class Unavailability:
 
     def is_outage(self, period: UnavailablePeriod, now: float) -> bool:
         """Whether a period is an outage at ``now``. All are, except a short first election that no fault blocked."""
-        # The rows for its beginning may have been dropped.
+        # A period that starts with the recording may have begun earlier, in rows that were dropped.
         start = 0.0 if period.start == self._start else period.start
         return period.cause != causes.FIRST_ELECTION or period.until(now) - start > self._first_election
