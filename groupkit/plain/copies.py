@@ -1,10 +1,12 @@
-"""Checks and copies of plain data: peers must never share a mutable object.
+"""Validates and copies plain data, so that peers never share a mutable object.
 
-*Plain data* is numbers, text, bytes and the like, and containers and frozen dataclasses of them.
+*Plain data* means numbers, strings, bytes and similar values, and containers and frozen dataclasses made of them.
+Choose a function according to how the value is used:
 
-- ``checked``, then ``opened``: for a value that is stored once and read by many peers, such as a command.
-- ``plain_copy``: for one copy that is needed now, such as a field of a message. It also refuses all but plain data.
-- ``copied``: for a value that need not be plain data, such as the result of a query.
+- ``checked``, followed by ``opened``, for a value that is stored once and read by many peers, such as a command.
+- ``plain_copy`` for a single copy that is needed immediately, such as a field of a message. Like ``checked``, it
+  rejects anything that is not plain data.
+- ``copied`` for a value that does not have to be plain data, such as the result of a query.
 """
 
 from __future__ import annotations
@@ -25,20 +27,20 @@ from typing import Any, Final
 from groupkit.plain.pickles import Packed
 from groupkit.plain.text import short_repr, short_str
 
-FIXED: Final = frozenset(  # types whose values cannot change
+FIXED: Final = frozenset(  # Immutable types that need no further checks.
     {
         int, str, float, bytes, bool, type(None), complex, range, decimal.Decimal, Fraction, uuid.UUID,
         datetime.date, datetime.time, datetime.datetime, datetime.timedelta, datetime.timezone, type(Ellipsis),
     }
 )  # fmt: skip
-_fields: dict[type, tuple[str, ...]] = {}  # names of fields, by frozen dataclass
+_fields: dict[type, tuple[str, ...]] = {}  # Caches the field names of each frozen dataclass.
 
 
 def checked(value: Any, where: Callable[[], str] = lambda: "the command") -> Any:
-    """Returns ``value`` in a form that peers can share: itself if it is immutable, else a ``Packed`` copy.
+    """Returns ``value`` in a form that peers can share: unchanged if it is immutable, or else as a ``Packed`` copy.
 
-    A value that is not plain data (a function, a file, another object) raises a ``TypeError``. Its text has the path to
-    the wrong part, which begins with ``where()``.
+    Raises ``TypeError`` if the value is not plain data, such as a function or a file. The message includes the path to
+    the offending part. ``where()`` returns the start of that path, which describes the value as a whole.
     """
     if type(value) in FIXED:
         return value
@@ -56,7 +58,7 @@ def checked(value: Any, where: Callable[[], str] = lambda: "the command") -> Any
 
 
 def opened(command: Any) -> Any:
-    """Returns the value that was given to ``checked``. A mutable one is a new copy at each call."""
+    """Returns the value that was passed to ``checked``. If it is mutable, each call returns a new copy."""
     return command.open() if isinstance(command, Packed) else command
 
 
@@ -66,7 +68,7 @@ def copied(result: Any) -> Any:
 
 
 def is_immutable(value: Any) -> bool:
-    """Whether ``value`` is plain data in which nothing can change."""
+    """Whether ``value`` is plain data that contains nothing mutable."""
     try:
         return _scan(value, lambda: "the value")
     except TypeError:
@@ -74,7 +76,7 @@ def is_immutable(value: Any) -> bool:
 
 
 def _scan(value: Any, where: Callable[[], str]) -> bool:
-    """Whether ``value`` is immutable. Raises ``TypeError`` if it is not plain data; ``where()`` names it there."""
+    """Whether ``value`` is immutable. Raises ``TypeError``, calling the value ``where()``, if it is not plain data."""
     kind = type(value)
     if kind in FIXED:
         return True
@@ -114,7 +116,7 @@ def _scan(value: Any, where: Callable[[], str]) -> bool:
 
 
 def _way_out(kind: type) -> str:
-    """Returns the advice for a value of the class ``kind``, which is not plain data."""
+    """Returns the hint for the error message about a value of class ``kind`` that is not plain data."""
     if hasattr(kind, "model_dump"):
         return (
             f'send value.model_dump(mode="json") in its place, and make the pydantic model again with '
@@ -129,9 +131,10 @@ def _way_out(kind: type) -> str:
 
 
 def plain_copy(value: Any, where: str = "the value") -> Any:
-    """Returns a copy of plain data that shares nothing mutable with it. Other values raise ``TypeError``.
+    """Returns a copy of plain data that shares nothing mutable with the original.
 
-    Types stay: a tuple is copied to a tuple. An immutable value is returned as it is.
+    Types are preserved, so the copy of a tuple is a tuple. An immutable value is returned without being copied. Raises
+    ``TypeError`` if the value is not plain data.
     """
     kind = type(value)
     if kind in FIXED:

@@ -1,8 +1,8 @@
-"""Names for the definitions that cannot be imported: lambdas, local functions and classes, and sentinels.
+"""Assigns names to definitions that cannot be imported: lambdas, local functions, local classes and sentinels.
 
-A pickle cannot hold them, so ``states.py`` stores such a name in their place. The name is the qualified name with a
-number, such as ``"Bank.__init__.<locals>.<lambda>#1"``. The numbers follow the order in which a walk from the user's
-class meets the definitions, so they are equal in every process.
+Pickle cannot restore these objects, so ``states.py`` stores their names instead. A name consists of the qualified name
+and a number, as in ``"Bank.__init__.<locals>.<lambda>#1"``. Definitions are numbered in the order in which a traversal
+from the user's class finds them, so the numbers are the same in every process.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ def is_local(value: Any) -> bool:
 
 
 def definitions(roots: Iterable[Any]) -> dict[str, tuple[Any, Scope]]:
-    """Returns the user's definitions that the classes and functions ``roots`` use, directly or not, by name.
+    """Returns the user's definitions that the classes and functions in ``roots`` use, directly or indirectly.
 
-    Each comes with its global variables. A function is represented by its code, since a ``lambda`` makes a new function
-    object each time it is evaluated.
+    The result maps each name to the definition and its global variables. A function is represented by its code object,
+    because a ``lambda`` expression creates a new function object each time it is evaluated.
     """
     waiting: list[tuple[str, Any, Scope]] = [("", root, {}) for root in roots]
     user_code = UserCode(root for _, root, _ in waiting)
     by_name, seen, numbers = {}, set(), Counter[str]()
-    for name, value, scope in waiting:  # grows while it is read
+    for name, value, scope in waiting:  # The list grows during the iteration.
         if id(value) in seen:
             continue
         seen.add(id(value))

@@ -1,7 +1,8 @@
-"""Finds the place at which two values differ, so that a report need not show two texts that look the same.
+"""Finds where two values differ, so that a report does not show two texts that look identical.
 
-A short text of a value can hide a difference: it is cut before that place, or it shows an object as
-``<Ticket object>``. So ``first_difference`` goes into both values, until their parts are short enough to be shown.
+The short text of a value can hide a difference: it may be truncated before the difference, or show an object only as
+``<Ticket object>``. ``first_difference`` therefore descends into both values until it reaches differing parts that are
+short enough to display.
 """
 
 from __future__ import annotations
@@ -13,13 +14,13 @@ from typing import Any, Final, NamedTuple
 from groupkit.plain.objects import attributes, readable_repr
 from groupkit.plain.text import cut, short_repr
 
-MAX_CHARS: Final = 80  # of the text of one value
-CHARS_BEFORE: Final = 20  # Of a long text, so many equal characters are shown before the first different one.
+MAX_CHARS: Final = 80  # The maximum length of the text for one value.
+CHARS_BEFORE: Final = 20  # For long strings, this many matching characters are shown before the first difference.
 MISSING: Final = object()
 
 
 class Contrast(NamedTuple):
-    """Two different parts as texts. ``path`` leads to them from the whole values: ``[3].name`` or ``[120:]``."""
+    """The differing parts of two values, as text. ``path`` locates them in the values: ``[3].name`` or ``[120:]``."""
 
     path: str
     ours: str
@@ -27,7 +28,7 @@ class Contrast(NamedTuple):
 
 
 def looks_unclear(ours: str, theirs: str) -> bool:
-    """Whether these texts of two different values are equal, or show an object without its content."""
+    """Whether the texts of two different values are identical, or either shows an object without its contents."""
     return ours == theirs or " object>" in ours + theirs
 
 
@@ -35,7 +36,7 @@ def first_difference(ours: Any, theirs: Any, equal: Callable[[Any, Any], bool]) 
     """Returns the first parts of two values that are not ``equal``, or None if no text can show a difference."""
     try:
         contrast = _search(ours, theirs, equal)
-    except Exception:  # An object of the user's may fail in any method.
+    except Exception:  # Any method of a user's object may raise.
         return None
     return None if contrast.ours == contrast.theirs else contrast
 
@@ -67,7 +68,7 @@ def _can_be_shown(ours: Any, theirs: Any) -> bool:
 
 
 def _parts(value: Any) -> dict[str, Any]:
-    """Returns the items or attributes of a value, each under the code that reads it: ``[3]`` or ``.name``."""
+    """Returns the items or attributes of a value, keyed by the code that accesses them: ``[3]`` or ``.name``."""
     if isinstance(value, Mapping):
         return {f"[{readable_repr(key)}]": part for key, part in value.items()}
     if isinstance(value, list | tuple | deque):
@@ -76,11 +77,11 @@ def _parts(value: Any) -> dict[str, Any]:
 
 
 def _excerpts(path: str, ours: Any, theirs: Any) -> Contrast:
-    """Returns the ends of two long texts, or of two ``bytes``, from shortly before their first difference."""
+    """Returns excerpts of two long strings or ``bytes`` objects, starting shortly before their first difference."""
     different_places = (place for place, (one, other) in enumerate(zip(ours, theirs)) if one != other)
     equal_length = next(different_places, min(len(ours), len(theirs)))
 
-    # One character can take several in a ``repr``, so there may be room for fewer of the equal ones.
+    # Escape sequences make a ``repr`` longer than the string, so fewer matching characters may fit.
     start = max(0, equal_length - CHARS_BEFORE)
     while len(repr(ours[start:equal_length])) > MAX_CHARS // 2:
         start += 1

@@ -1,4 +1,4 @@
-"""Values as JSON.
+"""Converts values to and from JSON data, for timeline files.
 
 | value | JSON |
 |---|---|
@@ -7,14 +7,14 @@
 | list, set, frozenset | ``{"list": […]}``, ``{"set": […]}``, ``{"frozenset": […]}`` |
 | dict | ``{"dict": [[key, value], …]}`` |
 | bytes | ``{"bytes": "hex digits"}`` |
-| range | ``{"range": [start, stop]}``, where its step is not 1 ``{"range": [start, stop, step]}`` |
-| the term of an entry under bonded quorum | ``{"term": [3, "a"]}`` |
+| range | ``{"range": [start, stop]}``, or ``{"range": [start, stop, step]}`` if the step is not 1 |
+| ``Stamp``, the term of an entry under bonded quorum | ``{"term": [3, "a"]}`` |
 | inf, -inf, nan | ``{"float": "inf"}`` |
-| an integer of more than 600 digits | ``{"int": "0x…"}``: Python refuses to read and write it in decimal |
+| an integer of more than about 600 digits | ``{"int": "0x…"}``, because Python may refuse to convert it to decimal |
 | anything else | ``{"shown": its text, "type": "module:name", "fields": {…}}`` |
 
-"Anything else", such as a user's command, comes back as ``Shown``: reading a file never runs code. Only
-dataclasses and named tuples have ``fields``.
+A value in the last category, such as a user's command, is decoded as a ``Shown`` placeholder, so that reading a file
+never runs code. Only dataclasses and named tuples have ``fields``.
 """
 
 from __future__ import annotations
@@ -27,14 +27,15 @@ from groupkit.plain.names import Names, Stamp
 from groupkit.plain.pickles import Packed
 from groupkit.plain.text import is_named_tuple, plain_type, stable_repr
 
-DEEPEST = 100  # levels of nesting in a file; encode and decode are recursive
-LONG = 2000  # bits from which an integer is hexadecimal; Python's limit for decimal digits can be as low as 640
+DEEPEST = 100  # The maximum nesting depth in a file. ``encode`` and ``decode`` are recursive.
+LONG = 2000  # Integers with at least this many bits are stored in hex. Python's digit limit can be as low as 640.
 
 
 class Shown:
-    """A value from a file whose class is not loaded, such as a user's command. It prints and compares as its text.
+    """A placeholder for a value from a file, such as a user's command, whose class has not been loaded.
 
-    ``form`` is its JSON form, from which ``revival.py`` can rebuild it in a program that has the class.
+    It prints as the value's ``text``, and two placeholders are equal if their texts are. ``form`` is the JSON data,
+    from which ``revival.py`` can rebuild the value in a program that has the class.
     """
 
     __slots__ = ("form", "text")
@@ -47,7 +48,7 @@ class Shown:
         _, slots = state
         self.text, self.form = slots["text"], slots["form"]
         if self.form is not None:
-            self.form.setdefault("shown", self.text)  # version 0.1.0 left it out
+            self.form.setdefault("shown", self.text)  # Version 0.1.0 omitted this key.
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Shown) and self.text == other.text
@@ -60,7 +61,7 @@ class Shown:
 
 
 def encode(value: Any) -> Any:
-    """Returns ``value`` as JSON data, in the forms that the table of this module lists."""
+    """Returns ``value`` as JSON data, in the format described in the module docstring."""
     kind = type(value)
     if kind is str or kind is bool or value is None:
         return value
@@ -92,7 +93,7 @@ def encode(value: Any) -> Any:
 
 
 def _encode_object(value: Any) -> dict[str, Any]:
-    """Returns the JSON form of a value of any other class: its text, its type, and its fields if it has some."""
+    """Returns the JSON data for a value of any other class: its text, its type, and its fields if it has any."""
     kind = type(value)
     form: dict[str, Any] = {"shown": stable_repr(value), "type": f"{_home(kind)}:{kind.__qualname__}"}
     if is_dataclass(kind):
@@ -103,14 +104,14 @@ def _encode_object(value: Any) -> dict[str, Any]:
 
 
 def _home(kind: type) -> str:
-    """Returns the module of a class as files name it. Our own classes may move, so they have only "groupkit"."""
+    """Returns the module name to store for a class. For groupkit's classes, which may move, it is just "groupkit"."""
     return "groupkit" if kind.__module__.startswith("groupkit.") else kind.__module__
 
 
 def decode(data: Any, levels: int = DEEPEST) -> Any:
-    """Returns the value of which ``encode`` made ``data``.
+    """Converts JSON data produced by ``encode`` back to a value.
 
-    Raises ``ValueError`` for other data, and for data that is nested more than ``levels`` deep.
+    Raises ``ValueError`` if the data is not in a recognised format, or is nested more than ``levels`` deep.
     """
     kind = type(data)
     if kind is not list and kind is not dict:
@@ -144,7 +145,7 @@ _PARTS_OF_SHOWN = frozenset({"shown", "type", "fields"})
 
 
 def _decode_shown(data: dict[str, Any], levels: int) -> Shown:
-    """Returns the ``Shown`` of a JSON form. Its fields are checked, but stay in their JSON form."""
+    """Returns the ``Shown`` for this JSON data. Its fields are validated, but are kept as JSON data."""
     text, parts = data["shown"], data.get("fields", {})
     has_known_keys = data.keys() <= _PARTS_OF_SHOWN
     if not has_known_keys or type(text) is not str or type(data.get("type", "")) is not str or type(parts) is not dict:
@@ -155,12 +156,12 @@ def _decode_shown(data: dict[str, Any], levels: int) -> Shown:
 
 
 def packed(command: Any) -> Any:
-    """Returns a decoded command in the form in which a log holds it: ``Packed`` if it is mutable."""
+    """Returns a decoded command in the form that a log stores: wrapped in ``Packed`` if it is mutable."""
     return Packed(command) if _could_change(command) else command
 
 
 def _could_change(value: Any) -> bool:
-    """Whether a decoded value stands for something mutable."""
+    """Whether a decoded value is mutable, contains something mutable, or is a ``Shown`` for such a value."""
     kind = type(value)
     if kind is tuple or kind is frozenset:
         return any(map(_could_change, value))

@@ -1,4 +1,4 @@
-"""Values that logs and messages contain: names of peers, terms, and entries that are no commands."""
+"""Value types used in logs and messages: peer names, terms, and log entries that are not commands."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any, Final
 
 
 class PeerId(str):
-    """The name of a peer. It is a ``str``: it compares, sorts and hashes as its text."""
+    """The name of a peer. It is a subclass of ``str``, and compares, sorts and hashes like an ordinary string."""
 
     __slots__ = ()
 
@@ -21,7 +21,10 @@ class PeerId(str):
 
 
 class Names(tuple[str, ...]):
-    """Peer names in order. They compare with a set as a set does, and equal a list of the same names."""
+    """A tuple of peer names that can also be compared with sets and lists.
+
+    Comparisons with a set follow set semantics. It is equal to a list that has the same names in the same order.
+    """
 
     __slots__ = ()
 
@@ -49,9 +52,11 @@ class Names(tuple[str, ...]):
 
 
 class Stamp(int):
-    """The term of an entry under bonded quorum, with its leader, as two leaders may have the same term.
+    """The term of a log entry under bonded quorum, tagged with the leader that created the entry.
 
-    So equal stamps at equal indexes mean equal logs up to there. Stamps are ordered as plain terms.
+    With bonded quorum, two leaders can have the same term. Including the leader preserves Raft's Log Matching property:
+    if two logs have equal stamps at the same index, they are identical up to that index. Ordering comparisons such as
+    ``<`` ignore the leader.
     """
 
     leader: str
@@ -66,7 +71,7 @@ class Stamp(int):
             return False
         return isinstance(other, int) and int(self) == int(other)
 
-    def __ne__(self, other: object) -> bool:  # int has its own, which ignores the leader
+    def __ne__(self, other: object) -> bool:  # ``int.__ne__`` would ignore the leader.
         return not self == other
 
     __hash__ = int.__hash__
@@ -79,7 +84,7 @@ class Stamp(int):
 
 
 class _Blank:
-    """The no-op entry of a new leader (Raft 8). It is committed like a command, but not applied."""
+    """The no-op entry of a new leader (Raft paper, section 8). It is committed like a command, but not applied."""
 
     __slots__ = ()
 
@@ -96,18 +101,21 @@ _NO_NAMES: Final = Names()
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Voters:
-    """The log entry that changes whose votes count (diss. 4). It is committed like a command, but not applied.
+    """A log entry that changes the set of voting members (Raft dissertation, chapter 4).
+
+    It is committed like a command, but is not applied to the state machine.
 
     Attributes
     ----------
     first : Names
-        The voters that the configuration names. A cluster on the disks of an earlier run finds them here.
+        The initial voters, as listed in the configuration. A cluster that starts from the disks of an earlier run reads
+        them from here.
     now : Names
         The voters from this entry on.
     before : Names
-        During a joint change, the voters that are being replaced. A decision then needs a majority of both sets.
+        During a joint consensus change, the previous set of voters. Decisions then need a majority of each set.
     ident : tuple or None
-        During a joint change, the identity of the entry that will end it.
+        During a joint consensus change, the identifier of the entry that will complete the change.
     """
 
     first: Names
@@ -116,7 +124,7 @@ class Voters:
     ident: tuple[str, int] | None = None
 
     def both(self) -> tuple[tuple[str, ...], tuple[str, ...]]:
-        """Returns the new voters and the old ones. The second tuple is empty except during a joint change."""
+        """Returns the new voters and the old voters. The old voters are empty except during a joint change."""
         return tuple(self.now), tuple(self.before)
 
     def __repr__(self) -> str:
@@ -124,5 +132,6 @@ class Voters:
         return f"Voters({before}{', '.join(self.now)})"
 
 
-# Why something happened: a code and plain values, such as ("voted", "b", 3). ``timeline/sentences.py`` words them.
+# Why something happened: a code followed by plain values, such as ("voted", "b", 3). ``timeline/sentences.py`` turns
+# reasons into text.
 Reason = tuple[Any, ...]

@@ -1,4 +1,4 @@
-"""Values as pickles: in logs, in SQLite disks and for other processes."""
+"""Pickles and unpickles values, for logs, SQLite disks and other processes."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import groupkit
 
 
 class Packed:
-    """A command with a list, dict or set in it, as bytes: every peer that applies it gets its own copy."""
+    """A mutable command, such as one that contains a list, stored as a pickle so that each peer gets its own copy."""
 
     __slots__ = ("data",)
 
@@ -28,17 +28,17 @@ class Packed:
         return hash(self.data)
 
     def __repr__(self) -> str:
-        from groupkit.plain.text import short_repr  # which opens packed values, so it imports this module
+        from groupkit.plain.text import short_repr  # Imported here to avoid a circular import.
 
         return short_repr(self.open())
 
     def __setstate__(self, state: tuple[None, dict[str, Any]]) -> None:
         _, slots = state
-        self.data = slots["data"]  # disks of version 0.1.0 have a second slot, the text
+        self.data = slots["data"]  # Disks from version 0.1.0 have a second slot, the text, which is ignored.
 
 
 def to_bytes(value: Any) -> bytes:
-    """Returns ``value`` as a pickle. Disks keep these bytes, so every later ``from_bytes`` has to read them."""
+    """Pickles ``value``. The bytes are stored on disks, so future versions of ``from_bytes`` must still read them."""
     return pickle.dumps(value, protocol=5)
 
 
@@ -48,7 +48,7 @@ def from_bytes(data: bytes) -> Any:
 
 
 class Unpickler(pickle.Unpickler):
-    """An unpickler that also finds the classes of groupkit that have moved to another module."""
+    """An unpickler that can also find groupkit classes that have moved to another module."""
 
     def find_class(self, module: str, name: str) -> Any:
         """Returns the class or function that a pickle names."""
@@ -61,9 +61,10 @@ class Unpickler(pickle.Unpickler):
 
 
 def of_groupkit(name: str) -> Any:
-    """Returns a class of groupkit by its name without the module, such as ``"Counter.Increment"``.
+    """Looks up a groupkit class by its qualified name without the module, such as ``"Counter.Increment"``.
 
-    Files and disks contain these names. So a public class, or one of ``plain``, may move but must keep its name.
+    These names are stored in files and on disks. A class that is public or is exported by ``groupkit.plain`` may
+    therefore move to another module, but must keep its name.
     """
     first, *rest = name.split(".")
     kind = getattr(groupkit.plain, first, None) or getattr(groupkit, first)

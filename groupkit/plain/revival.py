@@ -1,8 +1,11 @@
 """Rebuilds users' commands from a timeline file, so that ``replay`` can submit them again.
 
-A file has only the text, the type and the fields of a command (``encoding.Shown``), and reading it never runs code. So
-only harmless classes are built: those in ``SAFE_CLASSES``, and the frozen dataclasses, named tuples and enums that the
-module of the state machine defines or imports.
+A file stores only the text, type and fields of a command (see ``encoding.Shown``). Because a file must not be able to
+run arbitrary code, only these classes are instantiated:
+
+- the classes in ``SAFE_CLASSES``;
+- frozen dataclasses, named tuples and enums that belong to groupkit, or that are defined or imported in the state
+  machine's module or in ``__main__``.
 """
 
 from __future__ import annotations
@@ -25,20 +28,21 @@ from groupkit.plain.encoding import Shown, decode, encode
 from groupkit.plain.pickles import of_groupkit
 from groupkit.plain.text import is_named_tuple
 
-SAFE_CLASSES: Final[dict[str, Any]] = {  # by the names in their ``repr``
+SAFE_CLASSES: Final[dict[str, Any]] = {  # Keyed by the name that appears in their ``repr``.
     **{kind.__name__: kind for kind in (Decimal, UUID, Counter, OrderedDict)},
     **{f"datetime.{kind.__name__}": kind for kind in (date, datetime, time, timedelta, timezone)},
     "zoneinfo.ZoneInfo": ZoneInfo,
-    # These two accept only the arguments in their ``repr``: a file with ``bytearray(9999999999)`` would fill memory.
+    # These two accept only the kind of arguments that their ``repr`` has. Otherwise, a file that contains
+    # ``bytearray(9999999999)`` could exhaust the memory.
     "Fraction": lambda above, below: Fraction(above, below),
     "bytearray": lambda data: bytearray(memoryview(data)),
 }
 
 
 def revived(value: Any, machine: Any) -> Any:
-    """Returns ``value`` with a real object in place of every ``Shown``. Raises ``ValueError`` if one cannot be built.
+    """Returns ``value`` with every ``Shown`` replaced by a real object. Raises ``ValueError`` if one cannot be rebuilt.
 
-    ``machine`` says where to look for classes: it is a class, a function that makes an object, or a dict of these.
+    Classes are looked up in the module of ``machine``, which is a class, a factory function, or a dict of these.
     """
     if type(value) in (tuple, list, set, frozenset):
         return type(value)([revived(part, machine) for part in value])
@@ -54,8 +58,9 @@ def revived(value: Any, machine: Any) -> Any:
     if hasattr(kind, "__dataclass_params__") and kind.__dataclass_params__.frozen:
         recorded = [field for field in fields(kind) if field.name in values]
         command = kind(**{field.name: values[field.name] for field in recorded if field.init})
-        # ``field(init=False, default_factory=uuid4)`` has just got another value. So has a field that ``__post_init__``
-        # converts, as from euros to cents: the file has the cents.
+        # Restore any field that now differs from the recording. For example, ``field(init=False,
+        # default_factory=uuid4)`` has generated a new value, or ``__post_init__`` has converted euros to cents although
+        # the file already had cents.
         for field in recorded:
             if encode(getattr(command, field.name, None)) != form["fields"][field.name]:
                 object.__setattr__(command, field.name, values[field.name])
@@ -69,7 +74,7 @@ def revived(value: Any, machine: Any) -> Any:
     with suppress(Exception):  # parse the ``repr``; if that fails in any way, the error below is raised
         if issubclass(kind, enum.Flag):  # a combination, such as "<Access.READ|WRITE: 3>"
             return kind(int(value.text.rpartition(": ")[2].removesuffix(">")))
-        # Older files have only the text of a named tuple, so its class may be called, too.
+        # Older files store only the text of a named tuple, so allow calls to its class too.
         classes = {**SAFE_CLASSES, kind.__name__: kind} if is_named_tuple(kind) else SAFE_CLASSES
         return _read(ast.parse(value.text, mode="eval").body, classes)
     raise ValueError(
@@ -80,7 +85,7 @@ def revived(value: Any, machine: Any) -> Any:
 
 
 def _read(node: ast.expr, classes: dict[str, Any]) -> Any:
-    """Returns the value of a literal, or of a call of one of ``classes``."""
+    """Evaluates an expression that is a literal or a call to one of ``classes``."""
     if isinstance(node, ast.Call):
         named = {str(keyword.arg): _read(keyword.value, classes) for keyword in node.keywords}
         return classes[ast.unparse(node.func)](*[_read(part, classes) for part in node.args], **named)
@@ -88,7 +93,7 @@ def _read(node: ast.expr, classes: dict[str, Any]) -> Any:
 
 
 def _modules(machine: Any) -> list[str]:
-    """Returns the module that defines ``machine``, or for a dict the module of each of its classes."""
+    """Returns the name of the module that defines ``machine`` or, for a dict, the module of each of its values."""
     if isinstance(machine, dict):
         return [module for each in machine.values() for module in _modules(each)]
     if isinstance(machine, partial):
@@ -97,7 +102,10 @@ def _modules(machine: Any) -> list[str]:
 
 
 def _find(name: str, machine: Any) -> Any:
-    """Returns the class "module:path" if the module of ``machine`` defines or imports it, else ``object``."""
+    """Returns the class called "module:path", or ``object`` if it is not found.
+
+    It searches groupkit's own classes, the module of ``machine``, and ``__main__``.
+    """
     module, _, path = name.partition(":")
     if module.split(".")[0] == "groupkit":
         with suppress(AttributeError):
@@ -106,8 +114,8 @@ def _find(name: str, machine: Any) -> Any:
         candidate: Any = sys.modules.get(home)
         for part in path.split("."):
             candidate = getattr(candidate, part, None)
-        # An equal name is not enough. The recorded module must be the one that is searched, or the one that defines the
-        # class: "bank:Pay" is found after ``from bank import Pay``, but not after ``from shop import Pay``.
+        # A matching name is not enough. The recorded module must be either the module being searched or the one that
+        # defines the class: "bank:Pay" is found after ``from bank import Pay``, but not after ``from shop import Pay``.
         if isinstance(candidate, type) and module in (home, candidate.__module__):
             return candidate
     return object

@@ -1,9 +1,11 @@
-"""The strict answer to "is this the same value?", for the timers, statuses and disks of nodes.
+"""Compares values strictly, for example for the timers, statuses and disks of nodes.
 
 Neither ``==`` nor ``repr`` is strict enough. ``==`` ignores a ``field(compare=False)`` and the order of a dict, and
-takes 1 for True; ``repr`` ignores a ``field(repr=False)``. So two values are the same if they have the same
-``exact_text``, which leaves out no part of a value. Only the class of a ``PeerId`` or of a number of numpy does not
-count. Replicas, ``explore`` and the checker have looser equalities of their own.
+treats 1 as equal to True; ``repr`` ignores a ``field(repr=False)``. Here, two values are *the same* if they have the
+same ``exact_text``, which includes all parts of a value. As an exception, a ``PeerId`` or a numpy number is the same as
+the corresponding built-in value.
+
+Replicas, ``explore`` and the checker each use their own, looser comparison.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ from groupkit.plain.text import container_text, full_repr, is_named_tuple, plain
 
 
 def same_value(first: Any, second: Any, owner: Any = None) -> bool:
-    """Whether two values have the same ``exact_text``. This is quick where they share their parts."""
+    """Whether two values have the same ``exact_text``. Parts that are the same object are skipped, for speed."""
     if first is second:
         return True
     if type(first) is type(second) and type(first) in (list, tuple, dict):
@@ -33,9 +35,9 @@ def same_value(first: Any, second: Any, owner: Any = None) -> bool:
 
 
 def certainly_same(first: Any, second: Any) -> bool:
-    """Whether two values are certainly the same, with the same types throughout. It is quick for long plain data.
+    """A conservative check that two values are the same, with identical types throughout. Fast for large plain data.
 
-    The answer may be False for the same values, such as two sets that were filled in different orders.
+    It can return False for values that are the same, such as two sets that were filled in a different order.
     """
     if first is second:
         return True
@@ -47,12 +49,12 @@ def certainly_same(first: Any, second: Any) -> bool:
                 return False
             first, second = _unshared(first, second)
         return _pickled(first) == _pickled(second)
-    except Exception:  # it has a local class, or contains itself
+    except Exception:  # For example, the value contains itself or an instance of a local class.
         return False
 
 
 def _unshared(first: Any, second: Any) -> tuple[list[Any], list[Any]]:
-    """Returns the parts of two containers of equal length, except where both hold the very same object."""
+    """Returns the elements of two containers of equal length, omitting positions where both hold the same object."""
     if type(first) is dict:
         first, second = [*first, *first.values()], [*second, *second.values()]
     differs = list(map(is_not, first, second))
@@ -63,19 +65,20 @@ def _pickled(value: Any) -> bytes:
     """Returns a pickle that depends only on the value."""
     file = io.BytesIO()
     pickler = pickle.Pickler(file, protocol=5)
-    pickler.fast = True  # or the bytes would depend on which equal values are one object
+    pickler.fast = True  # Disable the memo, or the bytes would depend on which equal values are the same object.
     pickler.dump(value)
     return file.getvalue()
 
 
 def exact_text(value: Any, owner: Any = None) -> str:
-    """Returns everything that ``value`` holds, as text.
+    """Returns a text that describes the complete contents of ``value``.
 
-    ``owner`` is the node that has the value. A reference back to it is written as "(owner)", or else the text would
-    include all other attributes of the node.
+    For ordinary data this is the same as ``stable_repr``: sets are sorted, and a ``PeerId`` or a numpy number is
+    written as the corresponding built-in value. Other objects may refer to each other, so they are replaced by numbers
+    and described at the end of the text.
 
-    For ordinary data it is ``stable_repr``: sets are sorted, and a ``PeerId`` or a number of numpy counts as its plain
-    value. Other objects are numbered and described at the end, since they may refer to each other.
+    ``owner`` is the node that holds the value. A reference to it is written as "(owner)", because the text would
+    otherwise include all the node's other attributes.
     """
     objects: list[Any] = []
     numbers: dict[int, int] = {}
@@ -103,7 +106,7 @@ def exact_text(value: Any, owner: Any = None) -> str:
 
     try:
         texts = [text_of(value)]
-        for numbered in objects:  # grows while it is read
+        for numbered in objects:  # The list grows during the iteration.
             texts.append(text_of(taken_apart(numbered)))
     except RecursionError:  # a list or dict that contains itself
         return full_repr(value)
@@ -111,10 +114,10 @@ def exact_text(value: Any, owner: Any = None) -> str:
 
 
 def _shows_all(value: Any) -> bool:
-    """Whether the ``repr`` of ``value`` identifies it: a named function, or a value of groupkit such as a request."""
+    """Whether ``repr`` is enough to identify ``value``, as for a named function or a groupkit ``Request``."""
     kind = type(value)
     if kind is FunctionType:
         return "<" not in value.__qualname__  # different functions can share a name with <lambda> or <locals>
-    # A class of groupkit with its own ``__eq__``, such as ``Request``, counts as a value with a complete ``repr``. A
-    # dataclass does not: its ``__eq__`` is generated, and its ``repr`` may leave out fields.
+    # A groupkit class that defines ``__eq__``, such as ``Request``, is assumed to have a complete ``repr``. This does
+    # not hold for a dataclass: its ``__eq__`` is generated, and its ``repr`` may omit fields.
     return kind.__module__.startswith("groupkit.") and "__eq__" in vars(kind) and not is_dataclass(kind)

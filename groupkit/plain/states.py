@@ -1,11 +1,11 @@
-"""Pickles the state of a state machine or a node: its snapshots, or its durable attributes.
+"""Pickles the state of a state machine (for snapshots) or of a node (its durable attributes).
 
-The machine or node is called the *owner* of the state. Beside data, a state may hold things that pickle refuses:
-references to the owner (such as bound methods), lambdas, local classes, sentinels and locks. For each of these the
-pickle has a call of a function in ``REBUILDERS``. Three of those are only placeholders, which ``States.load`` replaces
-with functions that know the new owner and its class.
+The state machine or node is called the *owner* of the state. Besides data, a state can contain objects that ordinary
+pickling cannot restore: references to the owner (such as bound methods), lambdas, local classes, sentinels and locks.
+Each of these is pickled as a call to one of the functions in ``REBUILDERS``. Three of those functions are only
+placeholders, which ``States.load`` replaces with functions that have access to the new owner and its class.
 
-Disks contain the names of this module and of the ``REBUILDERS``, so these must stay.
+Do not rename this module or the functions in ``REBUILDERS``, because their names are stored on disks.
 """
 
 from __future__ import annotations
@@ -50,12 +50,12 @@ def local_function(name: str, defaults: Any, cells: Any) -> Any:
 
 
 def new_lock(reentrant: bool) -> Any:
-    """Returns an open lock in place of a stored one: no lock is held after a restart."""
+    """Returns an unlocked lock to replace a stored one, since no lock is held after a restart."""
     return threading.RLock() if reentrant else threading.Lock()
 
 
 def new_cell() -> CellType:
-    """Returns an empty cell, for a variable that local functions share."""
+    """Returns an empty closure cell, for a variable that local functions share."""
     return CellType()
 
 
@@ -63,10 +63,10 @@ REBUILDERS: Final = (the_owner, definition, local_function, new_lock, new_cell)
 
 
 class States:
-    """Writes and reads the states of the objects of one class.
+    """Pickles and unpickles the states of instances of one class.
 
-    ``owner`` is a new object of that class, and ``first`` is its state. The local functions and classes in ``first``
-    can be named in later pickles, as can those that the class itself uses.
+    ``owner`` is a newly created instance, and ``first`` is its initial state. Later states can be pickled even if they
+    contain local functions or classes, provided that these are reachable from ``first`` or from the class itself.
     """
 
     def __init__(self, owner: Any, first: Any) -> None:
@@ -92,19 +92,22 @@ class States:
         return {id(value): name for name, (value, _) in self._definitions.items()}
 
     def dump(self, state: Any, is_owner: Callable[[Any], bool]) -> bytes:
-        """Returns ``state`` as bytes. For plain data they are an ordinary pickle."""
+        """Pickles ``state``. For plain data, the result is an ordinary pickle.
+
+        ``is_owner`` tests whether an object is the owner of the state.
+        """
         return _dumps(state, lambda value: (the_owner, ()) if is_owner(value) else self._reduced(value))
 
     def _reduced(self, value: Any) -> Any:
-        """Returns how pickle rebuilds a value that it would refuse, or ``NotImplemented`` for any other."""
+        """Returns a ``__reduce__`` tuple for a value that needs special handling, and otherwise ``NotImplemented``."""
         kind = type(value)
-        # Each result is as for ``__reduce__``: (function, arguments), and perhaps a state. A state that is a pair has
-        # the entries for ``__dict__``, and then the attributes that pickle sets with ``setattr``.
+        # Each result is (function, arguments), optionally followed by a state. If the state is a pair, its first item
+        # updates ``__dict__``, and its second holds attributes that pickle sets with ``setattr``.
         if kind is LOCK or kind is RLOCK:
             return new_lock, (kind is RLOCK,)
         if kind is CellType:
             return new_cell, (), (None, {"cell_contents": value.cell_contents})
-        if kind in weakref.ProxyTypes:  # pickle would copy what it refers to
+        if kind in weakref.ProxyTypes:  # Pickle would copy the object that the proxy refers to.
             raise TypeError("cannot pickle a weak reference")
         if isinstance(value, BaseException) and not _is_rebuilt_by_call(value):
             return copyreg.__newobj__, (kind, *value.args), vars(value)  # type: ignore[attr-defined]
@@ -145,10 +148,14 @@ class States:
 
 
 def _is_rebuilt_by_call(error: BaseException) -> bool:
-    """Whether pickle can rebuild ``error``. It calls the class with ``args``, which its ``__init__`` may not expect."""
+    """Whether pickle's default method can rebuild ``error``.
+
+    Pickle calls the class with ``error.args``, which may not be the arguments that its ``__init__`` expects.
+    """
     kind = type(error)
-    # Trust a class with its own ``__reduce__``, or with a built-in ``__init__``. Try any other: for example,
-    # ``__init__(self, account, amount)`` may pass one text to its base class, and ``args`` then has only that text.
+    # Trust a class that has its own ``__reduce__`` or a built-in ``__init__``, and test any other class. For example,
+    # ``__init__(self, account, amount)`` may pass a single message to its base class, so that ``args`` contains only
+    # that message.
     if kind.__reduce__ is not BaseException.__reduce__ or type(kind.__init__) is not FunctionType:
         return True
     try:

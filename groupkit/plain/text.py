@@ -1,4 +1,4 @@
-"""Values as text that is equal in every process."""
+"""Formats values as text that is the same in every process, regardless of hash randomisation."""
 
 from __future__ import annotations
 
@@ -15,28 +15,31 @@ from typing import Any, Final
 from groupkit.plain.names import Stamp
 from groupkit.plain.pickles import Packed
 
-MOST: Final = 200  # characters of a value in a sentence
+MOST: Final = 200  # The default maximum length of a value's text within a message.
 _ADDRESS: Final = re.compile(r" at 0x[0-9a-fA-F]+")  # differs from run to run
 _NOT_IN_XML: Final = re.compile(r"\x1b\[[0-9;]*m|[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 PLAIN = frozenset({type(None), bool, int, str, float, bytes, range})  # types whose ``repr`` is stable
 
 
 def short_repr(value: Any, most: int = MOST) -> str:
-    """Returns ``stable_repr(value)`` cut to ``most`` characters, for errors and pictures. It never raises."""
+    """Returns ``stable_repr(value)`` without memory addresses, truncated to ``most`` characters. It never raises.
+
+    Use it for error messages and labels.
+    """
     try:
         text = stable_repr(value)
-    except Exception:  # a field that is missing, too many levels
+    except Exception:  # For example, a field is missing or the value is nested too deeply.
         text = full_repr(value)
     return cut(without_address(text), most)
 
 
 def without_address(text: str) -> str:
-    """Returns ``text`` without the addresses of objects, which differ from run to run."""
+    """Returns ``text`` without the memory addresses of objects, which differ from run to run."""
     return _ADDRESS.sub("", text) if " at 0x" in text else text
 
 
 def short_str(error: BaseException) -> str:
-    """Returns the text of an exception, cut to ``MOST`` characters, or its type if it has no text."""
+    """Returns an exception's message, truncated to ``MOST`` characters, or its type's name if it has no message."""
     try:
         text = str(error)
     except Exception:
@@ -50,19 +53,20 @@ def svg_text(text: str) -> str:
 
 
 def valid_xml(text: str) -> str:
-    """Returns ``text`` without the colour codes of terminals and the other characters that XML forbids."""
+    """Returns ``text`` without terminal colour codes and other characters that XML forbids."""
     return _NOT_IN_XML.sub("", text)
 
 
 def cut(text: str, most: int) -> str:
-    """Returns ``text`` cut to at most ``most`` characters; "…" stands for the rest."""
+    """Truncates ``text`` to at most ``most`` characters, ending with "…" if anything was removed."""
     return text if len(text) <= most else f"{text[: most - 1]}…"
 
 
 def stable_repr(value: Any) -> str:
-    """Returns a ``repr`` of ``value`` that is equal in every process.
+    """Returns a ``repr`` of ``value`` that does not depend on hash randomisation.
 
-    Sets are sorted. A subclass of a number or of ``str``, such as ``PeerId``, looks like its plain value.
+    Sets are sorted. An instance of a subclass of ``str`` or of a number type, such as ``PeerId``, is written as the
+    built-in value (see ``plain_type``). Memory addresses are not removed; use ``without_address`` for that.
     """
     kind = type(value)
     if kind in PLAIN:
@@ -81,7 +85,7 @@ def stable_repr(value: Any) -> str:
 def _repr_with_sorted_sets(value: Any) -> str:
     """Returns the ``repr`` of an object of any class, such as a named tuple, with the sets inside it sorted.
 
-    A set of numbers keeps its order: it is the same in every process, and stored runs have it.
+    Sets of numbers are left unsorted, because their order is the same in every process and appears in stored runs.
     """
     text = full_repr(value)
     for elements in _sets_in(value) if "{" in text else ():
@@ -94,7 +98,7 @@ def _repr_with_sorted_sets(value: Any) -> str:
 def _sets_in(value: Any) -> Iterator[set[Any] | frozenset[Any]]:
     """Yields the outermost sets in the containers and dataclasses of ``value``."""
     parts, seen = [value], set()
-    for part in parts:  # grows while it is read
+    for part in parts:  # The list grows during the iteration.
         if id(part) in seen:
             continue
         seen.add(id(part))
@@ -123,7 +127,7 @@ def is_named_tuple(kind: type) -> bool:
 
 
 def container_text(value: Any, text_of: Callable[[Any], str]) -> str:
-    """Returns a tuple, list, dict or set as Python source, with ``text_of`` for each part. Sets are sorted."""
+    """Formats a tuple, list, dict or set as Python source, using ``text_of`` for each element. Sets are sorted."""
     kind = type(value)
     if kind is dict:
         return f"{{{', '.join([f'{text_of(key)}: {text_of(part)}' for key, part in value.items()])}}}"
@@ -137,12 +141,12 @@ def container_text(value: Any, text_of: Callable[[Any], str]) -> str:
 
 
 def class_name(kind: Any) -> str:
-    """Returns the name of a class or a function, without the functions in which it was defined."""
+    """Returns the qualified name of a class or function, without the names of any enclosing functions."""
     return str(kind.__qualname__).rpartition("<locals>.")[2]
 
 
 def full_repr(value: Any) -> str:
-    """Returns ``repr(value)``, and never raises. An integer that is too long for Python's limit is hexadecimal."""
+    """Returns ``repr(value)``, but never raises. An integer that exceeds Python's digit limit is written in hex."""
     try:
         return repr(value)
     except Exception as error:
@@ -152,7 +156,10 @@ def full_repr(value: Any) -> str:
 
 
 def plain_type(value: Any) -> type | None:
-    """Returns ``str``, ``int`` or ``float`` for a value that stands for one, such as a ``PeerId``; else None."""
+    """Returns ``str``, ``int`` or ``float`` if ``value`` can be treated as that type, as a ``PeerId`` can, else None.
+
+    Enum members, ``Stamp`` and ``Fraction`` are not treated as built-in values.
+    """
     if not isinstance(value, enum.Enum | Stamp):
         for kind, base in ((str, str), (int, int), (float, float), (Integral, int), (Real, float)):
             if isinstance(value, kind) and not isinstance(value, Fraction):

@@ -1,10 +1,11 @@
-"""Finds what ``copy.deepcopy`` loses of an object's attributes: aliasing, and the identity of sentinels.
+"""Detects what ``copy.deepcopy`` fails to preserve in an object's attributes: aliasing, and the identity of sentinels.
 
-``raft/machine.py`` keeps deep copies of the initial attributes of a user's state machine (their *owner*), to rebuild
-the machine at a restart. It asks ``cuts_ties`` whether these copies can replace another call of the user's factory.
+``raft/machine.py`` keeps deep copies of the initial attributes of a user's state machine (their *owner*), so that it
+can rebuild the machine after a restart. It uses ``cuts_ties`` to decide whether these copies can be used instead of
+calling the user's factory again.
 
-A *tie* is aliasing that a deep copy breaks. After ``self.add = self.items.append``, the copy of ``add`` still appends
-to the original list. The *parts* of the attributes are all objects that they lead to.
+A *tie* is a form of aliasing that a deep copy breaks. For example, after ``self.add = self.items.append``, the copy of
+``add`` still appends to the original list. The *parts* of the attributes are all objects reachable from them.
 """
 
 from __future__ import annotations
@@ -20,22 +21,23 @@ from groupkit.plain.copies import FIXED
 
 
 def sentinels(attributes: dict[str, Any], owner: object) -> dict[int, object]:
-    """Returns each bare ``object()`` in the attributes of ``owner``, by its id. A copy of one would equal nothing."""
+    """Returns each bare ``object()`` in the attributes of ``owner``, by id. A copy would not equal the original."""
     return {key: part for key, part in parts_of(attributes, owner).items() if type(part) is object}
 
 
 def cuts_ties(attributes: dict[str, Any], copies: dict[str, Any], owner: object) -> bool:
-    """Whether two parts of the ``attributes`` of ``owner`` change together, but their deep ``copies`` do not.
+    """Whether the ``attributes`` of ``owner`` contain aliasing that is broken in their deep ``copies``.
 
-    Arrays that share memory are copied one by one. Closures, weak references and the methods of built-in types are not
-    copied at all, so they still lead to the originals.
+    This can happen in two ways. Arrays that share memory are copied separately. Closures, weak references and the
+    methods of built-in types are not copied at all, so they still refer to the original objects.
     """
     originals = parts_of(attributes, owner, copied=True)
     memories = [id(_memory_of(part)) for part in originals.values() if _is_buffer(part)]
     if len(set(memories)) < len(memories):  # two arrays share their memory
         return True
-    # A tie is cut if the copies still lead to an original that was itself replaced by a copy. In the example at the
-    # top, the original ``items`` is in ``replaced``, and the copies still reach it through the method ``add``.
+    # A tie is broken if the copies can still reach an original object that was itself replaced by a copy. In the
+    # example in the module docstring, the original ``items`` is in ``replaced``, but is still reachable through
+    # ``add``.
     replaced = originals.keys() - parts_of(copies, owner, copied=True).keys()
     return not replaced.isdisjoint(parts_of(copies, owner))
 
@@ -43,9 +45,11 @@ def cuts_ties(attributes: dict[str, Any], copies: dict[str, Any], owner: object)
 def parts_of(
     attributes: dict[str, Any], owner: object, copied: bool = False, ends: Container[int] = ()
 ) -> dict[int, Any]:
-    """Returns the objects that the attributes lead to, by id. With ``copied``, only those that ``deepcopy`` visits.
+    """Returns the objects that are reachable from the attributes, by id.
 
-    It does not look into the objects whose ids are in ``ends``.
+    If ``copied`` is true, only objects that ``deepcopy`` visits are returned. References from objects whose ids are in
+    ``ends`` are not followed. Immutable values of the ``FIXED`` types, classes, modules, loggers and ``owner`` are
+    skipped.
     """
     parts: dict[int, Any] = {}
     waiting = list(attributes.values())
@@ -53,7 +57,8 @@ def parts_of(
         part = waiting.pop()
         if type(part) in FIXED or part is owner or id(part) in parts or isinstance(part, type | ModuleType):
             continue
-        if type(part).__module__ == "logging":  # a logger is not copied, and leads to the whole program
+        # Loggers are not copied, and much of the program is reachable from them.
+        if type(part).__module__ == "logging":
             continue
         if id(part) in ends:
             pass

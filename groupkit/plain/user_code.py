@@ -17,10 +17,12 @@ INSTALL_FOLDERS: Final = frozenset({"site-packages", "dist-packages"})
 
 
 class UserCode:
-    """The names of the modules that the user wrote: ``"myproject.raft" in UserCode([MyNode])``.
+    """Tests whether a module is the user's code, as in ``"myproject.raft" in UserCode([MyNode])``.
 
-    The folder of a module cannot decide this alone, because tox and CI install the user's project beside the libraries.
-    So the packages of the classes and functions under test (``subjects``) always count as the user's."""
+    A module's location is not enough to decide this, because tox and CI jobs install the user's project alongside its
+    dependencies. So the packages that contain the classes and functions under test (``subjects``) also count as the
+    user's code, unless they are part of groupkit or the standard library.
+    """
 
     def __init__(self, subjects: Iterable[Any] = ()) -> None:
         self._packages = set(map(package_of, under_test(subjects))) - OWN_PACKAGES - sys.stdlib_module_names
@@ -30,7 +32,10 @@ class UserCode:
 
 
 def under_test(subjects: Iterable[Any]) -> Iterator[Any]:
-    """Yields the given classes and functions, also those in a ``partial`` or a dict, and the protocols they extend."""
+    """Yields the given classes and functions, and the protocols that they extend.
+
+    A subject that is a ``partial`` or a dict is unwrapped first.
+    """
     for subject in subjects:
         if isinstance(subject, partial):
             yield from under_test([subject.func])
@@ -39,7 +44,7 @@ def under_test(subjects: Iterable[Any]) -> Iterator[Any]:
         elif subject is not None:
             yield subject
             if isinstance(subject, type):
-                # The protocols: base classes that are classes of groupkit, or derive from one.
+                # A protocol is a base class that belongs to groupkit or derives from a groupkit class.
                 yield from [base for base in subject.__mro__[1:] if "groupkit" in map(package_of, base.__mro__)]
 
 
@@ -55,7 +60,7 @@ def is_library(module: str) -> bool:
         return package in sys.stdlib_module_names
     if not INSTALL_FOLDERS.isdisjoint(file.parts):
         return True
-    # Such as the user's own queue.py.
+    # For example, the user's own queue.py shadows the standard module.
     hides_standard_module = file.suffix == ".py" and not file.is_relative_to(Path(os.__file__).parent)
     return package in sys.stdlib_module_names and not hides_standard_module
 
@@ -67,9 +72,9 @@ def file_of(module: str) -> Path | None:
 
 
 def file_name_of(module: str) -> str | None:
-    """Returns the ``__file__`` of a loaded module, or None if it has none. It runs no code of a lazy module."""
+    """Returns the ``__file__`` of a loaded module, or None if it has none. Does not trigger a lazy import."""
     loaded = sys.modules.get(module)
-    is_plain = type(loaded) is ModuleType  # nearly all are, and ``getattr_static`` is slow
+    is_plain = type(loaded) is ModuleType  # The common case, which avoids the slow ``getattr_static``.
     name = vars(loaded).get("__file__") if is_plain else getattr_static(loaded, "__file__", None)
     return name if isinstance(name, str) else None
 
