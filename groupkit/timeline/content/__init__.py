@@ -1,15 +1,19 @@
-"""What the pictures say about a run, whatever their size. Nothing here has pixels: ``groupkit/pictures/`` draws it.
+"""Decides what the plots and widgets say about a run, independently of their size.
 
-``../analysis/`` finds the facts. This folder chooses among them, and words them. Start with ``bars/bar.py``.
+``../analysis/`` derives facts from the recorded events, which are called *rows*. This package selects among those facts
+and puts them into words. It does not deal with pixels: ``groupkit/pictures/`` does the drawing.
 
-- ``bars/``: labelled periods, such as a leadership, a fault or an outage.
-- ``chart.py``: collects the bars and lines of a window of time. ``words.py`` is its text alternative.
-- ``band.py``: an outage or a wait as a page gets it. ``band_facts.py`` makes such bands. ``bands.py`` has those of a
-  run, and the sentence below its chart.
-- ``findings/`` finds what went wrong, ``ranking.py`` chooses the worst, and ``headline/`` words that.
-- ``health.py``: the health line. ``settings.py``: the line about the quorum and the rules.
-- ``handover.py``: whether the group lacks a leader only because of a planned handover.
-- ``roles.py``: the role of each peer over time. ``role_rows.py``: which peers share a row.
-- ``feed.py``: the sentences beside a picture. ``clients.py``: what each client does.
-- ``one_line.py``: a run in one line. ``names.py``, ``times.py``: names and times in labels.
+The content has two kinds of consumer. The *figure* is the static plot of a run, and a *page* is the JavaScript side of
+a widget or of a saved HTML file. Start with ``bars/bar.py``.
+
+- ``bars/``: labelled intervals, such as a leadership, a fault or an outage.
+- ``chart.py``: collects the bars and lines for a time window. ``words.py`` writes the alternative text for them.
+- ``band.py``: ``Band``, which describes an outage or a client's wait to a page. ``band_facts.py`` builds bands.
+  ``bands.py`` caches the bands of a run, and writes the summary below its chart.
+- ``findings/`` finds what went wrong, ``ranking.py`` chooses the worst finding, and ``headline/`` puts it into words.
+- ``health.py``: the line of text about the group's health. ``settings.py``: the line about its quorum and rules.
+- ``handover.py``: detects when the group is leaderless only because of a planned handover.
+- ``roles.py``: the role of each peer over time. ``role_rows.py``: decides which peers share a row of the role chart.
+- ``feed.py``: the list of events shown in a widget. ``clients.py``: what each client is doing.
+- ``one_line.py``: a one-line summary of a run. ``names.py``, ``times.py``: format names and times for labels.
 """

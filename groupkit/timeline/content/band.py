@@ -1,7 +1,7 @@
-"""``Band``: an outage of the group or a wait of a client, as a live chart or a saved page shows it.
+"""``Band``: describes an outage of the group, or a client's wait, to a live chart or a saved HTML page.
 
-A band has every fact that its labels need, in virtual seconds. A page decides only which of them fit.
-``band_facts.py`` makes the bands, and ``js/chart/chart_layout.js`` has the type of their JSON.
+A band contains all the facts needed for its labels, so the browser only has to decide which of them fit. Times are in
+virtual seconds. ``band_facts.py`` builds the bands, and ``js/chart/chart_layout.js`` declares their JSON type.
 """
 
 from __future__ import annotations
@@ -20,9 +20,10 @@ from groupkit.timeline.content.bars.harm import Grade
 
 @dataclass(frozen=True)
 class Band:
-    """An outage of the group or of a client. If it is ``open``, ``end`` is the end of the run.
+    """An outage of the group, or a *wait*: a period in which a client is stuck or failing.
 
-    The sentence below the chart also has a band without a length, for lost writes or a violation.
+    A band is ``open`` if it has not ended yet; ``end`` is then the end of the run. The summary below the chart also
+    uses zero-length bands, for lost writes or a violation.
     """
 
     start: float
@@ -30,44 +31,47 @@ class Band:
     open: bool
     style: str
     why: str
-    labels: Sequence[str] = ()  # The first that fits stands above it.
-    splits: Sequence[Sequence[Sequence[str]]] = ()  # The sides of each partition in ``why``.
-    began_earlier: bool = False  # Before the first row that is left of the run, so its duration is a lower bound.
+    labels: Sequence[str] = ()  # Alternative labels. The first that fits is drawn above the band.
+    splits: Sequence[Sequence[Sequence[str]]] = ()  # The sides of each partition mentioned in ``why``.
+    began_earlier: bool = False  # It began before the oldest remaining row, so its duration is a lower bound.
 
-    # Of an outage.
-    reason: str = ""  # The code of ``why``, such as "kill" for the fault that began it.
+    # Only for outages.
+    reason: str = ""  # The code for ``why``, such as "kill" if that fault started the outage.
     ending: Ending = ""
-    next_leader: str = ""  # The peer that had a majority at its end.
-    terms_without_winner: tuple[int, int] | None = None  # The first and the last. All of them began in the outage.
-    stall: StartAndEnd | None = None  # It and the wait after it, if no write got through. The end is inf if that lasts.
+    next_leader: str = ""  # The leader that had a majority when the outage ended.
+    # The first and last of the terms that began during the outage and produced no leader.
+    terms_without_winner: tuple[int, int] | None = None
+    # The outage plus the wait that followed it, if no write succeeded in either. The end is inf while this continues.
+    stall: StartAndEnd | None = None
 
-    # Of a wait.
+    # Only for waits.
     noun: str = ""  # "client" or "call".
     word: str = ""  # "stuck" or "failing".
-    is_failing: bool = False  # The calls fail immediately, instead of waiting.
+    is_failing: bool = False  # Requests fail immediately, rather than hanging.
     grade: Grade = "marked"
-    parts: Sequence[StartAndEnd] = ()  # The times in which the group worked.
-    standstill: StartAndEnd | None = None  # The group worked, but committed nothing. The end is inf if that lasts.
-    peers: Sequence[str] = ()  # At these the client has spent a notable part of its wait.
-    is_on_smaller_side: bool = False  # All these peers are on the smaller side of a split.
-    next_peer: str = ""  # The wait ended because the client went on to this peer.
-    finds_leader: bool = False  # That peer led.
+    parts: Sequence[StartAndEnd] = ()  # The intervals of the wait in which the group was available.
+    # An interval in which the group was available but committed nothing. The end is inf while this continues.
+    standstill: StartAndEnd | None = None
+    peers: Sequence[str] = ()  # The peers at which the client spent a significant part of its wait.
+    is_on_smaller_side: bool = False  # All of ``peers`` are on the smaller side of a partition.
+    next_peer: str = ""  # The peer that the client switched to, if the switch ended the wait.
+    finds_leader: bool = False  # ``next_peer`` was the leader.
 
     @property
     def note(self) -> str:
-        """What the health line adds while it lasts, such as "a client is stuck"."""
+        """The text that is added to the health line during this wait, such as "a client is stuck". "" for an outage."""
         return f"a {self.noun} is {self.word}" if self.noun else ""
 
     @property
     def duration(self) -> float:
-        """Its length so far."""
+        """The length of the band so far, in virtual seconds."""
         return self.end - self.start
 
     @cached_property
     def json(self) -> dict[str, Any]:
-        """The band for a page. An end that has not come is None, so time alone does not change this.
+        """The band as JSON data for the browser. An open band's end is None, so that it stays the same as time passes.
 
-        Each update of a live chart asks for all bands, so the result is kept. Nobody may change it.
+        The result is cached, because every update of a live chart requests all bands. Callers must not modify it.
         """
         data: dict[str, Any] = {
             "start": round(self.start, 6),

@@ -1,9 +1,12 @@
-"""Makes the bands of outages and waits, with the facts that their labels need. ``bands.py`` keeps the old ones.
+"""Builds the ``Band`` objects for outages and for clients' waits. ``bands.py`` caches the old ones.
 
-- A *standstill* is the part of a wait in which the group works but commits nothing, since no other client writes.
-- A *stall* is an outage together with the standstill after it: no write gets through from its start to its end.
+Two of the facts in a band have names of their own:
 
-The facts of a band depend only on the outages, waits, faults and commits that overlap it.
+- A *standstill* is a part of a wait in which the group is available but commits nothing, because no other client is
+  writing.
+- A *stall* is an outage together with the standstill that follows it. No write succeeds during a stall.
+
+A band depends only on the outages, waits, faults and commits that overlap it.
 """
 
 from __future__ import annotations
@@ -34,25 +37,30 @@ from groupkit.timeline.content.bars.run_bars import bars_between
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 
-RIVALS: Final = "two sides merged, which needs a new election"  # ``outages()`` keeps its released text.
-LEAST_STANDSTILL: Final = 0.4  # Of the time in which the group works during a wait. It must be more than a third.
-LATEST_START: Final = 0.2  # Of the outage of a stall. A client may be between two calls when that begins.
+# Used in bands only: ``outages()`` keeps the text that has been released.
+RIVALS: Final = "two sides merged, which needs a new election"
+# The minimum length of a standstill, as a fraction of the time in a wait during which the group is available.
+# ``_standstill`` requires this to be greater than 1/3.
+LEAST_STANDSTILL: Final = 0.4
+# How far apart the starts of a stall's outage and wait may be, as a fraction of the outage. The client may be between
+# two requests when the outage begins.
+LATEST_START: Final = 0.2
 
 
 class Bands(NamedTuple):
-    """The bands of some time, each list by their start."""
+    """The bands in a time range. Each list is sorted by start time."""
 
     outages: list[Band]
-    marked: list[Band]  # The waits of this grade, unless that of another client covers them.
-    lingering: list[Band]  # The same for this grade, but only those that are over.
+    marked: list[Band]  # Waits with the grade "marked", except those covered by another client's wait.
+    lingering: list[Band]  # Likewise for the grade "lingering", but only waits that have ended.
 
     def in_chart(self) -> list[Band]:
-        """Returns the bands that every chart shows, by their start."""
+        """Returns the bands that every chart shows, sorted by start time."""
         return sorted([*self.outages, *self.marked], key=attrgetter("start"))
 
 
 def bands_from(run: Recording, outages: Sequence[Outage], waits: Sequence[Outage]) -> Bands:
-    """Returns the bands of these outages of the group and of clients. No other outage or wait may overlap them."""
+    """Returns the bands for the given group outages and client waits. No other outage or wait may overlap them."""
     if not outages and not waits:
         return Bands([], [], [])
 
@@ -92,7 +100,7 @@ def outage_band(outage: Outage) -> Band:
 
 
 def _uncovered(waits: Sequence[GradedWait]) -> list[GradedWait]:
-    """Leaves out each wait that lies within that of another client, unless only one of the two is over."""
+    """Removes each wait that lies within another client's wait, unless only one of the two has ended."""
     kept: list[GradedWait] = []
     for graded in waits:
         wait = graded.wait
@@ -103,9 +111,9 @@ def _uncovered(waits: Sequence[GradedWait]) -> list[GradedWait]:
 
 
 def _uncovered_lingering(waits: Sequence[GradedWait], marked: Sequence[GradedWait]) -> list[GradedWait]:
-    """Returns the waits that are over, each with only those parts in which no marked wait is shown anyway."""
+    """Returns the waits that have ended, keeping only those of their ``parts`` that overlap no marked wait."""
     starts = [one.wait.start for one in marked]
-    reached = [-math.inf, *accumulate((one.wait.end for one in marked), max)]  # By the first n marked waits.
+    reached = [-math.inf, *accumulate((one.wait.end for one in marked), max)]  # [n]: the latest end of the first n.
 
     kept = []
     for wait, grade in waits:
@@ -116,7 +124,7 @@ def _uncovered_lingering(waits: Sequence[GradedWait], marked: Sequence[GradedWai
 
 
 class _WaitFacts:
-    """Makes the bands of some waits. It looks up the commits, faults and leaders of their time only once."""
+    """Builds the bands for a set of waits, looking up the relevant commits, faults and leaders only once."""
 
     def __init__(self, run: Recording, waits: Sequence[GradedWait]) -> None:
         self._commits = _commits_of(run)
@@ -124,8 +132,8 @@ class _WaitFacts:
         since = min((one.wait.start for one in waits), default=run.end)
         bars = bars_between(run, since, run.end, DOWN, FAULT, MARK, LEADS)
         over = [bar for bar in bars if bar.style != LEADS and bar.subject != DISCARD and not bar.lasts]
-        self._repairs = sorted(bar.end for bar in over)  # And events such as a change of the voters.
-        self._leaderships: dict[str, list[StartAndEnd]] = {}  # By the leader, in order of time.
+        self._repairs = sorted(bar.end for bar in over)  # Also includes marks, such as membership changes.
+        self._leaderships: dict[str, list[StartAndEnd]] = {}  # By leader, in chronological order.
         for bar in bars:
             if bar.style == LEADS:
                 self._leaderships.setdefault(bar.leader, []).append((bar.start, bar.end))
@@ -158,7 +166,10 @@ class _WaitFacts:
         )
 
     def _ends_with_repair(self, wait: Outage) -> bool:
-        """Whether a fault has ended in the second half of a wait. That may have ended the wait, and not a move."""
+        """Whether a fault ended in the second half of a wait.
+
+        If so, the wait may have ended because of the repair, rather than because the client switched to another peer.
+        """
         middle = (wait.start + wait.end) / 2
         return bisect_right(self._repairs, middle) < bisect_right(self._repairs, wait.end)
 
@@ -171,7 +182,8 @@ class _WaitFacts:
         if self._commits is None:
             return None
 
-        # A standstill fills over a third of its part, so it has one of two times. The other commits are not read.
+        # A standstill takes up more than a third of its part, so it must contain the point at 1/3 or at 2/3 of that
+        # part. Checking just these two points avoids scanning all the commits.
         levels = []
         for start, end in wait.parts:
             for third in (1, 2):
@@ -187,14 +199,14 @@ class _WaitFacts:
 
 
 def _commits_of(run: Recording) -> Steps | None:
-    """Returns the committed index of the group over time, if the protocol has one."""
+    """Returns the group's commit index over time, or None if the protocol has no commit index."""
     if "committed" not in attributes_of(run.recorder):
         return None
     return present_of(run.recorder).group
 
 
 def _level_around(line: Steps, time: float) -> StartAndEnd:
-    """Returns from when to when a line has the value that it has at ``time``."""
+    """Returns the start and end of the step of ``line`` that contains ``time``."""
     later = bisect_right(line.times, time)
     since = line.times[later - 1] if later else -math.inf
     until = line.times[later] if later < len(line.times) else math.inf
@@ -210,7 +222,7 @@ def _length(period: StartAndEnd) -> float:
 
 
 def _stalls(run: Recording, outages: Sequence[Band], waits: Sequence[Band]) -> dict[int, StartAndEnd]:
-    """Returns the stalls, each by the position of its outage."""
+    """Returns the stalls, keyed by the index of their outage in ``outages``."""
     starts = [outage.start for outage in outages]
     ends = [outage.end for outage in outages]
     stalls: dict[int, StartAndEnd] = {}
@@ -223,20 +235,21 @@ def _stalls(run: Recording, outages: Sequence[Band], waits: Sequence[Band]) -> d
 
 
 def _is_stall(run: Recording, outage: Band, wait: Band) -> bool:
-    """Whether a wait begins with an outage and outlasts it, and no write gets through in either."""
+    """Whether a wait starts at about the same time as an outage and outlasts it, with no successful write in either."""
     commits = _commits_of(run)
     if wait.standstill is None or commits is None or wait.began_earlier or outage.open:
         return False
     if abs(wait.start - outage.start) >= LATEST_START * outage.duration:
         return False
 
-    # A new leader first commits an empty entry, and the last write takes a moment to be answered.
+    # Allow a margin at both ends: a new leader first commits an empty entry, and the response to the write that ends
+    # the wait takes a moment to arrive.
     still_from, still_until = wait.standstill
     moment = NOTABLE_STAY * wait.duration
     if not outage.end <= still_from < outage.end + moment or still_until < wait.end - moment:
         return False
 
-    # A user's protocol may commit in an outage.
+    # A user-defined protocol may commit entries even during an outage.
     _, level_until = _level_around(commits, max(wait.start, outage.start) + LATEST_START * outage.duration)
     start = min(wait.start, outage.start)
     return level_until >= outage.end and not attempts_of(run).has_served(start, still_until)

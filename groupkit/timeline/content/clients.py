@@ -1,6 +1,9 @@
-"""What the clients of a run do now, for their signs beside the ring: where each one writes, and since when it waits.
+"""Tracks which peer each client is sending requests to, and how long it has been waiting.
 
-A client has the number of its ``cluster.client()``. All other calls, such as those of cells, share the number 0.
+The ring of peers shows this as a *sign*: a client symbol with a label, drawn next to the peer.
+
+Each ``cluster.client()`` is identified by its number. All other requests, such as those made directly from a notebook
+cell, are attributed to client 0. A request is identified by ``(peer, request number)``.
 """
 
 from __future__ import annotations
@@ -16,25 +19,25 @@ from groupkit.timeline.schema import CALLED_AT, KIND
 from groupkit.timeline.sentences import reason_code
 
 CLIENT_KINDS: Final = frozenset({"caller", "command", "call", "query", "answer", "unanswered"})
-VERB: Final = 2  # the position of the verb in an input
+VERB: Final = 2  # The index of the verb in a recorded input.
 
 
 class ClientState:
-    """One client at one time."""
+    """The state of one client at a point in time."""
 
     def __init__(self, peer: str) -> None:
-        self.peer = peer  # of its newest call
-        self.calls: dict[str, dict[int, float]] = {}  # peer -> number -> beginning, of its open calls, oldest first
-        self.succeeded = -1.0  # when the newest of its successful calls began
-        self.fails_since: float | None = None  # when the first failed call began, if no later one has succeeded
+        self.peer = peer  # The peer that received its most recent request.
+        self.calls: dict[str, dict[int, float]] = {}  # Pending requests, oldest first: peer -> number -> start time.
+        self.succeeded = -1.0  # The latest start time of any successful request.
+        self.fails_since: float | None = None  # The start time of the first failed request, until a request succeeds.
 
     @property
     def open(self) -> dict[str, float]:
-        """For each peer at which it waits, since when."""
+        """Maps each peer at which this client has pending requests to the start time of the oldest one."""
         return {peer: next(iter(calls.values())) for peer, calls in self.calls.items() if calls}
 
     def as_json(self) -> dict[str, Any]:
-        """Returns it as ``js/ring/clients.js`` has it. What it does not have now is left out."""
+        """Returns the state in the format of ``js/ring/clients.js``, omitting keys that do not currently apply."""
         data: dict[str, Any] = {"peer": self.peer}
         if waits := self.open:
             data["open"] = {peer: round(since, 6) for peer, since in waits.items()}
@@ -44,7 +47,10 @@ class ClientState:
 
 
 class ClientSign(NamedTuple):
-    """The sign of the clients at one peer. ``waited``: the longest wait there, with the calls that have failed."""
+    """The symbol and label that represent the clients at one peer.
+
+    ``waited`` is the longest current wait of these clients, in seconds. It includes time spent on failed requests.
+    """
 
     peer: str
     name: str
@@ -54,7 +60,7 @@ class ClientSign(NamedTuple):
 
     @property
     def text(self) -> str:
-        """The sign in words, such as ``client at b: waits 1.2 s``. After a failure it has no time."""
+        """The label, such as ``client at b: waits 1.2 s``. If requests are failing, it does not show a duration."""
         who = f"{self.name} at {self.peer}"
         if self.fails:
             return f"{who}: calls fail"
@@ -64,21 +70,22 @@ class ClientSign(NamedTuple):
 
 
 class Clients:
-    """A reader for ``states``: the state of each client that has made a call, by its number."""
+    """Reads recorded rows, and maintains ``states``: the state of each client that has made a request, by number."""
 
     def __init__(self, inputs: Sequence[Input]) -> None:
-        self.inputs = inputs  # the recorded calls: only they show that one is a ``feed``, which ends with its index
-        self._next_input = 0  # the position of the first one that no row has been matched with
-        self._feeds: set[tuple[str, int]] = set()  # (peer, number) of the open ones
+        # Only the inputs show whether a request came from ``feed``, which completes once its command has an index.
+        self.inputs = inputs
+        self._next_input = 0  # The index in ``inputs`` at which to resume matching inputs with rows.
+        self._feeds: set[tuple[str, int]] = set()  # The pending requests that came from ``feed``.
         self.states: dict[int, ClientState] = {}
-        self._callers: dict[tuple[str, int], int] = {}  # (peer, number) of an open call -> its client
+        self._callers: dict[tuple[str, int], int] = {}  # Maps each pending request to its client's number.
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
         self.step(row)
 
     def step(self, row: Row) -> int | None:
-        """Applies the next row. If a call begins or ends by it, returns the number of its client."""
+        """Applies the next row. If the row starts or ends a request, returns the number of the client that made it."""
         if row[KIND] not in CLIENT_KINDS:
             return None
         match row:
@@ -97,12 +104,12 @@ class Clients:
             case (_, "command" | "call", peer, number, "committed" | "answered", _) | (_, "answer", peer, number, _):
                 return self._end(peer, number, succeeded=True)
             case (_, "command" | "call", peer, number, _, why) | (_, "unanswered", peer, number, why):
-                if reason_code(why) != "closed":  # the end of a run is no failure
+                if reason_code(why) != "closed":  # A request that is cut short by the end of the run has not failed.
                     return self._end(peer, number, succeeded=False)
         return None
 
     def _next_method(self, time: float, peer: str) -> str:
-        """Returns the method, such as "execute", by which ``peer`` has received its next command at ``time``."""
+        """Returns the method, such as "execute", that submitted the next command to ``peer`` at ``time``, or ""."""
         first = bisect_left(self.inputs, time, lo=self._next_input, key=itemgetter(CALLED_AT))
         for position in range(first, bisect_right(self.inputs, time, key=itemgetter(CALLED_AT))):
             match self.inputs[position]:
@@ -124,7 +131,7 @@ class Clients:
         self._feeds.discard((peer, number))
         client = self._callers.pop((peer, number), 0)
         state = self.states.get(client)
-        if state is None or number not in state.calls.get(peer, ()):  # such as an answer after the timeout
+        if state is None or number not in state.calls.get(peer, ()):  # For example, a response after the timeout.
             return None
         began = state.calls[peer].pop(number)
         if succeeded:
@@ -134,8 +141,11 @@ class Clients:
         return client
 
     def signs(self, time: float, stopped: Container[int]) -> list[ClientSign]:
-        """Returns a sign for each peer at which a client runs or a call waits. ``js/ring/clients.js`` does, too."""
-        at_peers: dict[str, dict[int, float]] = {}  # peer -> client -> since when it waits there
+        """Returns a sign for each peer that has a running client or a pending request.
+
+        ``stopped`` contains the numbers of the clients that have stopped. ``js/ring/clients.js`` has the same logic.
+        """
+        at_peers: dict[str, dict[int, float]] = {}  # peer -> client -> start of the client's wait at that peer
         for number, state in self.states.items():
             runs = number != 0 and number not in stopped
             for peer, since in (state.open or ({state.peer: time} if runs else {})).items():
@@ -152,6 +162,6 @@ class Clients:
 
 
 def client_stops(inputs: Iterable[Input]) -> list[list[Any]]:
-    """Returns ``[client, time]`` for each client that these inputs stop."""
+    """Returns ``[client, time]`` for each recorded input that stops a client."""
     stops = (call for call in inputs if call[VERB] == "stop_client")
     return [[client, round(time, 6)] for _, time, _, client in stops]

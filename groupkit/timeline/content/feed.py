@@ -1,13 +1,19 @@
-"""The feed beside a picture: chooses the rows that it shows, and converts them to JSON. ``sentences.py`` words them.
+"""Builds the *feed*, the list of events that a widget shows as sentences.
 
-A line is ``[time, kind, the peers that it is about, sentence, term]``. A line about writes also has ``[summary, count,
-until]``: the sentence for several such lines, the number of commands, and the time of the last one if it stands for
-several lines, or else None. Last come its parts, see ``write_parts``. Their ``commands`` is a checksum of the commands
-that the sentence names: two long commands may have the same short text.
+This module selects the recorded events (*rows*) that appear in the feed, and converts them to JSON. The sentences
+themselves come from ``timeline/sentences.py``.
 
-A feed has a bounded length, and its counts stay true. First the older writes are *merged*: between two other events,
-all lines with one summary become one. If that is not enough, a line of the kind "omitted" replaces the oldest lines.
-``js/run/feed_lines.js`` does the same with the lines that a page has collected.
+In JSON, a line is ``[time, kind, peers involved, sentence, term]``. A line about writes has two more elements:
+
+- ``[summary, count, until]``. ``summary`` is the sentence to use when several such lines are merged, and ``count`` is
+  the number of commands. ``until`` is the time of the last write if the line was merged, and otherwise None.
+- The parts of the sentence, as returned by ``write_parts``. If the sentence names commands, the extra key ``commands``
+  holds their checksum, because two long commands can be abbreviated to the same text.
+
+The feed is limited in length, and is shortened in a way that keeps its counts correct. First, older writes are
+*merged*: between two other events, all lines with the same peer and summary become one line. If the feed is still too
+long, the oldest lines are replaced by a single line of kind "omitted". ``js/run/feed_lines.js`` does the same with the
+lines that the browser has collected.
 """
 
 from __future__ import annotations
@@ -31,39 +37,45 @@ FEED_KINDS: Final = frozenset(  # the kinds of rows that can appear in the feed
         "state", "log", "command", "call", "print", "values", "request", "discard", "loss",
     }
 )  # fmt: skip
-QUIET_ROLES: Final = frozenset({"follower", "candidate", "observer", "down", "peer"})  # "peer": without a role
+# Changes to these roles are not shown in the feed. "peer" means that the node has no role.
+QUIET_ROLES: Final = frozenset({"follower", "candidate", "observer", "down", "peer"})
 WRITE_KINDS: Final = frozenset({"command", "call", "request"})
-# Writes are merged across lines of these kinds. They can come between any two writes, and would prevent all merging.
+# Writes are merged across lines of these kinds, which can occur between any two writes and would otherwise prevent
+# merging.
 BESIDE_WRITES: Final = frozenset({"values", "print", "election", "vote", "defeated"})
 
 
 @dataclass(slots=True)
 class _Line:
-    """A row of the feed. For writes: the first row of ``count`` commands, of which the last came at ``until``."""
+    """A line of the feed.
+
+    A merged line represents ``count`` commands. ``row`` is then the first write, and ``until`` the time of the last.
+    """
 
     row: Row
     commands: Sequence[Any] = ()
     count: int = 1
-    until: float | None = None  # None unless it stands for several rows
-    alike: bool = True  # whether the sentence of ``row`` is true of each of them
+    until: float | None = None  # None unless the line was merged.
+    alike: bool = True  # Whether the sentence for ``row`` is true of every merged write.
 
 
 class FeedWriter:
-    """Makes the feed from the rows of a run, which it takes in order.
+    """Builds the feed from the rows of a run, which must be passed to ``take`` in order.
 
-    Pass the rows through ``derived_rows.with_derived`` first, which adds those of the kinds "discard" and "loss".
-    When the writer has more than twice ``most`` lines, it shortens them to ``most`` or fewer."""
+    Pass the rows through ``derived_rows.with_derived`` first, which adds the "discard" and "loss" rows. Whenever the
+    feed grows beyond ``2 * most`` lines, it is shortened to at most ``most`` lines.
+    """
 
     def __init__(self, most: int) -> None:
         self._most = most
-        self._values: dict[str, dict[str, Any]] = {}  # the attributes of each of a user's nodes
+        self._values: dict[str, dict[str, Any]] = {}  # The latest attributes of each user-defined node.
         self._pending: dict[tuple[str, int], Any] = {}  # (peer, number) -> commands that have no outcome yet
         self._lines: list[_Line] = []
-        self._discarding: Row | None = None  # the row "log" for which the last row "discard" stands
-        self._omitted: tuple[float, float] | None = None  # the first and the last time of the lines that are left out
+        self._discarding: Row | None = None  # The "log" row that the most recent "discard" row describes.
+        self._omitted: tuple[float, float] | None = None  # The times of the first and last omitted lines.
 
     def continuation(self, most: int) -> FeedWriter:
-        """Returns a writer for the rows that follow, without the lines so far."""
+        """Returns a writer that continues from this one's state, but starts with an empty feed."""
         other = FeedWriter(most)
         other._values, other._pending = dict(self._values), dict(self._pending)
         return other
@@ -73,7 +85,8 @@ class FeedWriter:
         if not is_in_feed(row) or row is self._discarding:
             return
         if row[KIND] == "discard":
-            # This derived row comes just before the row "log" that it describes. Skip that one, to get only one line.
+            # This derived row comes just before the "log" row that it describes. Skip the "log" row, so that the event
+            # appears only once.
             _, _, _, (log_row, _) = row
             self._discarding = log_row
         if row[KIND] == "values":
@@ -93,7 +106,10 @@ class FeedWriter:
         return [[round(first, 6), "omitted", [], OMITTED, 0, [OMITTED, 0, round(last, 6)]], *lines]
 
     def _commands_of(self, row: Row) -> Sequence[Any]:
-        """Returns the commands of a write, which only its first row has, and () for other rows."""
+        """Returns the commands of the write that ``row`` belongs to, or () if the row is not about a write.
+
+        Only the first row of a write contains the commands, so they are remembered until its outcome arrives.
+        """
         match row:
             case (_, "request", _, value):
                 return (value,)
@@ -115,9 +131,9 @@ class FeedWriter:
 
 
 def _merged(lines: Iterable[_Line]) -> Iterator[_Line]:
-    """Yields ``lines`` with the writes merged: between two other events, one line stays for each peer and summary.
+    """Yields ``lines`` with the writes merged: between two other events, one line remains per peer and summary.
 
-    That is the first such line. It is updated after it was yielded, so read all lines before you use one.
+    The first such line is kept, and is modified after it has been yielded. Exhaust the iterator before using any line.
     """
     firsts: dict[tuple[str, str], _Line] = {}  # by peer and summary
     for line in lines:
@@ -138,16 +154,19 @@ def _merged(lines: Iterable[_Line]) -> Iterator[_Line]:
 def _same(commands: Sequence[Any], others: Sequence[Any]) -> bool:
     try:
         return bool(commands == others)
-    except Exception:  # such as arrays, whose comparison has no single answer
+    except Exception:  # For example, comparing arrays does not produce a single truth value.
         return False
 
 
 def whole_feed(rows: Sequence[Row], inputs: Iterable[Input], most: int) -> list[list[Any]]:
-    """Returns the feed of a recording. Before version 0.6, requests to a user's node were only among its ``inputs``."""
+    """Returns the feed of a whole recording, as JSON data.
+
+    ``inputs`` is needed for recordings made before version 0.6, which have no rows for requests to user-defined nodes.
+    """
     writer = FeedWriter(most)
     requests = () if any(row[KIND] == "call" for row in rows) else _requests_in(inputs)
     counted = progress.counted(rows, "writing sentences")
-    for row in merge(requests, counted, key=itemgetter(TIME)):  # a request stands before its effects of the same moment
+    for row in merge(requests, counted, key=itemgetter(TIME)):  # At equal times, a request precedes its effects.
         writer.take(row)
     return writer.as_json()
 
@@ -155,21 +174,21 @@ def whole_feed(rows: Sequence[Row], inputs: Iterable[Input], most: int) -> list[
 def is_in_feed(row: Row) -> bool:
     """Whether the feed shows this row.
 
-    It shows writes, commits, discards, new leaders, the reasons for them, and what goes wrong. Of a user's protocol it
-    also shows other roles, changed attributes, and printed lines.
+    The feed shows writes, commits, discarded entries, new leaders and the events that led to them, and anything that
+    goes wrong. For a user-defined protocol, it also shows other roles, changed attributes and printed output.
     """
     kind = row[KIND]
     if kind not in FEED_KINDS:
         return False
     if kind == "log":
         _, _, _, _, entries, _, _ = row
-        return not entries  # the log was only cut
+        return not entries  # The log was truncated, and nothing was appended.
     if kind in ("command", "call"):
         _, _, _, _, event, _ = row
         return event not in ("indexed", "pending")
     if kind == "loss":
         time, _, _, loss = row
-        # An excerpt (``Timeline.last``) repeats the earlier losses as rows of its first moment. They get no line.
+        # An excerpt (``Timeline.last``) repeats earlier losses as rows at its start time. Those are not shown.
         return bool(loss.more and loss.time == time)
     if kind == "state":
         _, _, _, role, _, _ = row
@@ -181,9 +200,10 @@ def is_in_feed(row: Row) -> bool:
 
 
 def only_changes(rows: Iterable[Row], latest: dict[str, dict[str, Any]]) -> Iterator[Row]:
-    """Yields ``rows``, but a "values" row keeps only the attributes that have changed.
+    """Yields ``rows``, reducing each "values" row to the attributes that changed, and dropping it if none did.
 
-    ``latest`` has the attributes of each peer so far, and is updated. The first values of a peer are no change.
+    ``latest`` holds each peer's most recent attributes, and is updated in place. A peer's first "values" row does not
+    count as a change.
     """
     for row in rows:
         if row[KIND] != "values":
@@ -195,14 +215,14 @@ def only_changes(rows: Iterable[Row], latest: dict[str, dict[str, Any]]) -> Iter
         if before is None:
             continue
         changed = [(name, value) for name, value in values if name not in before or before[name] != value]
-        # A role that is text has a "state" row, too.
+        # If the role is a string, a "state" row already reports its change.
         changed = [(name, value) for name, value in changed if name != "role" or type(value) is not str]
         if changed:
             yield time, kind, peer, tuple(changed)
 
 
 def _requests_in(inputs: Iterable[Input]) -> Iterator[Row]:
-    """Yields ``(time, "request", peer, value)`` for each request to a user's node, also to one that was down."""
+    """Yields ``(time, "request", peer, value)`` for each request to a user-defined node, even if it was down."""
     for call in inputs:
         match call:
             case (_, time, "request", peer, value, *_) | (_, time, "offline", "request", peer, value, *_):
@@ -210,9 +230,9 @@ def _requests_in(inputs: Iterable[Input]) -> Iterator[Row]:
 
 
 def _line_as_json(line: _Line) -> list[Any]:
-    """Returns a line as the docstring of this module says. The term is 0 if the row has none.
+    """Returns a line in the JSON format described in the module docstring. The term is 0 if the row has none.
 
-    The time is rounded like that of the row in the picture, so that a click on the line finds the row.
+    The time is rounded in the same way as the rows sent to the browser, so that clicking the line finds its row.
     """
     row = line.row
     time, kind, peer = row[:3]

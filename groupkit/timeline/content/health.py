@@ -1,9 +1,10 @@
-"""The health line of a picture: who leads, what is broken, and whether one more failure would stop the group.
+"""Computes the *health line*, which says who leads, what is broken, and whether one more failure could stop the group.
 
-A *band* is a period in the chart: an outage of the group, or a stuck client.
+Live widgets, replays and static images all show the ``Health`` computed by ``HealthReader``. The browser does not judge
+health itself: it only selects the value for the time that it is displaying.
 
-Live widgets, replays and still pictures all show the verdict of ``HealthReader``. The browser only picks the verdict of
-the time that it shows.
+The line accompanies the *ring*, the diagram that shows the peers in a circle. A *sign* is a short label next to a peer
+in the ring, such as "cut off". A peer is *awake* if it is neither down nor frozen.
 """
 
 from __future__ import annotations
@@ -30,16 +31,16 @@ from groupkit.timeline.schema import KIND
 from groupkit.timeline.sentences import counted, lost_text
 from groupkit.timeline.verbs import labels_of
 
-# The levels of health, with their colours.
-STARTING: Final = "starting"  # grey: the first election is under way, or a leader hands over
+# The health levels and their colours.
+STARTING: Final = "starting"  # grey: the first election or a planned handover is in progress
 WELL: Final = "well"  # green
-HURT: Final = "hurt"  # amber: something is broken, and the group works
+HURT: Final = "hurt"  # amber: something is broken, but the group still works
 STOPPED: Final = "stopped"  # red: an outage, a split brain, lost writes, or a violated safety property
 
-MOST_NAMED: Final = 3  # peers in one phrase; more are counted
+MOST_NAMED: Final = 3  # If a phrase is about more peers than this, it counts them instead of naming them.
 AT_THE_LIMIT: Final = "one more failure can stop the group"
 
-PEER_FAULTS: Final = {  # by verb: the sign beside the peer, and what the line says that it has
+PEER_FAULTS: Final = {  # For each fault verb: the sign next to the peer, and the words that follow "has" in the line.
     "slow_disk": ("slow disk", "a slow disk"),
     "fail_disk": ("failing disk", "a failing disk"),
     "unsynced_disk": ("unsynced disk", "an unsynced disk"),
@@ -49,25 +50,32 @@ LINK_FAULTS: Final = {"latency": "slow", "loss": "lossy", "duplicate": "duplicat
 
 
 class Health(NamedTuple):
-    """The health of a group at one time. The line is ``head``, such as ``c leads term 2``, and one of the ``rests``."""
+    """The health of a group at a point in time.
+
+    The health line consists of ``head``, such as ``c leads term 2``, followed by one of the alternatives in ``rests``.
+    """
 
     level: str
     head: str
-    rests: list[str]  # such as ``a is down``: first with all parts, and then with fewer and fewer
-    leaders: list[str]  # the peers that lead. Another peer with the role "leader" has no majority
-    signs: dict[str, str]  # for the ring of peers: what is wrong with a peer, such as "cut off"
-    title: str = ""  # the role of the leaders if it is another word than "leader", such as "primary"
-    blocked: bool = False  # no peer reaches a majority, so the faults themselves stop the group
-    removed: Sequence[str] = ()  # the peers that were voters. What happens to them is no fault of the group
-    isolated: bool = False  # a peer is isolated, so the ring draws a wall in place of its cut links
-    # For a browser, which has room for two lines: who leads, also after a loss, and all that follows as (text, kind).
-    # The kinds, in their order: "damage" (lost writes, a violation), "fault" or else "fine", and "warning".
+    rests: list[str]  # Such as ``a is down``. The first is complete, and each later one omits another phrase.
+    leaders: list[str]  # The working leaders. Any other peer with the role "leader" has no majority.
+    signs: dict[str, str]  # What is wrong with each peer, such as "cut off". Shown in the ring.
+    title: str = ""  # The protocol's word for a leader, such as "primary". Empty if it is "leader".
+    blocked: bool = False  # No peer can reach a majority, so the faults themselves keep the group stopped.
+    removed: Sequence[str] = ()  # Former voters. Their faults do not affect the group's health.
+    isolated: bool = False  # Whether a peer is isolated. The ring then draws a wall instead of the cut links.
+    # The browser has space for two lines. ``present`` says who leads, even after writes were lost, and ``phrases`` has
+    # the rest as (text, kind). The kinds appear in this order: "damage" (lost writes or a violation), then either
+    # "fault" or "fine", then "warning".
     present: str = ""
     phrases: Sequence[tuple[str, str]] = ()
-    leader_name: str = ""  # the word with which ``present`` begins, if that is the name of the only leader
+    leader_name: str = ""  # If ``present`` starts with the name of the only leader, this is that name.
 
     def at_end(self, bands: Iterable[Band]) -> Health:
-        """Returns the verdict, adjusted for bands that are still open. No row shows a stuck client or late election."""
+        """Returns the health at the end of the run, taking into account the outages and waits that are still open.
+
+        The bands are needed because no recorded row says that a client is stuck or that an election is overdue.
+        """
         lasting = [band for band in bands if band.open]
         if self.level == STOPPED or not lasting:
             return self
@@ -78,30 +86,34 @@ class Health(NamedTuple):
         return self._replace(level=HURT, rests=rests, phrases=[*self.phrases, (note, "warning")])
 
     def as_json(self) -> dict[str, Any]:
-        """Returns it as ``js/parts/health_line.js`` has it."""
+        """Returns the health in the format of ``js/parts/health_line.js``."""
         return {**self._asdict(), "phrases": [list(phrase) for phrase in self.phrases]}
 
 
 class HealthReader:
-    """A reader for the ``health()`` of a run. Its ``state`` has the roles, faults and links, but no logs."""
+    """Reads the recorded rows of a run, so that ``health()`` can be called at any point.
+
+    Its ``state`` tracks roles, faults and links, but not the peers' logs.
+    """
 
     def __init__(self, recorder: Recorder) -> None:
         meta = self.meta = recorder.meta
         self.state = RunState(
             sorted(map(str, meta.get("peers", ()))), Latencies.of_run(meta), added_peers(recorder.rows)
         )
-        # Of the rows that can change the verdict.
+        # The kinds of rows that can change the health.
         self.kinds = {*PAST_KINDS, *HANDOVER_KINDS, "fault", "voters", "leave", "loss"}
-        self._bonded = meta.get("quorum") == "bonded"  # only connected peers count, so each side of a split may elect
+        # Only connected peers count towards a bonded quorum, so each side of a partition can elect a leader.
+        self._bonded = meta.get("quorum") == "bonded"
         if self._bonded:
             self.kinds.add("bond")
         self._names_leaders = "leader" in attributes_of(recorder)
         self._past = Past.at_start(recorder)
         self._handover: Handover | None = None
-        self._lost = 0  # acknowledged commands
+        self._lost = 0  # The number of acknowledged commands that are lost.
 
     def take(self, row: Row) -> None:
-        """Applies the next row, which may be a derived one."""
+        """Applies the next row, which may be a derived row such as "loss"."""
         if row[KIND] in self.kinds:
             self.state.take(row)
             self._past = self._past.after(row)
@@ -112,14 +124,15 @@ class HealthReader:
 
     @property
     def _needs_leader(self) -> bool:
-        """Whether the group is stopped without a leader. A user's protocol may have no leaders at all."""
+        """Whether the group needs a leader in order to work. A user-defined protocol may have no leaders at all."""
         return self._names_leaders or self._past.had_leader
 
     def health(self) -> Health:
-        """Returns the health after the rows so far.
+        """Returns the health after the rows read so far.
 
-        The present state gives the level, the ``head`` of the line and the phrases after it (``rest``). Lost writes or
-        a violation then take the head, even if the group works again: "3 acknowledged writes lost", "now: a leads".
+        The current state determines the level, the ``head`` of the line and the phrases that follow it. However, lost
+        writes or a violation replace the head even if the group has recovered, as in "3 acknowledged writes lost",
+        followed by "now: a leads".
         """
         leaders, past = self.leaders(), self._past
         signs, troubles = _troubles(self.state, leaders, past)
@@ -127,7 +140,7 @@ class HealthReader:
         warnings: list[str] = []
         believers = self._former_leaders(leaders)
         leader_name = ""
-        head_names_believer = False  # as one about a split brain does, or "a has no majority"
+        head_names_believer = False  # True for a split brain, and for a head such as "a has no majority".
         if rivals := self._rivals(leaders):
             level, head = STOPPED, self._who_leads(rivals)
             head_names_believer = True
@@ -151,7 +164,7 @@ class HealthReader:
             former = _phrase(believers, "still believes it leads", "still believe they lead")
         formers = [former] if former else []
         phrases = [(text, "damage") for text in self._damage(counted(self._lost, "write", ","))]
-        if troubles or not phrases:  # "all 5 up" would play a loss down
+        if troubles or not phrases:  # "all 5 up" would play down a loss or a violation.
             phrases += [(text, "fault" if troubles else "fine") for text in rest]
         phrases += [(text, "warning") for text in (*formers, *warnings)]
         if blocked:
@@ -170,7 +183,7 @@ class HealthReader:
         )
 
     def _damage(self, writes: str) -> list[str]:
-        """Returns the phrases about the lost ``writes`` and about the first violation, as far as the run has them."""
+        """Returns the phrases for lost writes and for the first violation, if any. ``writes`` is the count, as text."""
         phrases = [f"{writes} lost"] if self._lost else []
         if self._past.violation:
             _, property, _ = self._past.violation
@@ -179,11 +192,14 @@ class HealthReader:
 
     @property
     def removed(self) -> Sequence[str]:
-        """The peers that were voters, and are none now."""
+        """The peers that have been removed from the voters."""
         return self._past.removed
 
     def leaders(self) -> list[str]:
-        """Returns the peers that lead, the one of the highest term first."""
+        """Returns the working leaders, highest term first.
+
+        If the protocol does not need a leader, returns the peers that have a role such as "primary", unsorted.
+        """
         peers = self.state.peers
         if not self._needs_leader:
             return [name for name, peer in peers.items() if peer.role.lower() in LEADING]
@@ -191,7 +207,7 @@ class HealthReader:
         return sorted(names, key=lambda name: -(peers[name].term or 0))
 
     def _former_leaders(self, leaders: Sequence[str]) -> list[str]:
-        """Returns the running peers that believe they lead, but have no majority."""
+        """Returns the peers that consider themselves the leader but have no majority. Frozen peers are excluded."""
         names = []
         for name, peer in self.state.peers.items():
             if name not in leaders and shown_role(name, peer.role, peer.leader) == "leader":
@@ -199,8 +215,8 @@ class HealthReader:
         return names
 
     def _rivals(self, leaders: Sequence[str]) -> list[str]:
-        """Returns the peers of a split brain: they lead in the same term, or their protocol has no terms."""
-        if self._bonded:  # there each side has its own leader
+        """Returns the peers involved in a split brain: leaders of the same term, or of a protocol without terms."""
+        if self._bonded:  # With bonded quorum, each side of a partition is expected to have its own leader.
             return []
         by_term: dict[int | None, list[str]] = {}
         for name, peer in self.state.peers.items():
@@ -219,7 +235,7 @@ class HealthReader:
         return f"{lead} term {first.term}" if share_term else lead
 
     def _without_leader(self, blocked: bool, believers: Sequence[str]) -> tuple[str, str]:
-        """Returns the level and the head of the line."""
+        """Returns the level and the head of the line when there is no working leader."""
         if blocked:
             return STOPPED, "No majority"
         if self._handover is not None and set(believers) <= {self._handover.leader}:
@@ -231,12 +247,12 @@ class HealthReader:
         return STOPPED, f"No {self._past.title or 'leader'}"
 
     def _is_blocked(self) -> bool:
-        """Whether no peer could win an election. Only named voters make that certain."""
+        """Whether no peer could win an election. This is known only if the configuration lists the voters."""
         quorums = (quorum(self.state, name, self.meta, as_leader=False) for name in self.state.peers)
         return bool(self.meta.get("voters")) and not any(one.is_majority for one in quorums)
 
     def _needed_voters(self) -> list[str]:
-        """Returns a phrase with the size of a majority, if all peers agree on one set of voters."""
+        """Returns a phrase that states the size of a majority, or [] unless all peers agree on one set of voters."""
         names = [name for name, peer in self.state.peers.items() if peer.role]
         sets = {frozenset(voters) for name in names for voters in voter_sets(self.state, name, self.meta)}
         if len(sets) != 1:
@@ -251,7 +267,7 @@ class HealthReader:
         return f"all {count} up" if count > 2 else f"{counted(count, 'peer')} up"
 
     def _voters_of(self, leader: str) -> tuple[Sequence[str], Sequence[str]]:
-        """Returns the named voters, and during a joint change the old ones."""
+        """Returns the voters according to ``leader``, and the old voters if a joint consensus change is in progress."""
         return self.state.peers[leader].voters or (self.meta.get("voters") or (), ())
 
     def _missing_voters(self, leader: str) -> list[str]:
@@ -260,7 +276,7 @@ class HealthReader:
         return [name for name in voters if name not in self.state.peers or not self.state.peers[name].role]
 
     def _majority_of(self, leader: str) -> Iterator[str]:
-        """Yields what is unusual about the voters, and whether the group needs all those that are left."""
+        """Yields warnings about unusual membership, and ``AT_THE_LIMIT`` if the leader has only a bare majority."""
         voters, old_voters = self._voters_of(leader)
         if not voters:
             return
@@ -269,16 +285,17 @@ class HealthReader:
         elif old_voters:
             yield "the voters change"
         elif any(peer.role and name not in (*voters, *self._past.removed) for name, peer in self.state.peers.items()):
-            yield counted(len(voters), "voter")  # some peers have no vote, so the count of peers would mislead
+            yield counted(len(voters), "voter")  # Some peers are not voters, so the peer count would mislead.
         connected, count = quorum(self.state, leader, self.meta, as_leader=True)
         if connected == count // 2 + 1:
             yield AT_THE_LIMIT
 
 
 def _wordings(parts: Sequence[str], foremost: Sequence[str]) -> list[str]:
-    """Returns the parts as one text, and then without one more each time.
+    """Returns alternative texts: first all ``parts`` joined together, then with one more part omitted each time.
 
-    The ``foremost`` stay longest, and then ``AT_THE_LIMIT``, which the ring does not show.
+    The parts in ``foremost`` are kept longest. ``AT_THE_LIMIT`` has the next highest priority, because the ring does
+    not show that information.
     """
     by_importance = sorted(parts, key=lambda part: (part not in foremost, part != AT_THE_LIMIT))
     return [", ".join(part for part in parts if part in by_importance[:count]) for count in range(len(parts), 0, -1)]
@@ -288,7 +305,7 @@ def _wordings(parts: Sequence[str], foremost: Sequence[str]) -> list[str]:
 
 
 def _troubles(state: RunState, leaders: Sequence[str], past: Past) -> tuple[dict[str, str], list[str]]:
-    """Returns the sign of each broken peer, and all that is broken as phrases, the gravest first."""
+    """Returns the sign for each faulty peer, and phrases that describe everything that is broken, worst first."""
     roles = {name: peer.role for name, peer in state.peers.items() if peer.role and name not in past.removed}
     awake = [name for name in roles if roles[name] != "down" and "freeze" not in state.peers[name].faults]
     down = [name for name in roles if roles[name] == "down"]
@@ -323,15 +340,16 @@ def _troubles(state: RunState, leaders: Sequence[str], past: Past) -> tuple[dict
 
 
 def _is_worse(links: Links, pair: Pair, setting: str) -> bool:
-    """Whether a setting of a link is higher than it was built. Of a latency, either bound counts."""
+    """Whether a link's setting is higher than its initial value. For a latency range, either bound can be higher."""
     now, built = links.tuned[pair][setting], links.built_settings(pair)[setting]
     return bool(now > built or (setting == "latency" and max(now) > max(built)))
 
 
 def _split_phrase(state: RunState, sides: Sequence[list[str]], awake: Sequence[str]) -> str:
-    """Returns a phrase such as ``split a b | c d``. ``sides`` follow from the links between the ``awake`` peers.
+    """Returns a phrase such as ``split a b | c d``. ``sides`` is derived from the links between the ``awake`` peers.
 
-    It prefers the sides as the user gave them to ``partition``, which also have the peers that are down or frozen.
+    If the sides that the user passed to ``partition`` still match, they are used instead, because they also include the
+    peers that are down or frozen.
     """
     given = next((one.args for one in state.lasting_faults if one.verb == "partition"), sides)
     awake_parts = [sorted(set(side).intersection(awake)) for side in given]
@@ -341,13 +359,13 @@ def _split_phrase(state: RunState, sides: Sequence[list[str]], awake: Sequence[s
 
 
 def sides_of(names: Sequence[str], links: Links) -> list[list[str]]:
-    """Returns the groups of peers between which no message can pass, in either direction."""
+    """Splits the peers into *sides*, such that no message can pass between two sides in either direction."""
     if not links.cut:
         return [list(names)]
     sides, left = [], list(names)
     while left:
         side = [left.pop(0)]
-        for member in side:  # it grows while it is read
+        for member in side:  # The list grows during the iteration.
             near = [other for other in left if (member, other) not in links.cut or (other, member) not in links.cut]
             side += near
             left = [other for other in left if other not in near]
@@ -356,7 +374,11 @@ def sides_of(names: Sequence[str], links: Links) -> list[list[str]]:
 
 
 def _main_side(sides: Sequence[list[str]], leaders: Sequence[str], voters: Sequence[str]) -> list[str]:
-    """Returns the side from which the others are cut off: the only one with a leader, or else that of most voters."""
+    """Returns the side from which the other sides count as cut off, or [] if there is none.
+
+    This is the side that has a leader, provided that only one does. If no side has a leader, it is the side with a
+    majority of the voters.
+    """
     led = [side for side in sides if any(name in side for name in leaders)]
     if led:
         return led[0] if len(led) == 1 else []
@@ -364,7 +386,10 @@ def _main_side(sides: Sequence[list[str]], leaders: Sequence[str], voters: Seque
 
 
 def _of_links(directions: Sequence[Pair], word: str) -> list[str]:
-    """Returns phrases such as ``link a→b is cut`` for these directions. Many links are counted."""
+    """Returns a phrase such as ``link a→b is cut``, as a list that is empty if there are no ``directions``.
+
+    More than two links are counted instead of named.
+    """
     names = link_names((short_name(src), short_name(dst)) for src, dst in directions)
     if len(names) == 2:
         return [f"links {' and '.join(names)} are {word}"]

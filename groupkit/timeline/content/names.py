@@ -11,7 +11,7 @@ FEWEST_IN_RANGE: Final = 4  # This many consecutive letters are written as a ran
 
 
 def short_name(name: str) -> str:
-    """Returns a name without its middle if it is long. Names that begin alike often differ at the end."""
+    """Shortens a long name by replacing its middle with "…". The end is kept, since names often share a prefix."""
     if len(name) <= MAX_NAME_CHARS:
         return name
 
@@ -21,9 +21,10 @@ def short_name(name: str) -> str:
 
 
 def short_names(names: Sequence[str], most: int = 6) -> str:
-    """Returns a short list of names, such as ``a b d`` or ``a–f``.
+    """Returns a compact list of names, such as ``a b d`` or ``a–f``.
 
-    A list of more than ``most`` parts is cut, and ends with the number of all names. Consecutive letters are one part.
+    A run of consecutive letters counts as one item. If there are more than ``most`` items, the list is truncated, and
+    ends with the total number of names.
     """
     parts = []
     for sequence in _sequences(names):

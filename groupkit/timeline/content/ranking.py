@@ -1,8 +1,11 @@
-"""Decides which harm is the worst. Safety always comes first. Below it there are two orders, for two questions:
+"""Decides which problem in a run is the worst.
 
-- ``worst_of`` answers "what has cost the most?", for the headline. It compares the sums of whole kinds of harm.
-- ``rank_of`` answers "where should I look first?", for the text below the chart, *Zoom* and the close-ups. It compares
-  single outages and waits, and prefers those that go on.
+Safety problems always come first. Other problems are ranked in two ways, which answer different questions:
+
+- ``worst_of`` answers "what cost the most?", for the headline. It compares the costs of whole kinds of problem, such as
+  all past outages together.
+- ``rank_of`` answers "where should I look first?", for the text below the chart, the *Zoom* button and the close-ups.
+  It compares individual outages and waits, and puts those that are still in progress first.
 """
 
 from __future__ import annotations
@@ -14,21 +17,21 @@ from groupkit.timeline.content.findings import Finding, Findings, ServiceFinding
 
 
 def worst_of(found: Findings) -> Finding:
-    """Returns the finding for the headline: the gravest one about safety, or else the one with the largest cost."""
+    """Returns the finding for the headline: the most serious safety finding, or else the one with the highest cost."""
     unsafe = found.damage or found.diverged_leaders or found.rivalry
     if unsafe:
         return unsafe
     if found.lacking_leader and not found.lacking_leader.is_new:
         return found.lacking_leader
 
-    # Of equal costs the first wins, so any finding comes before ``calm``.
+    # ``max`` returns the first of equal costs, so any other finding takes precedence over ``calm``.
     in_order = (found.lasting_outage, found.past_outages, found.slowdown, found.stuck, found.calm)
     candidates: list[ServiceFinding] = [finding for finding in in_order if finding]
     return max(candidates, key=lambda finding: finding.cost)
 
 
 class Urgency(IntEnum):
-    """The kinds of harm in a picture, in the order in which a reader should look at them."""
+    """The kinds of problem in a chart, in the order in which the user should look at them."""
 
     LOST_WRITES = auto()
     VIOLATION = auto()
@@ -39,7 +42,10 @@ class Urgency(IntEnum):
 
 
 def rank_of(style: str, start: float, end: float, *, lasts: bool) -> tuple[Urgency, float]:
-    """Returns the key that sorts the most urgent bar first. Losses go by time, and outages and waits by length."""
+    """Returns a sort key that puts the most urgent bar first.
+
+    Within one ``Urgency``, losses and violations are sorted earliest first, and outages and waits longest first.
+    """
     if style == REVERTED:
         return Urgency.LOST_WRITES, end
     if style == VIOLATION:

@@ -1,7 +1,9 @@
-"""The rows in the still picture of ``Leadership``, without any pixels. ``still_roles.py`` draws them.
+"""Computes the rows of the static image of the ``Leadership`` widget. ``still_roles.py`` draws them.
 
-A *spell* is a period with one role. In a large group, peers with the same story share a row. A page finds the same rows
-for the time that it shows, in ``js/run/peer_roles.js``; a test compares the two.
+In this module, a *row* is a horizontal strip of the chart, not a recorded event. It consists of *spells*: intervals
+during which a peer has one role. In a large group, peers with similar histories share a row.
+
+In the browser, ``js/run/peer_roles.js`` computes the same rows for the visible time range. A test compares the two.
 """
 
 from __future__ import annotations
@@ -17,32 +19,38 @@ from typing import Final, NamedTuple
 from groupkit.timeline.content.roles import Cause, Role, RoleChange
 
 MAX_SINGLE_ROWS: Final = 9
-TOLERATED_TIMEOUTS: Final = 2  # For so many election timeouts, the peers of one row may follow different leaders.
+TOLERATED_TIMEOUTS: Final = 2  # Peers that share a row may follow different leaders for this many election timeouts.
 ORDINARY_KINDS: Final = frozenset({"follows", "waits", "candidate"})
 
 
 class Spell(NamedTuple):
-    """A period in which a peer has one role, in virtual seconds. A crash with a restart at once has no length."""
+    """An interval, in virtual seconds, during which a peer has one role.
+
+    A crash followed by an immediate restart is represented by a "down" spell of zero length.
+    """
 
     start: float
     end: float
     role: Role
-    cause: Cause = ""  # Why it began. That of the first spell in a picture is left out.
+    cause: Cause = ""  # Why the spell began. Left empty for the first spell in the chart.
 
 
 class PeerRow(NamedTuple):
-    """The row of one or more peers. Its spells cover the time of the picture without a gap."""
+    """The row of one or more peers. Its spells cover the chart's time range without gaps."""
 
     names: list[str]
     spells: list[Spell]
 
     def spell_at(self, time: float) -> Spell:
-        """Returns the spell at a time within the picture."""
+        """Returns the spell that contains ``time``, which must be within the chart's time range."""
         return self.spells[bisect_right(self.spells, time, key=attrgetter("start")) - 1]
 
 
 def rows_of(changes: Mapping[str, Sequence[RoleChange]], start: float, end: float, election: float) -> list[PeerRow]:
-    """Returns the rows of the peers that were members from ``start`` on. ``election`` is the election timeout."""
+    """Returns the rows for the peers that were members at some time from ``start`` on.
+
+    ``election`` is the election timeout, in seconds. Peers share rows only if there are more than ``MAX_SINGLE_ROWS``.
+    """
     everyone = [PeerRow([name], _spells(own, start, end)) for name, own in changes.items()]
     members = [row for row in everyone if any(spell.role.kind != "absent" for spell in row.spells)]
     if len(members) <= MAX_SINGLE_ROWS:
@@ -63,7 +71,11 @@ def rows_of(changes: Mapping[str, Sequence[RoleChange]], start: float, end: floa
 
 
 def _place_of(row: PeerRow) -> tuple[float, int, float]:
-    """Peers that were cut off together are neighbours. Among them, the bars of the leaders form a staircase."""
+    """Returns the sort key of a row.
+
+    Peers that were cut off together end up next to each other. Among those, rows with equally many peers are ordered by
+    when they first led, so that the leaders' bars form a staircase.
+    """
     first_cut_off = next((spell.start for spell in row.spells if spell.role.is_cut_off), math.inf)
     first_lead = next((spell.start for spell in row.spells if spell.role.kind == "leads"), math.inf)
     return first_cut_off, len(row.names), first_lead
@@ -87,10 +99,11 @@ def _moments_of(rows: Iterable[PeerRow]) -> list[float]:
 
 
 def _story_of(row: PeerRow, election: float) -> list[object]:
-    """Returns what must be equal for peers to share a row: when they led, were down, were cut off and so on.
+    """Returns a summary of a peer's history that must be equal for peers to share a row.
 
-    A change of the title counts without its time, since peers get the same message at different times.
-    So does a long candidacy among the majority, which explains a slow election.
+    It records when the peer was the leader, down, cut off and so on. A change of title is recorded without its time,
+    because peers receive the same message at different times. A long candidacy on the majority side is also recorded
+    without its time; it is included because it explains a slow election.
     """
     story: list[object] = []
     last_state, last_title = None, ""
@@ -110,7 +123,7 @@ def _story_of(row: PeerRow, election: float) -> list[object]:
 
 
 def _longest_disagreement(one: PeerRow, other: PeerRow) -> float:
-    """Returns the longest time in which two peers did not follow the same leader."""
+    """Returns the length of the longest interval during which two peers did not follow the same leader."""
     longest = current = 0.0
     for start, end in pairwise([*_moments_of([one, other]), one.spells[-1].end]):
         if _followed(one.spell_at(start).role) == _followed(other.spell_at(start).role):
@@ -126,7 +139,7 @@ def _followed(role: Role) -> str | None:
 
 
 def _shared_row(rows: Sequence[PeerRow], start: float, end: float) -> PeerRow:
-    """Returns one row for several peers. At each time it has the role that most of them have."""
+    """Merges the rows of several peers into one, which shows their most common role at each point in time."""
     changes = []
     for time in _moments_of(rows):
         spells = [row.spell_at(time) for row in rows]
@@ -137,7 +150,7 @@ def _shared_row(rows: Sequence[PeerRow], start: float, end: float) -> PeerRow:
 
 
 def role_texts(role: Role) -> list[str]:
-    """Returns the words for a role, the fullest first."""
+    """Returns alternative labels for a role, the most detailed first."""
     texts = _activity_texts(role)
     if not role.is_cut_off:
         return texts

@@ -1,4 +1,4 @@
-"""The line above a picture that says how a group differs from plain Raft: its quorum, and the rules that are off."""
+"""Writes the line of text that says how a group differs from standard Raft: its quorum and its disabled rules."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from groupkit.timeline.recording import rules_off
 
 BONDED: Final = "a majority of the connected peers is enough"
 
-WITHOUT_RULE: Final = {  # for each field of ``Rules``: what peers do if it is off
+WITHOUT_RULE: Final = {  # For each field of ``Rules``: what happens when that rule is disabled.
     "votes_persisted": "a restart forgets term and vote",
     "one_vote_a_term": "a peer may vote twice in a term",
     "log_up_to_date": "a peer with an old log can be elected",
@@ -29,11 +29,11 @@ WITHOUT_RULE: Final = {  # for each field of ``Rules``: what peers do if it is o
     "joint_consensus": "several voters change in one step",
     "newcomers_catch_up": "a new peer is a voter at once",
 }
-MOST_EXPLAINED: Final = 2  # rules; more would take the room of the picture, so they are only named
+MOST_EXPLAINED: Final = 2  # If more rules are disabled, they are listed without explanations, to save space.
 
 
 def settings_line(meta: dict[str, Any], explained: bool = True) -> str:
-    """Returns a text such as ``rules off: stale_ignored (messages of old terms count)``; "" for plain Raft."""
+    """Returns a text such as ``rules off: stale_ignored (messages of old terms count)``, or "" for standard Raft."""
     parts, off = [], list(rules_off(meta))
     if meta.get("quorum") == "bonded":
         parts.append(f"bonded quorum ({BONDED})" if explained else "bonded quorum")

@@ -1,8 +1,8 @@
-"""Times and durations in words."""
+"""Formats times and durations for labels and sentences."""
 
 
 def moment_text(seconds: float, *, trailing_zero: bool = True) -> str:
-    """Returns a time for a sentence, such as ``0.045 s``, ``4.2 s`` or ``27 s``."""
+    """Formats a point in time for a sentence, such as ``0.045 s``, ``4.2 s`` or ``27 s``."""
     if seconds >= 9.95:
         return f"{seconds:.0f} s"
     if 1e-4 <= seconds < 0.995:
@@ -18,5 +18,5 @@ def duration_text(seconds: float) -> str:
 
 
 def length_text(seconds: float) -> str:
-    """Returns a duration as ``duration_text`` does, but a whole number of seconds as ``15 s``."""
+    """Like ``duration_text``, but writes a whole number of seconds as ``15 s`` rather than ``15.0 s``."""
     return duration_text(seconds).replace(".0 s", " s")

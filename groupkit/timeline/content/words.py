@@ -1,6 +1,7 @@
-"""The figure in words, as its text alternative: its headline, each bar and mark in order, and what was committed.
+"""Writes the alternative text of the timeline figure.
 
-A *mark* is a ``Bar`` that shows a moment, such as a join or a discard of entries.
+The text contains the headline and the progress of the commit index, followed by the bars and marks in chronological
+order. A *mark* is a ``Bar`` for an instantaneous event, such as a peer joining or discarding log entries.
 """
 
 from __future__ import annotations
@@ -15,13 +16,13 @@ from groupkit.timeline.content.chart import LANES, content_of
 from groupkit.timeline.content.headline import headline_of
 from groupkit.timeline.recording import Recording, rules_note
 
-MOST_SENTENCES: Final = 30  # for bars and marks
-MOST_BRANCHES: Final = 4  # of more, the longest
-MOST_FAULTS: Final = 8  # of more, each burst gets one sentence
+MOST_SENTENCES: Final = 30  # The maximum number of bars and marks that are described.
+MOST_BRANCHES: Final = 4  # If there are more conflicting histories, only the longest are described.
+MOST_FAULTS: Final = 8  # If there are more faults, each burst of faults is described in one sentence.
 
 
 def in_words(run: Recording, start: float, end: float) -> str:
-    """Returns what the figure shows from ``start`` to ``end`` (virtual seconds), as sentences."""
+    """Describes in sentences what the figure shows from ``start`` to ``end``, in virtual seconds."""
     content = content_of(run, start, end)
     end = max(start, content.now)
     if len(content.faults) > MOST_FAULTS:
@@ -57,7 +58,10 @@ def in_words(run: Recording, start: float, end: float) -> str:
 
 
 def _most_important(bars: Sequence[Bar]) -> list[Bar]:
-    """Returns the first violation, and of each lane about equally many bars: the longest."""
+    """Returns up to ``MOST_SENTENCES`` bars, taking the longest remaining bar from each lane in turn.
+
+    The first violation is always included.
+    """
     violation = next((bar for bar in bars if bar.style == VIOLATION), None)
     lanes: dict[str, list[Bar]] = {}
     for bar in sorted(bars, key=lambda bar: (bar is not violation, bar.start - bar.end)):

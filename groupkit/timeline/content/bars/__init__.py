@@ -1,7 +1,9 @@
-"""The bars of a run. Start with ``bar.py``. No later step reads a fact out of a label.
+"""Builds the *bars* of a run: the labelled intervals in its plots, such as leaderships, faults and outages.
 
-- ``run_bars.py`` passes the recorded rows to ``leader_bars.py``, ``fault_bars.py``, ``marks.py``, ``discards.py`` and
-  ``reverts.py`` (lost writes), which put their bars on a ``board.py``.
-- ``harm.py``: outages and stuck clients. ``titles.py``: roles such as "primary".
-- ``bursts.py``: merges short faults. ``stored_bars.py``: loads the bars of forks and of pickled figures.
+Start with ``bar.py``. Code that uses a bar reads its fields, and must not parse its labels.
+
+- ``run_bars.py`` passes the recorded events (*rows*) to ``leader_bars.py``, ``fault_bars.py``, ``marks.py``,
+  ``discards.py`` and ``reverts.py`` (lost writes). These store their bars in a ``Board`` (``board.py``).
+- ``harm.py``: bars for outages and stuck clients. ``titles.py``: bars for roles such as "primary".
+- ``bursts.py``: merges short faults. ``stored_bars.py``: loads the bars stored in forks and pickled figures.
 """

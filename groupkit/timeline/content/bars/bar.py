@@ -1,21 +1,21 @@
-"""``Bar``: a labelled period in the figure of a run, such as a leadership, a fault or an outage.
+"""``Bar``: a labelled interval in the figure of a run, such as a leadership, a fault or an outage.
 
-A bar holds facts and labels. Code decides by the facts, and only measures and draws the labels. So if you need to know
-something that a label says, add a field, and set it where the label is worded:
+A bar holds both facts and labels. Code bases its decisions on the facts, and only measures and draws the labels. If you
+need information that appears only in a label, add a field, and set it where the label is created:
 
-| style | subject | made in |
+| style | subject | created in |
 |---|---|---|
-| ``LEADS``, ``MINORITY`` | one for each peer and term | ``leader_bars.py`` |
-| ``LEADERLESS`` | the style | ``leader_bars.py`` |
+| ``LEADS``, ``MINORITY`` | unique for each peer and term | ``leader_bars.py`` |
+| ``LEADERLESS`` | same as the style | ``leader_bars.py`` |
 | ``DOWN``, ``FAULT`` | the kind of fault, such as "split" | ``fault_bars.py`` |
-| ``OUTAGE``, ``STUCK`` | the style | ``harm.py`` |
-| ``REVERTED`` | the style | ``reverts.py`` |
+| ``OUTAGE``, ``STUCK`` | same as the style | ``harm.py`` |
+| ``REVERTED`` | same as the style | ``reverts.py`` |
 | ``MARK``, ``VIOLATION`` | the kind of the recorded row, such as "join" | ``marks.py``, ``discards.py`` |
 
-``WAITS`` and ``NOTE`` are no periods of the run. They are made while the figure is laid out.
+Bars with the styles ``WAITS`` and ``NOTE`` do not come from the recording. They are created during layout.
 
-Saved forks and pickled figures hold bars, and the JavaScript of the pages reads them. So styles and subjects keep their
-values, fields keep their order, and a new field comes last and has a default. ``stored_bars.py`` loads stored bars.
+Bars are stored in saved forks and pickled figures (see ``stored_bars.py``), and are read by the JavaScript code. So do
+not change the values of styles or subjects, or the order of the fields. Add a new field at the end, with a default.
 """
 
 from __future__ import annotations
@@ -25,82 +25,86 @@ from typing import Final, NamedTuple
 
 from groupkit.timeline.content.times import duration_text
 
-# The styles of bars. The style decides in which lane a bar stands, and how it is drawn.
+# Bar styles. The style determines which lane (horizontal strip of the figure) a bar is in, and how it is drawn.
 LEADS: Final = "leads"  # A peer leads, and has a majority.
 MINORITY: Final = "minority"  # A peer leads, but has no majority.
 LEADERLESS: Final = "gap"  # No peer leads.
 DOWN: Final = "down"  # Peers are down.
 FAULT: Final = "fault"  # Peers or links have any other fault.
 OUTAGE: Final = "outage"  # No leader has a majority.
-STUCK: Final = "stuck"  # A client does not succeed, although the group works.
-REVERTED: Final = "reverted"  # Writes were acknowledged, and are lost.
-MARK: Final = "mark"  # Something happened at one moment, such as a join.
-VIOLATION: Final = "violation"  # A safety property did not hold at this moment.
-WAITS: Final = "waits"  # The layout has merged several ``STUCK`` bars.
+STUCK: Final = "stuck"  # A client's requests do not succeed, although the group is available.
+REVERTED: Final = "reverted"  # Writes were acknowledged and later lost.
+MARK: Final = "mark"  # An instantaneous event, such as a peer joining.
+VIOLATION: Final = "violation"  # A safety property was violated at this time.
+WAITS: Final = "waits"  # Several ``STUCK`` bars that were merged during layout.
 NOTE: Final = "note"  # A remark about the whole figure. Only its label is drawn.
 
 # The subjects that get special treatment.
 FROZEN: Final = "frozen"  # Peers are frozen.
 SPLIT: Final = "split"  # The network is partitioned.
 DISCARD: Final = "discard"  # Peers have discarded uncommitted entries.
-WIPE: Final = "fault"  # A peer has restarted with an empty disk. No other row of the kind "fault" gets a mark.
+WIPE: Final = "fault"  # A peer restarted with an empty disk. This is the only "fault" row that gets a mark.
 
-WHOLE_NETWORK: Final = ""  # The only member of a fault that is not about particular peers or links.
-DURATION: Final = "{duration}"  # Stands for the duration in a label, since a bar grows after it was worded.
-FOR_DURATION: Final = f"for {DURATION}"  # The same, but "since 3 s" replaces both words. Stored labels have both forms.
+WHOLE_NETWORK: Final = ""  # The sole entry in ``members`` if a fault is not specific to any peer or link.
+DURATION: Final = "{duration}"  # A placeholder in labels, because a bar can grow after its labels are created.
+FOR_DURATION: Final = f"for {DURATION}"  # Likewise, but "since 3 s" replaces both words. Stored labels use both forms.
 
 # Virtual seconds
 ROUNDS_TO_ZERO: Final = 0.0005  # A duration up to this would be written as "0 ms".
-POINTED_END_MARGIN: Final = 1e-5  # A bar that ``began_earlier`` starts this much early, which gives it a pointed end.
+# A bar that ``began_earlier`` is extended back by this much, so that it is drawn with a pointed end.
+POINTED_END_MARGIN: Final = 1e-5
 
-StartAndEnd = tuple[float, float]  # A period, in virtual seconds.
+StartAndEnd = tuple[float, float]  # An interval, in virtual seconds.
 
 
 class Setting(NamedTuple):
-    """A changed setting of links: their latency, or their rate of lost, duplicated or reordered messages."""
+    """A changed link setting: the latency, or the rate at which messages are lost, duplicated or reordered."""
 
     text: str  # The value and what it measures, such as "40 % packet loss".
-    value_label: str  # The label for a lane that is named after the setting, such as "40 %" or "a–b: 40 %".
-    is_everywhere: bool = False  # All links of the network have the setting.
-    peer: str = ""  # If exactly the links of one peer have the setting, this is that peer.
+    value_label: str  # The label to use if the lane is named after the setting, such as "40 %" or "a–b: 40 %".
+    is_everywhere: bool = False  # Whether the setting applies to every link in the network.
+    peer: str = ""  # If the setting applies to all links of one peer and to no others, the name of that peer.
 
 
 class Bar(NamedTuple):
-    """A labelled period from ``start`` to ``end``, in virtual seconds. A *mark* is a bar that shows one moment."""
+    """A labelled interval from ``start`` to ``end``, in virtual seconds. A *mark* is a bar for a point in time."""
 
-    subject: str  # What it is about. Bars with equal subjects show the same leadership, or the same kind of event.
+    # What the bar is about. Bars with the same subject show the same leadership or the same kind of event.
+    subject: str
     start: float
     end: float
     style: str
     term: int | None = None  # The term of a leader, if the protocol has terms.
     labels: Sequence[str] = ()  # Alternative wordings, the best first. The first that fits is drawn.
-    members: Sequence[str] = ()  # The peers or links that have a fault, or the peer that a stuck client has called.
-    colour: int | None = None  # A leader takes the colour of this term if a rival has the colour of its own term.
-    lasts: bool = False  # It is not over. ``end`` cannot show that, since a repair may come at the picture's very end.
+    members: Sequence[str] = ()  # The peers or links affected by a fault, or the peer that a stuck client contacted.
+    colour: int | None = None  # The term whose colour to use instead, if another leader already has this term's colour.
+    # Whether it is ongoing. ``end`` cannot show this: a repair may fall exactly on the figure's end.
+    lasts: bool = False
 
-    leader: str = ""  # The peer that leads.
-    began_earlier: bool = False  # The recording lacks its beginning, so its true duration is unknown.
-    is_partly_healed: bool = False  # Some of the links that a partition or an isolation has cut work again.
-    setting: Setting | None = None  # What a fault has changed about its links, unless it has cut them.
+    leader: str = ""  # In a leader's bar, the name of the leader.
+    began_earlier: bool = False  # Its start is not in the recording, so its true duration is unknown.
+    is_partly_healed: bool = False  # Some of the links cut by a partition or an isolation have been restored.
+    setting: Setting | None = None  # The link setting that a fault changed. None if the fault cut the links.
     causes: Sequence[str] = ()  # Wordings of the cause of an outage or a wait. ``labels[n]`` ends with ``causes[n]``.
-    listed: Sequence[Bar] = ()  # If it stands for several faults: one of them for each name that its first label lists.
-    name_label: str | None = None  # The label that is nothing but the name of the leader.
-    sides: Sequence[Sequence[str]] = ()  # The peers on each side of a split.
-    value_label: str = ""  # Of a setting or a split: the label for a lane that is named after the kind of fault.
+    listed: Sequence[Bar] = ()  # If the bar represents several faults: one fault for each name in its first label.
+    name_label: str | None = None  # The label that consists of just the leader's name.
+    sides: Sequence[Sequence[str]] = ()  # The peers on each side of a partition.
+    # For a setting or a partition: the label to use if the lane is named after the kind of fault.
+    value_label: str = ""
 
     @property
     def duration(self) -> float:
-        """Its length in virtual seconds."""
+        """The length of the bar, in virtual seconds."""
         return self.end - self.start
 
     @property
     def has_length(self) -> bool:
-        """Whether it is long enough for a label to give its duration."""
+        """Whether the bar is long enough that its duration would not be shown as "0 ms"."""
         return self.duration > ROUNDS_TO_ZERO
 
     @property
     def name(self) -> str:
-        """The best label that needs no duration, such as "a, b down". Every fault has one."""
+        """The best label that does not include a duration, such as "a, b down". Every fault has one."""
         return untimed(self.labels)[0]
 
     def texts(self) -> list[str]:
@@ -110,7 +114,10 @@ class Bar(NamedTuple):
         return filled(self.labels, duration_text(self.duration))
 
     def seen_between(self, start: float, end: float) -> Bar:
-        """Returns this bar for a figure of that interval. If the interval cuts the bar, its labels say "in all"."""
+        """Returns this bar as it should be labelled in a figure from ``start`` to ``end``.
+
+        If the bar extends beyond the figure, "in all" is added after the duration in its labels.
+        """
         if start - 2 * POINTED_END_MARGIN <= self.start and self.end <= end:
             return self
         return self._replace(labels=filled(self.labels, f"{DURATION} in all"))
@@ -120,7 +127,7 @@ class Bar(NamedTuple):
         return self._replace(labels=self.labels[len(self.causes) :], causes=())
 
     def with_shortest_cause(self) -> Bar:
-        """Returns this bar with only the last of the labels that name a cause, and with all that name none."""
+        """Returns this bar without the labels that name a cause, except for the last (shortest) of them."""
         dropped = max(0, len(self.causes) - 1)
         return self._replace(labels=self.labels[dropped:], causes=self.causes[dropped:])
 

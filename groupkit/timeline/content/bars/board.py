@@ -1,7 +1,7 @@
-"""``Board``: keeps the bars of a run while its rows are read.
+"""``Board``: stores the bars of a run while its recorded rows are being read.
 
-Each bar is also a period in a ``PeriodLog``, under the same number. The log finds the bars of a window of time, and
-knows which of them a live page has not got yet.
+Each bar is also stored as a period in a ``PeriodLog``, under the same number. The log is used to look up the bars in a
+time window, and to find those that have not yet been sent to a live widget.
 """
 
 from __future__ import annotations
@@ -11,17 +11,17 @@ from typing import Final
 from groupkit.timeline.analysis.period_log import Period, PeriodLog
 from groupkit.timeline.content.bars.bar import DOWN, FAULT, Bar
 
-# Two more kinds of periods. They have the subject of their bar in place of a peer.
+# Two additional kinds of period. Their ``peer`` field holds the subject of the bar.
 BAR: Final = "bar"
-WITHDRAWN: Final = "withdrawn"  # A bar was taken back. Pages that have it must drop it.
+WITHDRAWN: Final = "withdrawn"  # The bar has been removed. A browser that has received it must drop it.
 
 
 class Board:
-    """The bars of a run, by number. A bar that ``lasts`` has an infinite ``end`` here."""
+    """The bars of a run, by number. The ``end`` of a bar that is still ongoing (``lasts``) is infinite here."""
 
     def __init__(self, log: PeriodLog) -> None:
         self._log = log
-        self._bars: dict[int, Bar] = {}  # Without the withdrawn ones.
+        self._bars: dict[int, Bar] = {}  # Excludes withdrawn bars.
 
     def __getitem__(self, number: int) -> Bar:
         return self._bars[number]
@@ -47,11 +47,11 @@ class Board:
         return number
 
     def end(self, number: int, time: float) -> None:
-        """Ends a lasting bar."""
+        """Ends an ongoing bar at ``time``."""
         self.put(number, self._bars[number]._replace(end=time, lasts=False))
 
     def withdraw(self, number: int) -> None:
-        """Takes back a bar that has ended, for example because it has become a part of another."""
+        """Removes a bar that has ended, for example because it was merged into another bar."""
         bar = self._bars.pop(number)
         self._log.replace(number, _as_period(WITHDRAWN, bar))
 

@@ -1,6 +1,6 @@
-"""Many short faults in a row are a *burst*, and get one bar: "c isolated 8 times". So do many discards of entries.
+"""Merges a *burst* of short faults in quick succession into one bar, with a label such as "c isolated 8 times".
 
-A *mark* is a ``Bar`` that shows a moment, such as a join or a discard of entries.
+Bursts of discarded log entries are merged in the same way. Each discard is a *mark*: a ``Bar`` for a point in time.
 """
 
 from __future__ import annotations
@@ -12,20 +12,20 @@ from typing import Final
 from groupkit.timeline.content.bars.bar import DISCARD, FAULT, MARK, Bar
 from groupkit.timeline.sentences import counted
 
-# The shares are of the time in the picture.
-SHORT_FAULT: Final = 1 / 10  # a shorter bar has no room for its label
-BURST_PAUSE: Final = 1 / 12  # a longer pause ends a burst
+# The first two constants are fractions of the figure's time range.
+SHORT_FAULT: Final = 1 / 10  # A shorter bar has no space for its label.
+BURST_PAUSE: Final = 1 / 12  # A longer pause ends a burst.
 FEWEST_IN_BURST: Final = 4
-MOST_LISTED: Final = 4  # faults, or kinds of faults, in a label that they share
+MOST_LISTED: Final = 4  # The maximum number of faults, or kinds of fault, listed in a shared label.
 
 
 def with_bursts(faults: Iterable[Bar], start: float, end: float) -> list[Bar]:
-    """Returns the faults of a picture from ``start`` to ``end``, with one bar for each burst."""
+    """Returns the fault bars for a figure from ``start`` to ``end``, with each burst merged into one bar."""
     return _merged(faults, start, end, lambda chain: as_one(chain, "short fault"))
 
 
 def discards_among(marks: Iterable[Bar], start: float, end: float) -> list[Bar]:
-    """Returns the marks of discarded entries in a picture from ``start`` to ``end``, with one bar for each burst."""
+    """Returns the marks for discarded entries from ``start`` to ``end``, with each burst merged into one bar."""
 
     def as_bar(chain: Sequence[Bar]) -> Bar:
         labels = f"uncommitted entries discarded {len(chain):,} times", f"{len(chain):,} discards"
@@ -35,12 +35,15 @@ def discards_among(marks: Iterable[Bar], start: float, end: float) -> list[Bar]:
 
 
 def without_discards(marks: Iterable[Bar]) -> list[Bar]:
-    """Returns the marks that ``discards_among`` leaves out."""
+    """Returns the marks that are not about discarded entries."""
     return [bar for bar in marks if bar.subject != DISCARD]
 
 
 def _merged(given: Iterable[Bar], start: float, end: float, merge: Callable[[Sequence[Bar]], Bar]) -> list[Bar]:
-    """Merges each chain of short bars with short pauses. "Short" is a share of the time from ``start`` to ``end``."""
+    """Merges each sequence of at least ``FEWEST_IN_BURST`` short bars that are separated by short pauses.
+
+    What counts as short is relative to the time range from ``start`` to ``end``.
+    """
     bars: list[Bar] = []
     chains: list[list[Bar]] = []
     reached = start
@@ -58,7 +61,7 @@ def _merged(given: Iterable[Bar], start: float, end: float, merge: Callable[[Seq
 
 
 def as_one(faults: Sequence[Bar], noun: str) -> Bar:
-    """Returns one bar that counts these faults. Peers or links that share a bar have a fault each."""
+    """Returns a single bar that represents all these faults. Each peer or link in a bar counts as one fault."""
     members = tuple(member for bar in faults for member in bar.members)
     start, end = min(bar.start for bar in faults), max(bar.end for bar in faults)
     listed = _listed(faults)
@@ -76,16 +79,17 @@ def as_one(faults: Sequence[Bar], noun: str) -> Bar:
 
 
 def _listed(faults: Sequence[Bar]) -> tuple[Bar, ...]:
-    """Returns one fault for each name that a shared label lists. Too many names are not listed at all."""
+    """Returns one fault for each distinct name, or () if there are too many names to list in a label."""
     by_name = {bar.name: bar for bar in faults}
     return tuple(by_name.values()) if len(by_name) <= MOST_LISTED else ()
 
 
 def shared_labels(faults: Sequence[Bar], noun: str) -> list[str]:
-    """Returns the labels for faults that share one, the best first: what they are, their kinds, or only their count."""
+    """Returns alternative labels for a group of faults, best first: their names, their kinds, or just their number."""
     phrases = Counter(bar.name for bar in faults)
     kinds = sorted({bar.labels[-1] for bar in faults})
-    # While some of its links are healed, a fault has a further bar, such as "c partly isolated", and then another.
+    # A fault that is partly healed for a while is split into several bars, such as "c isolated", "c partly isolated"
+    # and "c isolated" again. Count these as one fault.
     partly = [bar for bar in faults if bar.is_partly_healed]
     pieces = {(bar.subject, member, time) for bar in partly for member in bar.members for time in (bar.start, bar.end)}
     count = max(1, sum((bar.subject, one, bar.start) not in pieces for bar in faults for one in bar.members or [""]))

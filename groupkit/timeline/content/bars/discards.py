@@ -1,9 +1,10 @@
-"""The marks of discarded log entries, such as "a, d discard 2 entries, never committed".
+"""Creates the marks for discarded log entries, such as "a, d discard 2 entries, never committed".
 
-A *mark* is a bar of the figure that shows a moment.
+A *mark* is a bar that shows a point in time.
 
-The peers of one side of a partition are repaired one after another. So a mark also counts the discards that follow it
-within the time of an election. A discard of committed entries gets no mark: ``reverts.py`` shows what it has cost.
+After a partition, the logs of the peers on one side are repaired one after another. A mark therefore also includes the
+discards that follow within one election timeout. Discarding committed entries does not create a mark; ``reverts.py``
+shows the resulting loss instead.
 """
 
 from __future__ import annotations
@@ -21,18 +22,18 @@ if TYPE_CHECKING:
 
 
 class DiscardMarks:
-    """A reader for the rows "discard", which puts marks on a ``board``. A mark collects for ``seconds``."""
+    """Reads "discard" rows and adds marks to ``board``. Each mark includes the discards of the next ``seconds``."""
 
     def __init__(self, board: Board, seconds: float) -> None:
         self._board, self._seconds = board, seconds
-        # Of the newest mark:
+        # The state of the most recent mark:
         self._number: int | None = None
         self._time = -math.inf
         self._peers: set[str] = set()
         self._entries: set[tuple[int, int]] = set()  # index and term
 
     def take(self, row: Row) -> None:
-        """Applies the next row "discard"."""
+        """Applies the next "discard" row."""
         time, _, peer, discard = row
         if any(entry.was_committed for entry in discard.entries):
             return

@@ -1,7 +1,9 @@
-"""The bars of the lane of faults, with their labels. Peers or links share a bar only if they share its times.
+"""Creates the bars in the figure's fault lane, and their labels.
 
-After each recorded row, ``FaultBars.change`` lists what is wrong now (the ``Troubles``), and compares that with the
-bars that still last. It ends, splits or begins bars on a ``Board``, which stores each bar under a number.
+Peers or links share a bar only if they have the same fault with the same start and end times.
+
+After each relevant recorded row, ``FaultBars.change`` lists what is currently wrong (the ``Troubles``), and compares
+this with the bars that are still open. It then ends, splits or starts bars on a ``Board``, which stores them by number.
 """
 
 from __future__ import annotations
@@ -33,24 +35,25 @@ from groupkit.timeline.content.names import MAX_NAMES_IN_LABEL, short_name, shor
 from groupkit.timeline.sentences import counted
 from groupkit.timeline.verbs import CUTTING, DISABLING, LINK_SETTINGS, labels_of, word_of
 
-OF_LINKS: Final = frozenset(map(word_of, CUTTING - DISABLING))  # the subjects of cuts that are not about one peer
+# Subjects of faults that cut links, except those that target one peer.
+OF_LINKS: Final = frozenset(map(word_of, CUTTING - DISABLING))
 
 
 class Trouble(NamedTuple):
     """What is wrong with a peer, a link or the network."""
 
-    subject: str  # Its kind, such as "loss" or "isolated".
-    text: str  # Its words, such as "20 % packet loss" or "partly isolated".
-    value: str = ""  # The amount of a setting of links, such as "20 %", or the sides of a split.
+    subject: str  # The kind of fault, such as "loss" or "isolated".
+    text: str  # A description, such as "20 % packet loss" or "partly isolated".
+    value: str = ""  # The value of a link setting, such as "20 %", or the sides of a partition.
     is_partly_healed: bool = False
-    sides: tuple[tuple[str, ...], ...] = ()  # The peers on each side of a split.
+    sides: tuple[tuple[str, ...], ...] = ()  # The peers on each side of a partition.
 
 
 class Member(NamedTuple):
-    """What has a trouble: a peer "a", a link "a–b", one direction "a→b", or the whole network."""
+    """The thing that a ``Trouble`` affects: a peer "a", a link "a–b", one direction "a→b", or the whole network."""
 
     name: str
-    ends: frozenset[str] = frozenset()  # The two peers of a link that has the trouble in both directions.
+    ends: frozenset[str] = frozenset()  # The two peers of a link, if it is affected in both directions.
 
 
 NETWORK: Final = Member(WHOLE_NETWORK)
@@ -62,28 +65,31 @@ class _Shared:
     """A bar, and the peers or links that share it."""
 
     members: set[Member]
-    number: int | None = None  # on the board; None until the bar is put there
+    number: int | None = None  # The bar's number on the board, or None until it has been added.
 
 
 class FaultBars:
-    """Puts the bars of faults on a ``board``. The run is known from ``start`` on. ``places``: the peers of each.
+    """Adds the bars for faults to ``board``.
 
-    Faults that begin together get one bar. Those of them that end first move to a bar of their own.
+    ``start`` is the time at which the recording begins, and ``places`` maps each datacentre to its peers.
+
+    Peers or links whose identical faults begin together share one bar. If some of them recover before the others, they
+    are moved to a bar of their own.
     """
 
     def __init__(self, start: float, board: Board, places: Mapping[str, Sequence[str]]) -> None:
         self._start, self._board, self._places = start, board, places
-        self._recorded: Troubles = {}  # all troubles but "down", as of the last ``change`` with ``by_fault``
-        self._lasting: dict[tuple[Trouble, float], _Shared] = {}  # by trouble and start
-        self._ended: dict[tuple[Trouble, float], _Shared] = {}  # the same, of the bars that ended at ``_time``
+        self._recorded: Troubles = {}  # All troubles except "down", as of the last ``change`` with ``by_fault``.
+        self._lasting: dict[tuple[Trouble, float], _Shared] = {}  # The open bars, by trouble and start time.
+        self._ended: dict[tuple[Trouble, float], _Shared] = {}  # Likewise, the bars that ended at ``_time``.
         self._time = start
         self._removed: Sequence[str] = ()  # as of the last ``change``
 
     def change(self, state: RunState, removed: Sequence[str], time: float, by_fault: bool) -> None:
-        """Ends and begins bars, so that the lasting ones match ``state``, the state after a row.
+        """Ends and starts bars so that the open bars match ``state``, the state after a recorded row.
 
-        ``removed`` are former voters, whose faults get no bar. ``by_fault`` is true if the row is a fault, a repair or
-        a change of the voters. Other rows can only change who is down.
+        ``removed`` lists former voters, whose faults are not shown. ``by_fault`` is true if the row is a fault, a
+        repair or a membership change. Other rows can only change which peers are down.
         """
         self._removed = removed
         if time > self._time:
@@ -94,7 +100,7 @@ class FaultBars:
                 if member.name not in removed:
                     self._recorded.setdefault(trouble, set()).add(member)
         down = {Member(name) for name, peer in state.peers.items() if peer.role == "down" and name not in removed}
-        # Each lasting bar takes its members out of ``without_bar``. Those that are left begin a bar now.
+        # Each open bar removes its members from ``without_bar``. Any members that remain need a new bar.
         without_bar = {Trouble(DOWN, DOWN): down, **self._recorded}
         for (trouble, start), bar in list(self._lasting.items()):
             if recovered := bar.members - without_bar.get(trouble, set()):
@@ -108,10 +114,11 @@ class FaultBars:
                 self._show(bar, trouble, time, None, len(state.peers))
 
     def _end(self, trouble: Trouble, start: float, members: set[Member], peers: int) -> None:
-        """Moves ``members`` from their lasting bar to a bar that ends now. ``peers`` is the number of all peers.
+        """Moves ``members`` from their open bar to a bar that ends now. ``peers`` is the total number of peers.
 
-        Example: a and b share a bar "down", and restart at the same moment, in two rows. The first row gives a its own
-        bar. The second row withdraws that bar again, and ends the original one with both peers.
+        For example, suppose that a and b share a "down" bar and restart at the same time, which produces two rows. The
+        first row moves a to a bar of its own. The second row withdraws that bar, and ends the original bar with both
+        peers in it.
         """
         bar, ended = self._lasting[trouble, start], self._ended.setdefault((trouble, start), _Shared(set()))
         bar.members -= members
@@ -143,8 +150,8 @@ class FaultBars:
             if end is not None and set(members).issubset(self._removed):
                 labels = _until_removal(labels)
 
-        # If the recording lacks the beginning of the run, a fault of its first moment may be older. Its duration is
-        # unknown then. Its bar begins just before the picture, which draws such a bar with a pointed end.
+        # If the beginning of the run is missing from the recording, a fault that is present at the start may be older,
+        # so its duration is unknown. Start its bar just before the figure, so that it is drawn with a pointed end.
         began_earlier = self._start != 0 and start == self._start
         if began_earlier:
             labels = untimed(labels)
@@ -168,7 +175,7 @@ class FaultBars:
         shared.number = self._board.put(shared.number, bar)
 
 
-# What is wrong at one moment
+# Listing what is currently wrong
 
 
 def _of_peers(state: RunState) -> Iterator[tuple[Trouble, Member]]:
@@ -178,7 +185,7 @@ def _of_peers(state: RunState) -> Iterator[tuple[Trouble, Member]]:
 
 
 def _of_network(state: RunState, removed: Sequence[str]) -> Iterator[tuple[Trouble, Member]]:
-    cut: dict[str, set[Pair]] = {}  # by the word of the faults that are shown as their links
+    cut: dict[str, set[Pair]] = {}  # The links to show individually, keyed by the fault's word, such as "cut".
     for fault in state.lasting_faults:
         word = word_of(fault.verb)
         if fault.pairs and all(a in removed or b in removed for a, b in fault.pairs):
@@ -188,7 +195,7 @@ def _of_network(state: RunState, removed: Sequence[str]) -> Iterator[tuple[Troub
             sides = tuple(tuple(sorted(side)) for side in fault.args)
             whole = Trouble(word, split_text(sides), value=_sides_text(sides), sides=sides)
             yield whole if _is_whole(fault, state) else partly, NETWORK
-        elif fault.verb in CUTTING & DISABLING:  # it cuts the links of one peer, as "isolate" does
+        elif fault.verb in CUTTING & DISABLING:  # Cuts the links of one peer, as "isolate" does.
             yield Trouble(word, word) if _is_whole(fault, state) else partly, Member(str(fault.peer))
         elif fault.verb in CUTTING:
             cut.setdefault(word, set()).update(fault.pairs)
@@ -200,7 +207,7 @@ def _of_network(state: RunState, removed: Sequence[str]) -> Iterator[tuple[Troub
 
 
 def split_text(sides: Sequence[Sequence[str]]) -> str:
-    """Returns the sides of a split as text, such as ``split a b | c``."""
+    """Formats the sides of a partition, as in ``split a b | c``."""
     return f"split {_sides_text(sides)}"
 
 
@@ -213,7 +220,7 @@ def _sides_text(sides: Sequence[Sequence[str]]) -> str:
 
 
 def _links(directions: Collection[Pair]) -> set[Member]:
-    """Returns a member for each link that has one or both of its directions among these."""
+    """Returns a ``Member`` for each link that appears in ``directions``, in one direction or in both."""
     pairs = set(directions)
     links: set[Member] = set()
     for a, b in pairs:
@@ -229,7 +236,7 @@ def _is_whole(fault: Fault, state: RunState) -> bool:
 
 
 def _of_links(state: RunState) -> Iterator[tuple[Trouble, Member]]:
-    """Yields each setting of a link that differs from how the link was built."""
+    """Yields a trouble for each link setting that differs from its initial value, together with the link."""
     changed: dict[Trouble, list[Pair]] = {}
     for pair, tuned in state.links.tuned.items():
         built = state.links.built_settings(pair)
@@ -249,7 +256,7 @@ def _setting_trouble(setting: str, amount: Any) -> Trouble:
 
 
 def _setting(trouble: Trouble, links: set[Member], peers: int) -> Setting:
-    """Returns the facts about a setting that these ``links`` share. ``peers`` is the number of all peers."""
+    """Returns the ``Setting`` that these ``links`` share. ``peers`` is the total number of peers."""
     link_count = peers * (peers - 1) // 2
     if len(links) == link_count > 1 and all(link.ends for link in links):
         return Setting(trouble.text, trouble.value, is_everywhere=True)
@@ -263,7 +270,7 @@ def _setting(trouble: Trouble, links: set[Member], peers: int) -> Setting:
     return Setting(trouble.text, f"{min(names, key=len)}: {trouble.value}", peer=peer)
 
 
-# Labels. The first of a bar is such as "a, b down 200 s", and the last is its subject.
+# Labels. A bar's first label is the most detailed, such as "a, b down 200 s", and its last is just the subject.
 
 
 def _setting_labels(subject: str, setting: Setting, links: Sequence[str]) -> list[str]:
@@ -281,7 +288,7 @@ def _setting_labels(subject: str, setting: Setting, links: Sequence[str]) -> lis
 
 
 def _split_labels(split: Trouble) -> list[str]:
-    """Returns the labels of a partition. Its sides say more than its duration, so the short labels keep the sides."""
+    """Returns the labels for a partition. Its sides matter more than its duration, so shorter labels keep them."""
     timed = f"{split.text} {FOR_DURATION}"
     if split.is_partly_healed:
         return [timed, split.text, SPLIT]
@@ -289,7 +296,10 @@ def _split_labels(split: Trouble) -> list[str]:
 
 
 def _labels(trouble: Trouble, members: Sequence[str], place: str) -> list[str]:
-    """Returns the labels of any other fault. ``place`` is the datacentre that consists of the ``members``, if any."""
+    """Returns the labels for a fault that is neither a link setting nor a partition.
+
+    ``place`` is the datacentre that consists of exactly these ``members``, or "" if there is none.
+    """
     subject, text = trouble.subject, trouble.text
     has_details = text != subject and not trouble.is_partly_healed  # as in "a: clock × 2 for 3 s", unlike "a down 3 s"
     if members == [WHOLE_NETWORK]:
@@ -309,12 +319,15 @@ def _labels(trouble: Trouble, members: Sequence[str], place: str) -> list[str]:
 
 
 def _until_removal(labels: Sequence[str]) -> list[str]:
-    """Returns the labels of a fault whose peers are no voters any more. A bare duration would read as a repair."""
+    """Adds "then removed" to the labels of a fault whose peers were removed from the voters.
+
+    A duration on its own would suggest that the fault was repaired.
+    """
     return [f"{label}, then removed" if DURATION in label else label for label in labels]
 
 
 def _names(members: Sequence[str], *, are_links: bool) -> list[str]:
-    """Returns the ways to name these peers or links: in full, in short, and by their number."""
+    """Returns alternative ways to refer to these peers or links: in full, abbreviated, and as a count."""
     names = []
     if len(members) <= MAX_NAMES_IN_LABEL:
         names.append(", ".join(members))

@@ -1,10 +1,12 @@
-"""The bars of the leaders' lane.
+"""Creates the bars in the figure's leader lane.
 
-Each peer that leads has a bar: ``LEADS`` while it has a majority, and ``MINORITY`` while it has none. So one leadership
-can be several bars, which share their subject and their colour. While no peer leads, there is a ``LEADERLESS`` bar.
-No label gives a duration: an outage may span several of these bars, and has a label of its own.
+Each leader has a bar, with the style ``LEADS`` while it has a majority and ``MINORITY`` while it does not. A single
+leadership can therefore consist of several bars, which share a subject and a colour. While there is no leader, the lane
+has a ``LEADERLESS`` bar. None of the labels includes a duration, because an outage can span several of these bars and
+has its own label.
 
-``LeaderBars`` makes the bars while the rows are read. ``with_outages`` corrects them by what is only known later.
+``LeaderBars`` creates the bars as the recorded rows are read. ``with_outages`` corrects them afterwards, using outages
+that were detected late.
 """
 
 from __future__ import annotations
@@ -22,20 +24,20 @@ from groupkit.timeline.content.bars.bar import LEADERLESS, LEADS, MINORITY, Bar
 from groupkit.timeline.content.bars.board import Board
 from groupkit.timeline.content.names import short_name
 
-SPARE_COLOURS: Final = (3, 1, 2, 4, 5)  # The terms whose colours a leader tries, in this order, if its own is taken.
+SPARE_COLOURS: Final = (3, 1, 2, 4, 5)  # If a leader's colour is taken, it tries the colours of these terms in turn.
 
 
 class LeaderBars:
-    """Puts the bars of the leaders' lane on a ``board``. The run has no leader at its ``start``."""
+    """Adds the bars of the leader lane to ``board``, beginning with a leaderless bar at the time ``start``."""
 
     def __init__(self, board: Board, start: float, meta: Mapping[str, Any]) -> None:
         self.first_served: float | None = None  # When a leader first had a majority.
         self._board = board
         self._meta = meta
-        self._lasting = {LEADERLESS: board.add(_leaderless_bar(start))}  # The number of each lasting bar, by subject.
+        self._lasting = {LEADERLESS: board.add(_leaderless_bar(start))}  # The number of each open bar, by subject.
 
     def change(self, state: RunState, time: float) -> None:
-        """Ends and begins bars at ``time``, so that the lasting ones match ``state``."""
+        """Ends and starts bars at ``time``, so that the open bars match ``state``."""
         wanted = self._bars_for(state, time)
 
         unchanged = {}
@@ -77,7 +79,7 @@ class LeaderBars:
 
 
 def _spare_colour(term: int | None, others: Iterable[Bar]) -> int | None:
-    """Returns the term whose colour sets a new leader apart from the ``others``, or None if it keeps its own colour."""
+    """Returns a term whose colour distinguishes a new leader from ``others``, or None to keep its own term's colour."""
     taken = {colour_of_leader(bar.colour or bar.term) for bar in others if bar.style != LEADERLESS}
     if colour_of_leader(term) in taken:
         for spare in SPARE_COLOURS:
@@ -86,7 +88,7 @@ def _spare_colour(term: int | None, others: Iterable[Bar]) -> int | None:
     return None
 
 
-# Wording. Labels of two lines are for the high bars of ``plot/row_bars.py``.
+# Labels. The two-line labels are for the tall bars drawn by ``plot/row_bars.py``.
 
 
 def _leaderless_bar(start: float) -> Bar:
@@ -94,7 +96,7 @@ def _leaderless_bar(start: float) -> Bar:
 
 
 def _leader_bar(peer: str, term: int | None, start: float) -> Bar:
-    """Returns the lasting bar of a leader with a majority."""
+    """Returns an open bar for a leader that has a majority."""
     short = short_name(peer)
     labels = [_who_leads(peer, term)]
     if term:
@@ -103,7 +105,7 @@ def _leader_bar(peer: str, term: int | None, start: float) -> Bar:
     if term:
         labels.append(f"term {term}")
 
-    subject = f"{LEADS} {term} {peer}"  # Saved forks have the leader only in this form: see ``stored_bars.py``.
+    subject = f"{LEADS} {term} {peer}"  # ``stored_bars.py`` parses this to get the leader in a saved fork.
     return Bar(
         subject, start, math.inf, LEADS, term=term, labels=tuple(labels), lasts=True, leader=peer, name_label=short
     )
@@ -132,11 +134,14 @@ def _who_leads(peer: str, term: int | None) -> str:
 
 
 def with_outages(leaders: Sequence[Bar], outages: Sequence[Bar]) -> list[Bar]:
-    """Returns the bars of leaders. A ``LEADS`` bar that ends in an outage becomes ``MINORITY`` where that begins.
+    """Returns the leader bars, corrected for outages that were detected late.
 
-    A leader whose messages do not arrive is detected only when a timer runs out, and the outage is then dated back
-    (``analysis/silence.py``). Example: ``LEADS`` 0–5 s, ``MINORITY`` 5–6 s and an outage 4–7 s give ``LEADS`` 0–4 s and
-    ``MINORITY`` 4–6 s. Both lists must be in order of time.
+    If a leader's messages do not arrive, this is detected only when a timer expires, and the outage is then backdated
+    (``analysis/silence.py``). So if a ``LEADS`` bar ends during an outage, the part inside the outage becomes
+    ``MINORITY``. For example, ``LEADS`` 0–5 s, ``MINORITY`` 5–6 s and an outage 4–7 s result in ``LEADS`` 0–4 s and
+    ``MINORITY`` 4–6 s.
+
+    Both lists must be in chronological order.
     """
     bars: list[Bar] = []
     split_off: dict[tuple[str, float], int] = {}  # The index of each new MINORITY bar, by its subject and its end.
@@ -157,7 +162,7 @@ def with_outages(leaders: Sequence[Bar], outages: Sequence[Bar]) -> list[Bar]:
 
 
 def _outage_at_end(bar: Bar, outages: Sequence[Bar]) -> Bar | None:
-    """Returns the outage that begins before the end of a bar and does not end before that, if there is one."""
+    """Returns the outage that is in progress when ``bar`` ends, or None. An outage that ends with the bar counts."""
     index = bisect_left(outages, bar.end, key=attrgetter("end"))
     if index < len(outages) and outages[index].start < bar.end and bar.start < outages[index].end:
         return outages[index]

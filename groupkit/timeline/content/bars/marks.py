@@ -1,7 +1,7 @@
-"""The marks of single events: a join, a leave, new voters, a wiped disk, a planned transfer and a violation.
+"""Creates the marks for joins, leaves, membership changes, wiped disks, planned transfers and the first violation.
 
-A *mark* is a ``Bar`` that shows one moment. Its subject is the kind of its recorded row; ``schema.py`` has the fields
-of each kind. To mark another event, add its kind to ``MARKED_KINDS``, and a case to ``_labels``.
+A *mark* is a ``Bar`` that shows a point in time. Its subject is the kind of the recorded row; ``schema.py`` lists the
+fields of each kind. To mark another event, add its kind to ``MARKED_KINDS`` and a case to ``_labels``.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ MARKED_KINDS: Final = frozenset({"join", "leave", "changed", "violation", "fault
 
 
 class _Voters(NamedTuple):
-    """As much as a mark shows of a set of voters. Two large sets may look the same."""
+    """The information that a mark shows about a set of voters. Two large sets may be abbreviated to the same value."""
 
     names: str
     size: int
@@ -33,16 +33,16 @@ class _Voters(NamedTuple):
 
 
 class EventMarks:
-    """Puts marks on a ``board``. ``has_violation`` is true if the run had one before the ``start`` of the recording."""
+    """Adds marks to ``board``. ``has_violation`` says whether a violation occurred before the recording's ``start``."""
 
     def __init__(self, board: Board, start: float, *, has_violation: bool) -> None:
         self._board = board
         self._start = start
         self._has_violation = has_violation
-        self._shown_voters: _Voters | None = None  # Those of the newest mark of voters.
+        self._shown_voters: _Voters | None = None  # The voters shown by the most recent membership mark.
 
     def take(self, row: Row) -> None:
-        """Adds the mark for a row of one of ``MARKED_KINDS``, if the row gets one."""
+        """Adds a mark for ``row`` if it needs one. The row's kind must be in ``MARKED_KINDS``."""
         labels = _labels(row)
         if not labels:
             return
@@ -68,7 +68,7 @@ class EventMarks:
 
 
 def _labels(row: Row) -> tuple[str, ...]:
-    """Returns the labels of the mark of a row, or none if such a row is not marked."""
+    """Returns the labels for a row's mark, or () if the row is not marked."""
     match row:
         case (_, "join", peer, _):
             return f"{peer} joins", f"{short_name(peer)} joins"
@@ -86,7 +86,7 @@ def _labels(row: Row) -> tuple[str, ...]:
         case (_, "election", peer, _, pre, ("handed_over", *_)) if not pre:
             return f"planned transfer to {peer}", f"transfer to {short_name(peer)}", "transfer"
 
-        # The ring of a violation in the plot takes the last two labels, which name no peers.
+        # The ring that marks a violation in the plot uses the last two labels, which do not name any peers.
         case (_, "violation", _, property, _, peers, _, _) if 0 < len(peers) <= MAX_NAMES_IN_LABEL:
             return f"{property} violated by {' and '.join(peers)}", f"{property} violated", "violation"
 

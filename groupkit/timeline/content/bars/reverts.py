@@ -1,9 +1,11 @@
-"""The bars of acknowledged writes that were lost, and their sentence. ``analysis/losses.py`` finds these writes.
+"""Creates the bars and the sentence for acknowledged writes that were lost. ``analysis/losses.py`` finds the writes.
 
-A bar goes from the acknowledgement of its first write to the loss. Peers drop their copies one after another,
-so a bar also counts what is lost within the time of an election, or of the same leadership. Bars overlap only if two
-leaders lose their writes side by side. The count stands at the arrow and in the sentence, and not in the bar.
-A write can come back, if another copy of it is committed later. Then it is taken out of its bar again.
+A bar extends from the acknowledgement of its first write to the loss. Peers drop their copies one after another, so a
+bar also includes further losses that follow within an election timeout or that come from the same leadership. Bars
+overlap only if two leaders lose their writes concurrently. The number of lost writes is not shown in the bar, but in
+the sentence and next to the arrow that marks the loss on the commit index chart.
+
+A lost write is *recovered* if another copy of it is committed later. It is then removed from its bar.
 """
 
 from __future__ import annotations
@@ -20,50 +22,57 @@ from groupkit.timeline.sentences import counted, loss_reason, lost_text
 if TYPE_CHECKING:
     from groupkit.timeline.analysis.losses import Loss
 
-ONE_MOMENT: Final = 1.0  # seconds: a sentence has one time for what is closer
+ONE_MOMENT: Final = 1.0  # In seconds. The sentence reports a single time for events that are at most this far apart.
 BAR_LABELS: Final = ("acknowledged, then lost", "lost")
 
 
 @dataclass(slots=True, eq=False)
 class Reverted:
-    """One loss as pictures show it: at ``time``, the entries from the index ``first`` to ``last`` were reverted."""
+    """A loss as it is displayed, which may combine several ``Loss`` records.
+
+    Starting at ``time``, the log entries from index ``first`` to index ``last`` were rolled back.
+    """
 
     time: float
     why: str
     first: int
     last: int
-    newest: Loss  # the last one that it counts
-    start: float  # of its bar
-    arrow: float  # when the entry at ``last`` was reverted. While two leaders commit, that is later than ``time``
-    count: int = 0  # of the commands that are lost
-    writes: dict[int, int] = field(default_factory=dict)  # number of a write -> how many of these are its own
-    number: int | None = None  # of its bar, while that is shown
+    newest: Loss  # The most recent ``Loss`` that it includes.
+    start: float  # The start time of its bar.
+    arrow: float  # When the entry at ``last`` was rolled back. This is after ``time`` if two leaders keep committing.
+    count: int = 0  # The number of commands lost.
+    writes: dict[int, int] = field(default_factory=dict)  # Maps a write's number to its share of ``count``.
+    number: int | None = None  # The number of its bar on the board, or None if the bar is not shown.
 
     def reach(self, loss: Loss) -> None:
-        """Extends its indexes to the entries of a later loss."""
+        """Extends the index range to include the entries of a later loss."""
         if loss.last > self.last:
             self.arrow = loss.time
         self.first, self.last = min(self.first, loss.first or self.first), max(self.last, loss.last)
 
 
 class Reverts:
-    """A reader for the rows "loss", which puts bars on a ``board``. A bar collects for ``seconds``."""
+    """Reads the ``Loss`` of each "loss" row, and adds bars to ``board``.
+
+    A loss that follows the previous one within ``seconds`` is normally added to the same bar.
+    """
 
     def __init__(self, board: Board, seconds: float) -> None:
         self._board, self._seconds = board, seconds
         self._all: list[Reverted] = []
-        self._counted_in: dict[int, Reverted] = {}  # by the number of a write
+        self._counted_in: dict[int, Reverted] = {}  # Keyed by the number of a write.
 
     @property
     def bars(self) -> list[Reverted]:
-        """The losses whose writes have not all come back, in order of time."""
+        """The losses whose writes have not all been recovered, in chronological order."""
         return [bar for bar in self._all if bar.count]
 
     def take(self, loss: Loss) -> None:
-        """Updates the bars with a ``Loss``, which is what one recorded event has changed.
+        """Updates the bars with a ``Loss``, which describes the effect of one recorded event.
 
-        ``loss.writes`` has each affected write (one call of a client), and how many of its commands are lost now: 0 if
-        all have come back. ``loss.more`` is the change in the total. ``loss.first`` is 0 if no entry was reverted.
+        ``loss.writes`` pairs each affected write (one client request) with the number of its commands that are now
+        lost, which is 0 if they have all been recovered. ``loss.more`` is the change in the total number of lost
+        commands. ``loss.first`` is 0 if no entry was rolled back.
         """
         changed: dict[Reverted, None] = {}  # an ordered set
         for write, lost in loss.writes:
@@ -71,13 +80,14 @@ class Reverts:
                 old_bar.count -= old_bar.writes.pop(write.number)
                 changed[old_bar] = None
             if lost:
-                # A write that has partly come back is no new loss, so its rest stays in the old bar.
+                # A partly recovered write is not a new loss, so its remaining commands stay in the old bar.
                 bar = old_bar if old_bar and loss.more <= 0 else self._bar_for(loss)
                 self._extend_back(bar, write.acknowledged_at)
                 bar.count += lost
                 bar.writes[write.number], self._counted_in[write.number] = lost, bar
                 changed[bar] = None
-        # Entries without a write, such as a leader's empty entry, get no bar. They extend the indexes of a recent one.
+        # Entries that belong to no write, such as a leader's empty entry, do not get a bar. They only extend the index
+        # range of a recent bar.
         if loss.first and not loss.writes and self._all:
             if own := self._bar_of_leader(loss):
                 own.reach(loss)
@@ -87,12 +97,12 @@ class Reverts:
             self._show(bar)
 
     def _extend_back(self, bar: Reverted, start: float) -> None:
-        """Moves the start of ``bar`` back to ``start``. The newest bar stops at the time of the loss before it."""
+        """Moves the start of ``bar`` back to ``start``. The newest bar does not extend back past the previous loss."""
         earliest = self._all[-2].time if len(self._all) > 1 and bar is self._all[-1] else 0.0
         bar.start = min(bar.start, max(start, earliest))
 
     def _bar_for(self, loss: Loss) -> Reverted:
-        """Returns the bar that counts a new loss."""
+        """Returns the bar to which a new loss belongs, creating one if necessary."""
         bar = self._bar_of_leader(loss) or (self._all[-1] if self._all else None)
         if bar is not None and bar.count:
             is_same_leadership = loss.leadership is not None and loss.leadership is bar.newest.leadership
@@ -104,13 +114,16 @@ class Reverts:
         return self._all[-1]
 
     def _bar_of_leader(self, loss: Loss) -> Reverted | None:
-        """Returns the bar of the leader that made the lost entries, if it has one and still leads."""
+        """Returns the bar of the leader that created the lost entries, if it has one and is still a leader."""
         if not _still_leads(loss, loss.time):
             return None
         return next((bar for bar in reversed(self.bars) if bar.newest.leadership is loss.leadership), None)
 
     def _is_recent(self, bar: Reverted, loss: Loss) -> bool:
-        """Whether a loss continues ``bar``. The losses of two leaders that both still lead are two histories."""
+        """Whether ``loss`` follows soon enough to be part of ``bar``.
+
+        Losses from two leaders that are both still leading belong to different histories, and are not combined.
+        """
         are_rivals = _still_leads(loss, loss.time) and _still_leads(bar.newest, loss.time)
         return not are_rivals and loss.time - bar.newest.time <= self._seconds
 
@@ -124,43 +137,47 @@ class Reverts:
 
 
 def _still_leads(loss: Loss, time: float) -> bool:
-    """Whether the leadership in which the lost entries were made lasts beyond ``time``."""
+    """Whether the leadership that created the lost entries continues beyond ``time``."""
     return loss.leadership is not None and (loss.leadership.end is None or loss.leadership.end > time)
 
 
 def largest_of(bars: Sequence[Reverted]) -> Reverted:
-    """Returns the loss that the sentence explains: the first of those with the most writes."""
+    """Returns the loss with the most writes, or the first of these in a tie. The sentence explains this loss."""
     return max(bars, key=lambda bar: bar.count)
 
 
 def lost_labels(count: int) -> list[str]:
-    """Returns the labels of the arrow of a loss, the longest first."""
+    """Returns alternative labels for the arrow that marks a loss, longest first."""
     return [f"{counted(count, 'write', ',')} lost", f"{count:,} lost"]
 
 
 class LossSentence(NamedTuple):
-    """The sentence about lost writes, in parts: how many and when, ``why``, and which property was ``violated``."""
+    """The parts of the sentence about lost writes.
+
+    ``lead`` says how many were lost and when, ``why`` gives the cause, and ``violated`` names the violated property.
+    """
 
     lead: str
     why: str
-    violated: str  # "" if none was
+    violated: str  # Empty if no property was violated.
 
     @property
     def reason(self) -> str:
-        """All that follows the ``lead``."""
+        """The text that follows ``lead``."""
         return f"{self.why}. {self.violated}" if self.violated else self.why
 
 
 def loss_sentence(bars: Sequence[Reverted], violation: Sequence[Any] | None, arrow: float) -> LossSentence:
-    """Returns the sentence about these losses. ``violation`` is the first one of the run, as ``Past`` has it.
+    """Returns the sentence about these losses.
 
-    ``arrow`` is the time at which the arrow of the largest loss stands.
+    ``violation`` is the run's first violation, in the format of ``Past.violation``. ``arrow`` is the time at which the
+    arrow for the largest loss is drawn.
     """
     largest, count = largest_of(bars), sum(bar.count for bar in bars)
     when, moment, why = f"at {moment_text(largest.time)}", largest.time, largest.why
     if largest.newest.time - largest.time > ONE_MOMENT:
         moment = max(largest.newest.time, arrow)  # the end of its bar
-        when = f"by {moment:.1f} s"  # whole seconds could be well before the arrow
+        when = f"by {moment:.1f} s"  # Rounding to whole seconds could put this well before the arrow.
         if largest.newest.first and _still_leads(largest.newest, largest.newest.time):
             why = largest.newest.why  # the winning side may have another leader by then
     why = loss_reason(why, largest.count)

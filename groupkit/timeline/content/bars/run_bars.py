@@ -1,10 +1,11 @@
-"""Reads the bars of leaders, faults, marks and lost writes from the rows of a run.
+"""Builds the bars for leaders, faults, marks and lost writes from the recorded events (*rows*) of a run.
 
-``RunBars`` passes each recorded row to the makers of these bars, which put them on one ``Board``. Each row is read
-once, however often a live picture asks. The bars of outages and of stuck clients come from ``harm.py`` instead.
+``RunBars`` passes each row to the classes that create these bars, which all share one ``Board``. Each row is read only
+once, no matter how often a live widget requests the bars. The bars for outages and stuck clients come from ``harm.py``
+instead.
 
-Pages get the bars and the periods of ``analysis/periods.py`` as one numbered list. So ``RunBars`` has a ``Periods`` of
-its own, which writes to the same log as the board.
+The browser receives the bars and the periods of ``analysis/periods.py`` as a single numbered list. ``RunBars``
+therefore has its own ``Periods`` object, which writes to the same log as the board.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ if TYPE_CHECKING:
 
 
 class RunBars:
-    """A reader for the bars of a run. ``run_bars_of`` keeps one for each recorder."""
+    """Reads the rows of a run and maintains its bars. ``run_bars_of`` caches one instance per recorder."""
 
     def __init__(self, recorder: Recorder) -> None:
         meta = recorder.meta
@@ -63,7 +64,7 @@ class RunBars:
 
     def take(self, row: Row) -> None:
         """Applies the next row."""
-        self.periods.take(row)  # This comes first, since it moves the log to the time of the row.
+        self.periods.take(row)  # This must come first, because it advances the log to the row's time.
 
         kind = row[KIND]
         if kind in self._state_kinds:
@@ -81,7 +82,8 @@ class RunBars:
         self._state.take(row)
         self._leaders.change(self._state, row[TIME])
 
-        # A row "changed" commits new voters. That can end bars too, since the faults of former voters get none.
+        # A "changed" row commits a new set of voters. This can also end bars, since the faults of former voters are not
+        # shown.
         by_fault = row[KIND] in ("fault", "changed")
         self._faults.change(self._state, self.periods.past.removed, row[TIME], by_fault=by_fault)
 
@@ -95,12 +97,16 @@ def run_bars_of(recorder: Recorder) -> RunBars:
 
 
 def periods_with_bars(recorder: Recorder) -> PeriodLog:
-    """Returns the periods and the bars of a run up to now, numbered as pages get them."""
+    """Returns the log of a run's periods and bars up to now, numbered as they are sent to the browser."""
     return run_bars_of(recorder).periods.log
 
 
 def bars_between(run: Recording, start: float, end: float, *styles: str) -> list[Bar]:
-    """Returns the bars of these styles that reach into this time, uncut. One ``lasts`` if it goes on after ``end``."""
+    """Returns the bars with the given styles that overlap the window from ``start`` to ``end``.
+
+    The bars are not clipped to the window. In the result, ``lasts`` is true if a bar continues after ``end``, and a bar
+    that is still open ends at the end of the run.
+    """
     bars = []
     for bar in run_bars_of(run.recorder).board.since(start):
         if bar.style not in styles or bar.start > end:

@@ -1,7 +1,9 @@
-"""Bars in files: those of the original in a saved fork, and those of a figure that was pickled up to version 0.13.0.
+"""Stores and loads the bars in saved forks, and loads those in figures pickled by version 0.13.0 or earlier.
 
-These have some facts only as text. This is the one place that reads facts out of subjects and labels, and it does so
-when the bars are loaded. The wordings here are those of the stored files: they do not follow today's labels.
+A fork stores the bars of its *original*, the run that it was forked from.
+
+Stored bars contain some facts only as text. This is the only module that parses subjects and labels, and it does so
+when the bars are loaded. The strings here must match the stored files, so do not update them when labels change.
 """
 
 from __future__ import annotations
@@ -15,12 +17,15 @@ from groupkit.timeline.verbs import LINK_SETTINGS
 
 
 def as_stored(bar: Bar) -> list[Any]:
-    """Returns what a fork stores about a bar of its original, as JSON data."""
+    """Returns the JSON data that a fork stores for a bar of the original run."""
     return [bar.subject, bar.start, bar.end, bar.style, bar.term, list(bar.labels)]
 
 
 def from_stored(fields: Sequence[Any]) -> Bar:
-    """Returns the bar that ``as_stored`` has stored. Of the other fields, only the leader is needed to draw it."""
+    """Rebuilds a bar from the output of ``as_stored``.
+
+    Of the fields that are not stored, only the leader is needed for drawing. It is recovered from the subject.
+    """
     bar = Bar(*fields)
     if bar.style in (LEADS, MINORITY):
         leader = bar.subject.split(" ", 2)[-1]  # "leads 2 a"
@@ -29,7 +34,7 @@ def from_stored(fields: Sequence[Any]) -> Bar:
 
 
 def from_pickle(pickled: Bar) -> Bar:
-    """Returns a pickled bar with the facts that are needed to draw it again. Those that it has are kept."""
+    """Returns a pickled bar with the missing fields that are needed to draw it filled in."""
     bar = from_stored(pickled)
     if bar.style in (OUTAGE, STUCK) and not bar.causes:
         causes = [label.partition(": ")[2] for label in bar.labels if ": " in label]

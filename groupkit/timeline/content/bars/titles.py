@@ -1,4 +1,4 @@
-"""The bars of the peers with a role such as "primary", for the chart of a protocol that names no leader."""
+"""Creates bars for peers with a leading role such as "primary" (a *title*), if the protocol reports no leader."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import KIND
 
-MAX_ENDED_BARS: Final = 300  # of the bars that have ended, the newest
+MAX_ENDED_BARS: Final = 300  # Of the bars that have ended, only this many of the newest are shown.
 
 
 class Titles:
-    """A reader for the bars that have ``ended``, and for those that are ``lasting``, by their peer."""
+    """Reads recorded rows. ``ended`` lists the finished bars, and ``lasting`` maps each peer to its open bar."""
 
     def __init__(self) -> None:
         self.ended: list[Bar] = []
@@ -41,9 +41,9 @@ _TITLES: Final = ReaderCache(lambda _: Titles())
 
 
 def title_bars(run: Recording, end: float) -> list[Bar]:
-    """Returns the bars. Those that last get the time ``end``. A protocol with leaders has none."""
+    """Returns the title bars of a run, with open bars ending at ``end``. Empty if the protocol reports a leader."""
     if "leader" in attributes_of(run.recorder):
         return []
     titles = _TITLES.of(run.recorder)
     bars = [*titles.ended[-MAX_ENDED_BARS:], *(bar._replace(end=end) for bar in titles.lasting.values())]
-    return [bar._replace(colour=bar.term or run.peers.index(bar.leader) + 1) for bar in bars]  # so that rivals differ
+    return [bar._replace(colour=bar.term or run.peers.index(bar.leader) + 1) for bar in bars]  # Distinguishes rivals.

@@ -1,18 +1,23 @@
-"""The *findings* of a window of time: what went wrong in it, as typed facts without words.
+"""Computes the *findings* for a time window of a run: what went wrong, as structured data rather than text.
 
-``findings_of`` collects them, ``../ranking.py`` chooses the worst, and ``../headline/`` words it.
+``findings_of`` collects the findings, ``../ranking.py`` chooses the worst, and ``../headline/`` puts it into words.
 
-A finding about the service has a *cost*: seconds, times the share of the service that was lost. An outage loses all of
-it, a wait the share of one client among all, and a slowdown the fall of the commit rate. The seconds of an outage count
-for nothing else. A cost counts only the seconds inside the window, but an outage or a wait keeps its whole length.
+To compare findings about the service, each one has a *cost*: its duration in seconds, multiplied by the fraction of the
+service that was lost. That fraction is 1 for an outage, one client's share for a client's *wait* (a period in which it
+is stuck or failing), and the relative drop in the commit rate for a slowdown. Time spent in an outage is not counted
+again for a wait or a slowdown. A cost includes only the time inside the window, but outages and waits are still
+reported with their full duration.
 
-- ``window.py``: the time that is looked at.
-- ``safety.py``: lost writes, violations, diverged leaders, and a leader that lacks writes. ``rivals.py``: two leaders.
-- ``service.py``: outages, stuck clients, and a calm time. ``slowdowns.py``: faults during which commits fell.
-- ``tally.py``: goes through the waits, faults and leaders, and remembers what is over, so that a live update is quick.
+- ``window.py``: the time range that is examined.
+- ``safety.py``: lost writes, violations, diverged leaders, and a leader that is missing writes. ``rivals.py``: several
+  leaders at the same time.
+- ``service.py``: outages, stuck clients, and windows without problems. ``slowdowns.py``: faults that coincided with a
+  lower commit rate or slower requests.
+- ``tally.py``: scans the waits, faults and leaders, and caches the results for the past to keep live updates fast.
 - ``ending.py``: the state of the cluster at the end of the window.
 
-A new kind of finding needs a type in ``Finding``, a field of ``Findings``, a place in ``worst_of``, and its words.
+To add a kind of finding, add its type to ``Finding`` and a field to ``Findings``, rank it in ``worst_of``, and write
+its text in ``../headline/``.
 """
 
 from __future__ import annotations
@@ -40,7 +45,7 @@ Finding = SafetyFinding | ServiceFinding
 
 
 class Findings(NamedTuple):
-    """All that was found in a window. None means that it has no finding of that kind."""
+    """Everything that was found in a window. A field is None if there is no finding of that kind."""
 
     damage: LostWrites | Violated | None  # Lost writes, or else the first violation.
     diverged_leaders: DivergedLeaders | None
@@ -53,18 +58,18 @@ class Findings(NamedTuple):
     stuck: Stuck | None
     calm: Calm
 
-    # These are never the worst finding. They are for the lines below the headline.
-    damage_so_far: LostWrites | Violated | None  # From the start of the run to the end of the window.
+    # The remaining fields are never chosen as the worst finding. They are used for the lines below the headline.
+    damage_so_far: LostWrites | Violated | None  # Like ``damage``, from the start of the run to the window's end.
     also_violated: Sequence[str]  # The properties that were violated after the first one.
-    self_stop: Fault | None  # The first stop of a peer by its own error.
+    self_stop: Fault | None  # The first time that a peer stopped because of an error of its own.
     failed_calls: int
-    harmless_transfers: int  # Planned transfers of the leadership in which no write failed.
-    is_safe: bool  # The whole run is known to have lost no acknowledged write.
+    harmless_transfers: int  # The number of planned leadership transfers during which no write failed.
+    is_safe: bool  # Whether it is known that no acknowledged write was lost in the whole run.
     ending: Ending
 
 
 def findings_of(window: Window) -> Findings:
-    """Returns the findings of a window. For the whole run, a repeated call does not read the old faults again."""
+    """Returns the findings for a window. If it covers the whole run, repeated calls do not rescan old faults."""
     run = window.run
     tally = tally_of(window)
     past_outages = service.past_outages(window, tally.waits)

@@ -1,9 +1,11 @@
-"""Finds the times in which several peers of one group have led at once.
+"""Finds the intervals in which several peers of one group were leaders at the same time.
 
-Leaders are *rivals* if they have the same term: a leader of an earlier term is only deposed, and commits nothing. Under
-bonded quorum, and in a protocol that commits without terms, all leaders with a majority are rivals.
+Leaders are *rivals* if they have the same term. A leader of an earlier term is not a rival: it has been deposed, and
+commits nothing. With bonded quorum, or in a protocol that commits without terms, terms are ignored, and all leaders
+that have a majority are rivals.
 
-Without terms, a peer does not lead while it is frozen. The holder of a lease may step down as soon as it wakes.
+Where terms are ignored or absent, a frozen peer does not count as a leader. For example, the holder of a lease may step
+down as soon as it resumes.
 """
 
 from __future__ import annotations
@@ -21,22 +23,22 @@ from groupkit.timeline.content.bars.titles import title_bars
 from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 
-HANDOVER_TIMEOUTS: Final = 0.25  # A change of the leader may take so many election timeouts to settle.
+HANDOVER_TIMEOUTS: Final = 0.25  # The time allowed for a leader change to settle, in election timeouts.
 
 
 class Rivalry(NamedTuple):
-    """All these ``leaders`` have led from ``start`` to ``end``."""
+    """An interval, from ``start`` to ``end``, during which all of ``leaders`` were leaders at the same time."""
 
     leaders: Sequence[str]
     start: float
     end: float
     lasts: bool
-    is_partial: bool = False  # The recording lacks its beginning or its end, so its true length is unknown.
-    faults: Sequence[Bar] = ()  # All that overlap it. ``tally.py`` adds them, only for the worst rivalry.
+    is_partial: bool = False  # Its start or end is not in the recording, so its true length is unknown.
+    faults: Sequence[Bar] = ()  # The faults that overlap it. Set by ``tally.py``, only for the worst rivalry.
 
     @property
     def surplus_seconds(self) -> float:
-        """The length of the rivalry, counted once for each leader too many. The worst one has the most."""
+        """The duration multiplied by the number of extra leaders. The worst rivalry has the highest value."""
         return (len(self.leaders) - 1) * (self.end - self.start)
 
 
@@ -44,15 +46,18 @@ class _Leadership(NamedTuple):
     leader: str
     start: float
     end: float
-    term: int | None  # None if terms do not separate the leaders.
+    term: int | None  # None if terms are ignored or absent.
 
 
 def rivalries(run: Recording, start: float, end: float) -> list[Rivalry]:
-    """Returns the rivalries that reach into this time. Each begins when a peer starts to lead beside others."""
+    """Returns the rivalries that overlap the window from ``start`` to ``end``.
+
+    A rivalry begins when a peer becomes a leader while a rival is still leading.
+    """
     leaderships = _leaderships(run, start, end)
     suspected = list(_overlaps(run, leaderships, start, end))
     if not suspected:
-        return []  # This is the usual case, in which a live update must not read old faults.
+        return []  # The usual case. Return early, so that a live update does not have to read old faults.
 
     faults = bars_between(run, suspected[0].start, run.end, FAULT)
     freezes = sorted((fault for fault in faults if fault.subject == FROZEN), key=attrgetter("start"))
@@ -66,7 +71,7 @@ def rivalries(run: Recording, start: float, end: float) -> list[Rivalry]:
 
 
 def _parts_between(leadership: _Leadership, freezes: Sequence[Bar]) -> Iterator[_Leadership]:
-    """Yields the parts of a leadership in which its peer was not frozen. ``freezes`` are ordered by their start."""
+    """Yields the parts of a leadership in which the leader was not frozen. ``freezes`` must be sorted by start time."""
     start = leadership.start
     for freeze in freezes:
         if leadership.leader in freeze.members and freeze.start < leadership.end:
@@ -78,7 +83,7 @@ def _parts_between(leadership: _Leadership, freezes: Sequence[Bar]) -> Iterator[
 
 
 def _overlaps(run: Recording, leaderships: list[_Leadership], start: float, end: float) -> Iterator[Rivalry]:
-    """Yields the rivalries among these leaderships that reach into this time, by their start."""
+    """Yields the rivalries among these leaderships that overlap the window, in order of start time."""
     group_of: dict[str, str] = {}
     for group, peers in run.meta.get("groups", {}).items():
         group_of.update(dict.fromkeys(peers, group))
@@ -95,7 +100,7 @@ def _overlaps(run: Recording, leaderships: list[_Leadership], start: float, end:
 
 
 def _leaderships(run: Recording, start: float, end: float) -> list[_Leadership]:
-    """Returns the leaderships that can have rivals in this time."""
+    """Returns the leaderships to check for rivalries in the window from ``start`` to ``end``."""
     attributes = attributes_of(run.recorder)
     commits_without_terms = "committed" in attributes and "term" not in attributes
     if run.meta.get("quorum") == "bonded" or commits_without_terms:
@@ -105,13 +110,13 @@ def _leaderships(run: Recording, start: float, end: float) -> list[_Leadership]:
         spans = periods_of(run.recorder).leaderships(run.end, start)
         found = [_Leadership(span.leader, span.start, span.end, span.term) for span in spans]
 
-    # A protocol that names no leader may have peers with a role such as "primary".
+    # A protocol that does not report a leader may still have peers with a role such as "primary".
     found += [_Leadership(bar.leader, bar.start, bar.end, bar.term) for bar in title_bars(run, run.end)]
     return found
 
 
 def _shared_times(run: Recording, new: _Leadership, rivals: list[_Leadership]) -> Iterator[Rivalry]:
-    """Yields the time that a new leader shares with the rival that stays longest, then with two rivals, and so on."""
+    """Yields a new leader's overlap with the rival that leads longest, then with the two that do, and so on."""
     leaders = [new.leader]
     for rival in sorted(rivals, key=attrgetter("end"), reverse=True):
         leaders.append(rival.leader)
@@ -123,7 +128,7 @@ def _shared_times(run: Recording, new: _Leadership, rivals: list[_Leadership]) -
 
 
 def _tolerated_seconds(run: Recording, new: _Leadership) -> float:
-    """Returns how long a former leader may need to hear of the new one."""
+    """Returns how long two leaders may overlap without being reported, so that the old one can learn of the new one."""
     if new.term and "committed" in attributes_of(run.recorder):
-        return 0.0  # A protocol that commits in terms must never have two leaders of one term.
+        return 0.0  # A protocol with terms and commits must never have two leaders in the same term.
     return HANDOVER_TIMEOUTS * election_time(run.meta)

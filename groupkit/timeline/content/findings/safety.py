@@ -1,4 +1,4 @@
-"""The findings about safety: lost writes, violations, diverged leaders, and a leader that lacks writes."""
+"""The safety findings: lost writes, violations, diverged leaders, and a leader that is missing writes."""
 
 from __future__ import annotations
 
@@ -30,33 +30,33 @@ class Violated(NamedTuple):
 
 
 class LostWrites(NamedTuple):
-    """Writes were acknowledged, and are lost."""
+    """Writes were acknowledged and later lost."""
 
     losses: Sequence[Reverted]
-    time: float  # Where the figure has the arrow of the largest loss.
-    is_split_brain: bool  # Both sides of a partition had committed.
-    violation: Violated | None  # It may be outside the window.
+    time: float  # The time at which the figure draws the arrow for the largest loss.
+    is_split_brain: bool  # Whether both sides of a partition had committed entries.
+    violation: Violated | None  # The run's first violation, which may be outside the window.
 
 
 class DivergedLeaders(NamedTuple):
-    """At the end of the window, leaders with a majority hold different histories."""
+    """At the end of the window, several leaders have a majority, and their committed histories conflict."""
 
     leaders: set[str]
 
 
 class LackingLeader(NamedTuple):
-    """At the end of the run, a leader lacks acknowledged writes that other peers still have."""
+    """At the end of the run, a leader is missing acknowledged writes that other peers still have."""
 
     leader: str
-    since: float  # When it began to lead.
-    indexes: Sequence[int]  # Of the entries that it lacks, in order.
-    is_new: bool  # It has only just begun to lead. Some protocols fetch the missing entries then.
+    since: float  # When it became the leader.
+    indexes: Sequence[int]  # The log indexes of the missing entries, in order.
+    is_new: bool  # It has only just become the leader. Some protocols fetch the missing entries at that point.
 
 
 def damage(window: Window) -> LostWrites | Violated | None:
     """Returns the lost writes of a window, or else the first violation of the run if it is in the window."""
     run = window.run
-    # A recording that has dropped its oldest rows still has the damage from before its start.
+    # If the oldest rows were dropped, still report the damage that occurred before the recording's start.
     start = -math.inf if window.reaches_start else window.start
     violation = _first_violation(run)
 
@@ -81,7 +81,7 @@ def also_violated(window: Window) -> list[str]:
 
 
 def diverged_leaders(window: Window) -> DivergedLeaders | None:
-    """Returns the leaders at the end of a window, if some hold the group's history and some another one."""
+    """Returns the leaders at the end of a window, if some have the group's history and others a conflicting one."""
     leaders = leaders_at(window.run, window.end, LEADS)
     diverged = diverged_at(window.run, window.end)
     if leaders & diverged and leaders - diverged:
@@ -90,12 +90,12 @@ def diverged_leaders(window: Window) -> DivergedLeaders | None:
 
 
 def lacking_leader(run: Recording) -> LackingLeader | None:
-    """Returns a leader that lacks acknowledged writes at the end of the run. Earlier times cannot be asked for."""
+    """Returns a leader that is missing acknowledged writes, or None. Only the end of the run can be checked."""
     for span in periods_of(run.recorder).leaderships(run.end, start=run.end):
         if not span.open:
             continue
 
-        # What a node has committed may be in a snapshot, and so need not be in its log.
+        # Entries that a node has committed may be in a snapshot rather than in its log.
         committed = present_of(run.recorder).state.peers[span.leader].committed
         indexes = lacking_of(run.recorder, span.leader, above=committed)
         if indexes:
@@ -105,7 +105,11 @@ def lacking_leader(run: Recording) -> LackingLeader | None:
 
 
 def is_safe(run: Recording) -> bool:
-    """Whether a run has acknowledged writes whose loss would have been seen, and none is lost or in danger."""
+    """Whether the headline can state that no acknowledged write was lost.
+
+    The run must have acknowledged writes whose loss would have been detected. It must not have lost writes or a
+    violation, and must not end with diverged peers or with a leader that is missing writes.
+    """
     if run_bars_of(run.recorder).reverts.bars or _first_violation(run):
         return False
     if lacking_leader(run) or diverged_at(run, run.end):
@@ -119,7 +123,7 @@ def _first_violation(run: Recording) -> Violated | None:
 
 
 def _is_split_brain(run: Recording, loss: Reverted) -> bool:
-    """Whether a second history has grown beside the group's before a loss, as bonded quorum allows."""
+    """Whether a conflicting history was committing entries before this loss, as bonded quorum allows."""
     if run.meta.get("quorum") != "bonded":
         return False
     branches = present_of(run.recorder).branches.between(loss.start, loss.time)

@@ -1,10 +1,12 @@
-"""Decides whether a fault has slowed the cluster down.
+"""Decides whether the cluster was slower during a fault.
 
-The time of the fault is compared with the last time without any fault. It is a *slowdown* in two cases:
+The duration of the fault is compared with a baseline, normally the most recent fault-free interval. There is a
+*slowdown* in two cases:
 
-- Commits fell by over a third. Clients must have waited for a good part of the time, and longer for each call, since
-  commits also fall if there is less to do. Outages and stuck clients must not explain the fall.
-- Calls only took several times as long. Such a slowdown has no cost.
+- The commit rate dropped by more than a third. Since the rate also drops when there is less to do, clients must have
+  spent a significant part of the time waiting, and have waited longer per request. The drop must not be explained by
+  outages or stuck clients.
+- The first case does not apply, but requests took several times as long as usual. Such a slowdown has a cost of 0.
 """
 
 from __future__ import annotations
@@ -21,20 +23,23 @@ from groupkit.timeline.content.bars.bar import Bar
 from groupkit.timeline.content.findings.window import Window
 from groupkit.timeline.recording import Recording
 
-# The time over which a rate is measured, in election timeouts.
+# Limits on the length of the interval over which a rate is measured, in election timeouts.
 MIN_FAULT_TIMEOUTS: Final = 2
 MIN_USUAL_TIMEOUTS: Final = 0.5
 MAX_USUAL_TIMEOUTS: Final = 10
 
-MIN_USUAL_COMMITS: Final = 10  # The usual rate needs so many commits, or so many successful calls.
-SLOW_SHARE: Final = 2 / 3  # A rate below this share of the usual one is slow.
-BUSY_SHARE: Final = 1 / 3  # Clients are busy if they wait for this share of the time.
-MEAN_FACTOR: Final = 1.5  # In each slowdown, the mean call takes this many times as long as usual.
-MEDIAN_FACTOR: Final = 3  # If commits have not fallen, the median call must take this many times as long.
+MIN_USUAL_COMMITS: Final = 10  # The baseline needs at least this many commits or successful requests.
+SLOW_SHARE: Final = 2 / 3  # A rate below this fraction of the usual rate is slow.
+BUSY_SHARE: Final = 1 / 3  # Clients are busy if they spend at least this fraction of the time waiting.
+MEAN_FACTOR: Final = 1.5  # For any slowdown, the mean request time must have grown by this factor.
+MEDIAN_FACTOR: Final = 3  # If the commit rate has not dropped, the median request time must have grown by this factor.
 
 
 class Rate(NamedTuple):
-    """The commits per second from ``start`` to ``end`` (virtual seconds). Pickled figures hold it by position."""
+    """The number of commits per second from ``start`` to ``end``, in virtual seconds.
+
+    Keep the order of the fields: pickled figures store them by position.
+    """
 
     start: float
     end: float
@@ -42,7 +47,7 @@ class Rate(NamedTuple):
 
     @property
     def number(self) -> str:
-        """The value, such as "0.03", "0.6" or "48"."""
+        """The value as text, such as "0.03", "0.6" or "48"."""
         if 0 < self.value < 0.095:
             return f"{self.value:.1g}"
         if self.value < 9.95:
@@ -60,33 +65,34 @@ class Slowdown(NamedTuple):
 
     usual: Rate
     slow: Rate
-    usual_call: float  # The seconds that the median call took before the fault,
-    slow_call: float  # and during it.
-    cost: float  # 0 if only the calls took longer.
+    usual_call: float  # The median request time before the fault, in seconds.
+    slow_call: float  # The median request time during the fault.
+    cost: float  # 0 if requests took longer, but the commit rate did not drop enough to count.
     lasts: bool
 
-    # ``tally.py`` adds these, only for the worst slowdown.
-    faults: Sequence[Bar] = ()  # All that overlap it. Any of them may be the cause.
-    leader: str = ""  # The peer that has led all through it, if one has.
+    # Set by ``tally.py``, only for the worst slowdown.
+    faults: Sequence[Bar] = ()  # All faults that overlap the slowdown. Any of them may be the cause.
+    leader: str = ""  # The peer that was the leader throughout the slowdown, if any.
 
     @property
     def fall(self) -> float:
-        """The share of the usual rate that was lost. Only a slowdown with a cost has one."""
+        """The fraction by which the commit rate dropped. Meaningful only if the slowdown has a cost."""
         return 1 - self.slow.value / self.usual.value
 
     def outranks(self, other: Slowdown) -> bool:
         """Whether this slowdown is worse than the other one."""
         overlap = self.slow.start < other.slow.end and other.slow.start < self.slow.end
         if overlap and self.cost and other.cost:
-            # Both have measured the same slow time. The one with the deeper fall has less normal time around it.
+            # Both measure the same slow period. The one with the larger drop includes less normal time around it.
             return self.cost * self.fall > other.cost * other.fall
         return (self.cost, self.slow_call) > (other.cost, other.slow_call)
 
 
 def slowdown_during(window: Window, fault: Bar, explained_cost: Callable[[Bar], float]) -> Slowdown | None:
-    """Returns the slowdown during a fault, or None.
+    """Returns the slowdown during a fault, or None if there was none.
 
-    ``explained_cost`` gives the cost of the outages and waits during a fault. It is slow, and few faults need it.
+    ``explained_cost`` returns the cost of the outages and waits during a fault. It is passed as a function because it
+    is slow to compute, and is needed for only a few faults.
     """
     run = window.run
     end = min(fault.end, window.inner_end)
@@ -111,7 +117,7 @@ def slowdown_during(window: Window, fault: Bar, explained_cost: Callable[[Bar], 
 
 
 def commits_between(run: Recording, start: float, end: float) -> int:
-    """Returns by how much the committed index has grown. After lost writes that can be negative."""
+    """Returns the growth of the commit index from ``start`` to ``end``. This can be negative if writes were lost."""
     committed = present_of(run.recorder).group
     return committed.at(end) - committed.at(start)
 
@@ -121,7 +127,11 @@ def _rate(run: Recording, start: float, end: float) -> Rate:
 
 
 def _usual_rate(window: Window, before: float) -> Rate | None:
-    """Returns the rate in the last time without a fault. If that was too idle, it is the rate up to ``before``."""
+    """Returns the baseline: the commit rate in the last fault-free interval before the time ``before``.
+
+    If that interval had too little activity, falls back to the time just before ``before``, whether or not it had
+    faults. Returns None if that also had too little activity.
+    """
     calm = fault_history_of(window.run).calm_before(before)
     if calm:
         rate = _rate_if_busy(window, *calm)
@@ -131,12 +141,15 @@ def _usual_rate(window: Window, before: float) -> Rate | None:
 
 
 def _rate_if_busy(window: Window, start: float, end: float) -> Rate | None:
-    """Returns the rate in the last part of this time, or None if too little of it is busy and inside the window."""
+    """Returns the commit rate over the last part of an interval, or None if there is too little activity to measure.
+
+    Only time inside the window is considered.
+    """
     run = window.run
     timeout = election_time(run.meta)
     earliest = max(start, window.inner_start, end - MAX_USUAL_TIMEOUTS * timeout)
 
-    # The measurement begins with a success, since the clients may have started only then.
+    # Start measuring at the first successful request, because the clients may not have been running before that.
     successes = attempts_of(run).successes
     first = bisect_left(successes, earliest)
     if first == len(successes):
@@ -152,7 +165,7 @@ def _rate_if_busy(window: Window, start: float, end: float) -> Rate | None:
 
 
 def _fell_under_load(run: Recording, usual: Rate, slow: Rate) -> bool:
-    """Whether the rate has fallen while clients were waiting."""
+    """Whether the commit rate dropped while clients were busy and were waiting longer than usual."""
     attempts = attempts_of(run)
     has_fallen = 0 <= slow.value < SLOW_SHARE * usual.value
     are_busy = attempts.seconds_waited(slow.start, slow.end) >= BUSY_SHARE * (slow.end - slow.start)
@@ -161,7 +174,10 @@ def _fell_under_load(run: Recording, usual: Rate, slow: Rate) -> bool:
 
 
 def _cost_of_fall(run: Recording, usual: Rate, slow: Rate, explained: float) -> float:
-    """Returns the seconds that were lost beyond the ``explained`` ones, or 0 if the rest of the time was not slow."""
+    """Returns the seconds of service lost, beyond the ``explained`` seconds that outages and waits account for.
+
+    Returns 0 if the remaining time is shorter than an election timeout, or was not slow.
+    """
     commits = commits_between(run, slow.start, slow.end)
     seconds = slow.end - slow.start - explained
     if seconds < election_time(run.meta) or commits >= SLOW_SHARE * usual.value * seconds:
@@ -173,6 +189,6 @@ def _cost_of_fall(run: Recording, usual: Rate, slow: Rate, explained: float) -> 
 def _took_much_longer(usual_calls: Sequence[float], slow_calls: Sequence[float]) -> bool:
     if median(slow_calls) <= MEDIAN_FACTOR * median(usual_calls):
         return False
-    # Among quick reads and slow writes, the median alone may jump from one kind to the other.
+    # With a mix of fast reads and slow writes, the median can jump from one kind to the other, so check the mean too.
     usual_mean = fmean(usual_calls)
     return usual_mean > 0 and fmean(slow_calls) > MEAN_FACTOR * usual_mean

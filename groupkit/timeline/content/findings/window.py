@@ -12,7 +12,10 @@ from groupkit.timeline.recording import Recording
 
 
 class Window(NamedTuple):
-    """A run from ``start`` to ``end``, in virtual seconds. Always ``run.start <= start <= end <= run.end``."""
+    """The part of a run from ``start`` to ``end``, in virtual seconds.
+
+    It always satisfies ``run.start <= start <= end <= run.end``.
+    """
 
     run: Recording
     start: float
@@ -20,7 +23,7 @@ class Window(NamedTuple):
 
     @classmethod
     def of(cls, run: Recording, start: float | None = None, end: float | None = None) -> Window:
-        """Returns the window between these times, cut to the run. None stands for the run's own start or end."""
+        """Returns the window between these times, clipped to the run. None means the start or end of the run."""
         if start is None:
             start = run.start
         if end is None:
@@ -41,27 +44,33 @@ class Window(NamedTuple):
 
     @property
     def is_whole(self) -> bool:
-        """Whether the window has the whole recording."""
+        """Whether the window covers the whole recording."""
         return self.reaches_start and self.reaches_end
 
     @property
     def inner_start(self) -> float:
-        """A moment after ``start``, which leaves out what ends exactly there. The whole run's start is not moved."""
+        """A time just after ``start``, to exclude anything that ends exactly at ``start``.
+
+        If the window is not cut off at its start, this is ``start`` itself.
+        """
         is_cut = not self.reaches_start or (self.start > 0 and stored_window(self.run) is not None)
         return self.start + SAME if is_cut else self.start
 
     @property
     def inner_end(self) -> float:
-        """A moment before ``end``, which leaves out what begins exactly there. The whole run's end is not moved."""
+        """A time just before ``end``, to exclude anything that begins exactly at ``end``.
+
+        If the window extends to the end of the whole run, this is ``end`` itself.
+        """
         return self.end if self.end >= whole_run_end(self.run) else self.end - SAME
 
 
 def duration_of(outage: Outage) -> float:
-    """Returns the whole length of an outage or a wait, also outside a window."""
+    """Returns the full duration of an outage or a wait, including any part outside the window."""
     return outage.end - outage.start
 
 
 def cost_of_outages(outages: Iterable[Outage], start: float, end: float) -> float:
-    """Returns the seconds from ``start`` to ``end`` in these outages of the group. A harmless transfer has no cost."""
+    """Returns how many seconds between ``start`` and ``end`` fall within these outages, ignoring harmless transfers."""
     overlaps = [min(outage.end, end) - max(outage.start, start) for outage in outages if not outage.is_harmless]
     return sum(seconds for seconds in overlaps if seconds > 0)

@@ -1,18 +1,19 @@
-"""The headline of the figure and of the dashboard: the worst finding of a run, and the lines below it.
+"""Writes the headline of the timeline figure and the dashboard, which reports the worst problem in a run.
 
-For example::
+A headline has up to three lines. For example::
 
     A leader crash stopped the cluster for 1.2 s                                           <- the worst finding
     3 calls failed.                                                                        <- its cause, and *notes*
     Raft, 5 peers. No acknowledged write was lost. At the end, e leads and 4 of 5 are up.  <- the last line
 
-``headline_of`` finds (``../findings/``), chooses (``../ranking.py``), and only then words. No decision reads a text, so
-any sentence can be reworded safely. If a sentence needs a new fact, add a field to its finding.
+``headline_of`` collects the findings (``../findings/``), chooses the worst (``../ranking.py``), and only then produces
+text. No decision depends on that text, so any sentence can safely be reworded. If a sentence needs a new fact, add a
+field to its finding.
 
-- ``text.py``: ``Headline``, and the words for lengths of time.
-- ``safety.py``, ``service.py``: a function for each kind of finding, with its wordings and its cause.
-- ``faults.py``: the names of faults in a sentence.
-- ``last_line.py``: what ran, and how it ended.
+- ``text.py``: the ``Headline`` class, and helpers that format durations.
+- ``safety.py``, ``service.py``: one function per kind of finding, which returns its wordings and its cause.
+- ``faults.py``: describes faults within a sentence.
+- ``last_line.py``: the last line, which says what protocol ran and how the run ended.
 """
 
 from __future__ import annotations
@@ -37,13 +38,16 @@ from groupkit.timeline.sentences import counted, reason_text
 # Pickled figures look for ``Headline`` in this module.
 __all__ = ["SAFE", "Headline", "headline_of"]
 
-MAX_LISTED_PROPERTIES: Final = 3  # More violated properties are only counted.
+MAX_LISTED_PROPERTIES: Final = 3  # If there are more violated properties, they are counted instead of listed.
 
 
 def headline_of(
     run: Recording, start: float | None = None, end: float | None = None, *, is_live: bool = False
 ) -> Headline:
-    """Returns the headline of a run, or of a window of it. If it ``is_live``, it leaves out what changes quickly."""
+    """Returns the headline for a run, or for the window from ``start`` to ``end``.
+
+    If ``is_live`` is true, details that change quickly, such as the number of commits, are omitted or rounded.
+    """
     window = Window.of(run, start, end)
     found = findings_of(window)
     worst = worst_of(found)
@@ -93,7 +97,7 @@ def _worded(finding: Finding, window: Window, is_live: bool = False) -> Headline
 
 
 def _aside(finding: Finding, window: Window, is_live: bool) -> str:
-    """Returns the sentence of a finding that stands below the headline."""
+    """Returns the sentence for a secondary finding, which appears below the headline."""
     if is_live and isinstance(finding, LastingOutage) and finding.earlier.number:
         return service.current_outage(finding)
     return _worded(finding, window, is_live).texts[0]
@@ -101,7 +105,7 @@ def _aside(finding: Finding, window: Window, is_live: bool) -> str:
 
 def _also_named(found: Findings, worst: Finding) -> Iterator[Finding]:
     """Yields the other findings that get a sentence below the headline."""
-    if not isinstance(worst, SafetyFinding):  # Outages would distract from such a finding.
+    if not isinstance(worst, SafetyFinding):  # Outages would distract from a safety finding.
         if found.lasting_outage and found.lasting_outage is not worst:
             yield found.lasting_outage
         if found.past_outages and not _includes_past_outages(worst):
@@ -120,7 +124,7 @@ def _includes_past_outages(finding: Finding) -> bool:
 
 
 def _notes(found: Findings, worst: Finding, window: Window) -> Iterator[str]:
-    """Yields a sentence for each further fact that is worth knowing beside the worst finding."""
+    """Yields sentences for additional facts, such as the number of failed requests."""
     if found.self_stop:
         yield f"Peer {found.self_stop.peer} stopped by itself: {reason_text(found.self_stop.args[0])}"
     if found.failed_calls:
@@ -134,6 +138,6 @@ def _notes(found: Findings, worst: Finding, window: Window) -> Iterator[str]:
         else:
             yield f"Also violated: {counted(len(found.also_violated), 'other property')}"
 
-    # A window must not hide the damage before it, unless its own headline has damage of the same kind.
+    # Mention lost writes or a violation from before the window, unless the headline reports the same kind of damage.
     if found.damage_so_far and type(found.damage_so_far) is not type(worst):
         yield f"Before this: {_worded(found.damage_so_far, window).texts[0]}"

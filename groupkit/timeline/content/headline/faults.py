@@ -1,4 +1,4 @@
-"""Names faults in a sentence: by their kind, as in "crashes", or with their value, as in "40 % packet loss"."""
+"""Describes faults within a sentence, either by kind ("crashes") or with their value ("40 % packet loss")."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from groupkit.timeline.content.bars.bar import DOWN, FROZEN, SPLIT, Bar, Setting
 
 
 class Noun(NamedTuple):
-    """The words for one fault of a kind, and for several."""
+    """The singular and plural names of a kind of fault."""
 
     singular: str
-    plural: str = ""  # "" if such faults are not counted.
+    plural: str = ""  # Empty for uncountable nouns, such as "packet loss".
 
 
-# By the subject of a fault's bar.
+# Keyed by the subject of the fault's bar.
 NOUNS: Final = {
     DOWN: Noun("a crash", "crashes"),
     SPLIT: Noun("a network split", "network splits"),
@@ -33,7 +33,7 @@ NOUNS: Final = {
     "reorder": Noun("reordering of messages"),
     "drops": Noun("a rule that drops messages", "rules that drop messages"),
 }
-MAX_LISTED_KINDS: Final = 2  # ``kinds_text`` only counts more kinds.
+MAX_LISTED_KINDS: Final = 2  # If there are more kinds, ``kinds_text`` counts them instead of listing them.
 
 
 def kinds_text(faults: Sequence[Bar]) -> str:
@@ -45,19 +45,22 @@ def kinds_text(faults: Sequence[Bar]) -> str:
 
 
 def detailed_text(faults: Sequence[Bar], leader: str) -> str:
-    """Returns a text with all kinds, such as "crashes and 90 ms latency at the leader". ``leader`` may be ""."""
+    """Returns a text that lists every kind of fault, such as "crashes and 90 ms latency at the leader".
+
+    ``leader`` is the name of the leader, or "" if no peer should be referred to as the leader.
+    """
     return listed([_detailed_name(alike, leader) for alike in _by_kind(faults)])
 
 
 def preposition_for(faults: Sequence[Bar]) -> str:
-    """Returns the word before these faults: "during a crash", but "with a slow disk"."""
+    """Returns the preposition that suits these faults: "during a crash", but "with a slow disk"."""
     if any(fault.subject in (DOWN, SPLIT, "loss") or _simple_setting(fault) for fault in faults):
         return "during"
     return "with"
 
 
 def coincidence_text(faults: Sequence[Bar]) -> str:
-    """Returns a sentence about the faults during a finding whose cause is not known; "" if there are none."""
+    """Returns a sentence that lists the faults present during a finding of unknown cause, or "" if there are none."""
     if not faults:
         return ""
     names = [_kind_name(alike) for alike in _by_kind(faults)]
@@ -65,7 +68,7 @@ def coincidence_text(faults: Sequence[Bar]) -> str:
 
 
 def remaining_text(faults: Sequence[Bar]) -> str:
-    """Returns a clause such as "a cut link remains", for at least one fault."""
+    """Returns a clause such as "a cut link remains". ``faults`` must not be empty."""
     if len(_by_kind(faults)) > 1 or _is_plural(faults):
         return f"{kinds_text(faults)} remain"
     return f"{_detailed_name(faults)} remains"
@@ -84,7 +87,7 @@ def _noun_of(fault: Bar) -> Noun:
 
 
 def _is_plural(alike: Sequence[Bar]) -> bool:
-    """Whether faults of one kind are named in the plural. One bar may stand for several peers or links."""
+    """Whether to use the plural for these faults of one kind. A single bar can represent several peers or links."""
     count = sum(len(fault.members) for fault in alike)
     return count > 1 and bool(_noun_of(alike[0]).plural)
 
@@ -95,7 +98,7 @@ def _kind_name(alike: Sequence[Bar]) -> str:
 
 
 def _detailed_name(alike: Sequence[Bar], leader: str = "") -> str:
-    """Returns the name for faults of one kind. A single setting of links is named with its value."""
+    """Returns the name for faults of one kind, including the value if there is just one ``_simple_setting``."""
     setting = _simple_setting(alike[0])
     if setting is None or len(alike) > 1:
         return _kind_name(alike)
@@ -107,7 +110,10 @@ def _detailed_name(alike: Sequence[Bar], leader: str = "") -> str:
 
 
 def _simple_setting(fault: Bar) -> Setting | None:
-    """Returns a loss or a latency of the whole network or of one peer. A list of links would not fit a sentence."""
+    """Returns the fault's packet loss or latency setting if it applies to the whole network or to one peer, else None.
+
+    Other settings would need a list of links, which is too long for a sentence.
+    """
     setting = fault.setting
     if setting is None or fault.subject not in ("loss", "latency"):
         return None

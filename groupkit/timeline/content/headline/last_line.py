@@ -1,4 +1,4 @@
-"""Words the last line below a headline: which protocol ran, whether it was safe, and how it ended."""
+"""Writes the last line of a headline: which protocol ran, whether it was safe, and how the run ended."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from groupkit.timeline.schema import is_builtin_raft
 from groupkit.timeline.sentences import counted
 
 SAFE: Final = "No acknowledged write was lost"
-MAX_LISTED_RULES: Final = 2  # If more rules of Raft are switched off, they are only counted.
+MAX_LISTED_RULES: Final = 2  # If more Raft rules are disabled, they are counted instead of listed.
 
 
 def protocol_text(run: Recording, peers: int) -> str:
@@ -25,7 +25,10 @@ def protocol_text(run: Recording, peers: int) -> str:
 
 
 def ending_text(ending: Ending, window: Window) -> str:
-    """Returns a text such as "At the end, e leads and all are up, but a cut link remains"; "" without peers."""
+    """Returns a text such as "At the end, e leads and all are up, but a cut link remains".
+
+    Returns "" if the cluster has no peers.
+    """
     if not ending.peers:
         return ""
 
@@ -44,11 +47,11 @@ def ending_text(ending: Ending, window: Window) -> str:
 
 
 def _protocol_name(run: Recording) -> str:
-    """Returns the name of the protocol, or "". Only Raft with all its rules is called just "Raft"."""
+    """Returns the name of the protocol, or "". Only the built-in Raft with all its rules is called just "Raft"."""
     name = run.meta.get("protocol") or ""
     if is_builtin_raft(run.meta):
         name = "Raft"
-    elif name == "Raft":  # A ``Node`` of this name may have other timers and fewer rules.
+    elif name == "Raft":  # A user's ``Node`` with this name may have different timers and fewer rules.
         name = "Custom Raft"
 
     changes = []

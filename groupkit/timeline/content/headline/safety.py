@@ -1,4 +1,4 @@
-"""Words the findings about safety. Each of these headlines has a red part."""
+"""Writes the headlines for safety findings. Part of each of these headlines is drawn in red."""
 
 from __future__ import annotations
 

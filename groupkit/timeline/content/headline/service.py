@@ -1,4 +1,4 @@
-"""Words the findings about the service: outages, stuck clients, slowdowns, and a calm time."""
+"""Writes the headlines for service findings: outages, stuck clients, slowdowns, and runs without problems."""
 
 from __future__ import annotations
 
@@ -25,14 +25,15 @@ from groupkit.timeline.content.times import length_text, moment_text
 from groupkit.timeline.sentences import counted
 
 NUMBERS: Final = {2: "Two", 3: "Three", 4: "Four", 5: "Five", 6: "Six", 7: "Seven", 8: "Eight", 9: "Nine"}
-# The culprits that can begin several outages. The singular begins a sentence, and the plural follows a number.
+# The kinds of fault that can be blamed for several outages. The singular starts a sentence; the plural follows a
+# number.
 CULPRITS: Final = {
     FaultKind.SPLIT: Noun("A network split", "network splits"),
     FaultKind.LEADER_CRASH: Noun("A leader crash", "leader crashes"),
     FaultKind.LEADER_ISOLATION: Noun("Isolating the leader", "isolations of the leader"),
     FaultKind.LEADER_FREEZE: Noun("Freezing the leader", "freezes of the leader"),
 }
-PEER_OF_LONGEST: Final = "In the longest wait, the client's peer"  # The peer's name and its trouble follow.
+PEER_OF_LONGEST: Final = "In the longest wait, the client's peer"  # Followed by the peer's name and its problem.
 
 
 # -- outages of the group
@@ -57,7 +58,7 @@ def lasting_outage(found: LastingOutage, is_live: bool) -> Headline:
 
 
 def current_outage(found: LastingOutage) -> str:
-    """Returns a sentence that cannot be mistaken for the total of the earlier outages, which stands beside it."""
+    """Returns a sentence about the current outage that cannot be confused with the total of the earlier outages."""
     return f"The current outage has lasted {_length(found.outage, is_live=True)}"
 
 
@@ -118,7 +119,7 @@ def _outages_cause(found: PastOutages) -> str:
         subject = "The outage" if is_single else "The longest outage"
         return _beginning(subject, found.longest)
 
-    # The headline has the cause already. If several peers failed, it does not say that only the leader mattered.
+    # The headline already states the cause. If several peers failed, add that only the leader's failure mattered.
     trigger = found.longest.trigger
     if is_single and trigger and trigger.leader and len(trigger.peers) > 1:
         return f"The leader {trigger.leader} was one of {len(trigger.peers)} peers that failed; a majority was left"
@@ -126,7 +127,7 @@ def _outages_cause(found: PastOutages) -> str:
 
 
 def _culprit_text(culprit: Culprit, outages: int) -> str:
-    """Returns the subject of a sentence about so many outages, such as "Two leader crashes"."""
+    """Returns the subject of a sentence about this many ``outages``, such as "Two leader crashes"."""
     if culprit.kind is FaultKind.PLACE_CRASH:
         return f"Losing {culprit.place}"
     if culprit.kind is FaultKind.PEER_CRASH:
@@ -156,7 +157,7 @@ def stuck(found: Stuck, is_live: bool) -> Headline:
     if found.is_without_outage:
         texts.insert(0, f"No outage, but {wait_text}")
 
-    if found.shared_outage:  # Its two longest wordings have both the outage and the wait.
+    if found.shared_outage:  # The two longest wordings of the outage's headline also mention the wait.
         both = past_outages(found.shared_outage, is_live)
         texts[:0] = both.texts[:2]
         cause = both.cause
@@ -234,15 +235,18 @@ def _tries_text(wait: Outage, trouble: str) -> str:
 
 
 def _is_due_to_own_peer(wait: Outage) -> bool:
-    """Whether the reason has a code such as "peer_down". Then ``why`` and ``brief`` begin with the peer's name."""
+    """Whether the reason is a code such as "peer_down". If so, ``why`` and ``brief`` start with the peer's name."""
     return wait.reason.startswith("peer_")
 
 
-# -- slowdowns, and calm times
+# -- slowdowns, and runs without problems
 
 
 def slowdown(found: Slowdown) -> Headline:
-    """Returns a headline such as "Commits fell from 48 to 9.1 per second during a crash". It blames no fault."""
+    """Returns a headline such as "Commits fell from 48 to 9.1 per second during a crash".
+
+    The wording says when the slowdown happened, without claiming that the fault caused it.
+    """
     bare = slowdown_above_outages(found)
     change, short = bare.texts
     preposition = preposition_for(found.faults)
@@ -256,9 +260,10 @@ def slowdown(found: Slowdown) -> Headline:
 
 
 def slowdown_above_outages(found: Slowdown) -> Headline:
-    """Returns the headline of a slowdown with its faults in the second line, where they always fit.
+    """Returns the headline for a slowdown in a run that also has outages.
 
-    Otherwise a narrow figure would name only the fault of an outage, and that would read as the slowdown's cause.
+    The faults are listed in the second line, where they always fit. Otherwise, a narrow figure would mention only the
+    fault behind an outage, and readers would take that for the cause of the slowdown.
     """
     if found.cost:
         change = f"Commits fell from {found.usual.number} to {found.slow.text}"
@@ -305,14 +310,16 @@ def _no_outage_texts(found: Calm, window: Window, is_live: bool) -> list[str]:
         return [f"No outage{when}, but calls failed with {kinds_text(found.faults)}", "No outage, but calls failed"]
 
     texts = [f"No outage{when}"]
-    if found.commits > 1 and not is_live:  # One commit says nothing: each leader of Raft commits an empty entry.
+    # A single commit is not worth reporting: every Raft leader commits an empty entry.
+    if found.commits > 1 and not is_live:
         texts.insert(0, f"{found.commits:,} commits and no outage{when}")
     if not found.faults:
         return texts
     if not found.longest_call:
         return [f"{texts[0]}, despite {kinds_text(found.faults)}", *texts]
 
-    # A fault may have slowed one client, or a part of its time, and so be no slowdown. "Despite" would deny that harm.
+    # A fault may have delayed just one client, or only briefly, without counting as a slowdown. The word "despite"
+    # would wrongly suggest that it did no harm.
     waited = f"calls waited up to {length_text(found.longest_call)}"
     faults = kinds_text(found.faults)
     if len(found.faults) == 1:
@@ -322,7 +329,7 @@ def _no_outage_texts(found: Calm, window: Window, is_live: bool) -> list[str]:
 
 
 def _window_suffix(window: Window, is_live: bool) -> str:
-    """Returns a text such as " from 2.0 s to 4.0 s", with its space. A still picture of a whole run needs none."""
+    """Returns a suffix such as " from 2.0 s to 4.0 s", with a leading space, or "" for a static plot of a whole run."""
     if is_live:
         return f" since {moment_text(window.start)}" if window.start else " so far"
     if window.start == 0 and window.reaches_end:
@@ -336,7 +343,7 @@ def _window_suffix(window: Window, is_live: bool) -> str:
 
 
 def _length(outage: Outage, is_live: bool) -> str:
-    """Returns the whole length of an outage or a wait, as its label has it, even if the window shows only a part."""
+    """Formats the full duration of an outage or a wait, as in its label, even if the window shows only part of it."""
     text = elapsed_text(duration_of(outage), lasts=outage.open, is_live=is_live)
     return f"at least {text}" if outage.is_partial else text
 
