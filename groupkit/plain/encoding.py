@@ -111,7 +111,8 @@ def _home(kind: type) -> str:
 def decode(data: Any, levels: int = DEEPEST) -> Any:
     """Converts JSON data produced by ``encode`` back to a value.
 
-    Raises ``ValueError`` if the data is not in a recognised format, or is nested more than ``levels`` deep.
+    Raises ``ValueError`` if an object has unknown keys, or if the data is nested more than ``levels`` deep. Malformed
+    contents under a known key can also raise other errors, such as ``TypeError`` for ``{"dict": 5}``.
     """
     kind = type(data)
     if kind is not list and kind is not dict:

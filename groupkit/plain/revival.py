@@ -42,7 +42,8 @@ SAFE_CLASSES: Final[dict[str, Any]] = {  # Keyed by the name that appears in the
 def revived(value: Any, machine: Any) -> Any:
     """Returns ``value`` with every ``Shown`` replaced by a real object. Raises ``ValueError`` if one cannot be rebuilt.
 
-    Classes are looked up in the module of ``machine``, which is a class, a factory function, or a dict of these.
+    ``machine`` is a class, a factory function, or a dict of these. The user's classes are looked up in its module and
+    in ``__main__``.
     """
     if type(value) in (tuple, list, set, frozenset):
         return type(value)([revived(part, machine) for part in value])

@@ -63,10 +63,13 @@ def cut(text: str, most: int) -> str:
 
 
 def stable_repr(value: Any) -> str:
-    """Returns a ``repr`` of ``value`` that does not depend on hash randomisation.
+    """Returns a ``repr`` of ``value`` with its sets sorted, so that hash randomisation does not affect the text.
 
-    Sets are sorted. An instance of a subclass of ``str`` or of a number type, such as ``PeerId``, is written as the
-    built-in value (see ``plain_type``). Memory addresses are not removed; use ``without_address`` for that.
+    An instance of a subclass of ``str`` or of a number type, such as ``PeerId``, is written as the built-in value (see
+    ``plain_type``).
+
+    The text can still differ between processes. Sets are found only inside containers and dataclasses, not in the
+    attributes of other objects. Memory addresses are not removed; use ``without_address`` for that.
     """
     kind = type(value)
     if kind in PLAIN:

@@ -28,7 +28,7 @@ def sentinels(attributes: dict[str, Any], owner: object) -> dict[int, object]:
 def cuts_ties(attributes: dict[str, Any], copies: dict[str, Any], owner: object) -> bool:
     """Whether the ``attributes`` of ``owner`` contain aliasing that is broken in their deep ``copies``.
 
-    This can happen in two ways. Arrays that share memory are copied separately. Closures, weak references and the
+    Two cases are detected. Arrays that share memory are copied separately. Closures, weak references and the
     methods of built-in types are not copied at all, so they still refer to the original objects.
     """
     originals = parts_of(attributes, owner, copied=True)

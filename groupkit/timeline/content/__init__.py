@@ -9,7 +9,7 @@ a widget or of a saved HTML file. Start with ``bars/bar.py``.
 - ``bars/``: labelled intervals, such as a leadership, a fault or an outage.
 - ``chart.py``: collects the bars and lines for a time window. ``words.py`` writes the alternative text for them.
 - ``band.py``: ``Band``, which describes an outage or a client's wait to a page. ``band_facts.py`` builds bands.
-  ``bands.py`` caches the bands of a run, and writes the summary below its chart.
+  ``bands.py`` caches the bands of a run, and writes a summary of the worst of them.
 - ``findings/`` finds what went wrong, ``ranking.py`` chooses the worst finding, and ``headline/`` puts it into words.
 - ``health.py``: the line of text about the group's health. ``settings.py``: the line about its quorum and rules.
 - ``handover.py``: detects when the group is leaderless only because of a planned handover.

@@ -22,8 +22,8 @@ from groupkit.timeline.content.bars.harm import Grade
 class Band:
     """An outage of the group, or a *wait*: a period in which a client is stuck or failing.
 
-    A band is ``open`` if it has not ended yet; ``end`` is then the end of the run. The summary below the chart also
-    uses zero-length bands, for lost writes or a violation.
+    A band is ``open`` if it has not ended yet; ``end`` is then the end of the run. The summary sentence (see
+    ``bands.py``) also uses zero-length bands, for lost writes or a violation.
     """
 
     start: float
@@ -39,9 +39,9 @@ class Band:
     reason: str = ""  # The code for ``why``, such as "kill" if that fault started the outage.
     ending: Ending = ""
     next_leader: str = ""  # The leader that had a majority when the outage ended.
-    # The first and last of the terms that began during the outage and produced no leader.
+    # The first and last of the leaderless terms that directly precede the new leader's term and began in the outage.
     terms_without_winner: tuple[int, int] | None = None
-    # The outage plus the wait that followed it, if no write succeeded in either. The end is inf while this continues.
+    # The outage combined with a wait that outlasted it, if no write got through. The end is inf while this continues.
     stall: StartAndEnd | None = None
 
     # Only for waits.
@@ -49,7 +49,7 @@ class Band:
     word: str = ""  # "stuck" or "failing".
     is_failing: bool = False  # Requests fail immediately, rather than hanging.
     grade: Grade = "marked"
-    parts: Sequence[StartAndEnd] = ()  # The intervals of the wait in which the group was available.
+    parts: Sequence[StartAndEnd] = ()  # The significant parts of the wait in which the group was available.
     # An interval in which the group was available but committed nothing. The end is inf while this continues.
     standstill: StartAndEnd | None = None
     peers: Sequence[str] = ()  # The peers at which the client spent a significant part of its wait.

@@ -1,7 +1,7 @@
 """Computes the *health line*, which says who leads, what is broken, and whether one more failure could stop the group.
 
-Live widgets, replays and static images all show the ``Health`` computed by ``HealthReader``. The browser does not judge
-health itself: it only selects the value for the time that it is displaying.
+Live widgets, replays and static images all show the ``Health`` computed by ``HealthReader``. The browser selects the
+value for the time that it is displaying, and adjusts it for ongoing outages and waits, as ``Health.at_end`` does.
 
 The line accompanies the *ring*, the diagram that shows the peers in a circle. A *sign* is a short label next to a peer
 in the ring, such as "cut off". A peer is *awake* if it is neither down nor frozen.
@@ -63,7 +63,7 @@ class Health(NamedTuple):
     title: str = ""  # The protocol's word for a leader, such as "primary". Empty if it is "leader".
     blocked: bool = False  # No peer can reach a majority, so the faults themselves keep the group stopped.
     removed: Sequence[str] = ()  # Former voters. Their faults do not affect the group's health.
-    isolated: bool = False  # Whether a peer is isolated. The ring then draws a wall instead of the cut links.
+    isolated: bool = False  # Whether a peer is isolated. The ring then draws a wall instead of its cut links.
     # The browser has space for two lines. ``present`` says who leads, even after writes were lost, and ``phrases`` has
     # the rest as (text, kind). The kinds appear in this order: "damage" (lost writes or a violation), then either
     # "fault" or "fine", then "warning".

@@ -4,8 +4,8 @@ Safety problems always come first. Other problems are ranked in two ways, which 
 
 - ``worst_of`` answers "what cost the most?", for the headline. It compares the costs of whole kinds of problem, such as
   all past outages together.
-- ``rank_of`` answers "where should I look first?", for the text below the chart, the *Zoom* button and the close-ups.
-  It compares individual outages and waits, and puts those that are still in progress first.
+- ``rank_of`` answers "where should I look first?", for the summary in ``bands.py``, the *Zoom* button and the
+  close-ups. It compares individual outages and waits, and puts those that are still in progress first.
 """
 
 from __future__ import annotations

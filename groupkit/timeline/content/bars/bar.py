@@ -84,7 +84,7 @@ class Bar(NamedTuple):
     leader: str = ""  # In a leader's bar, the name of the leader.
     began_earlier: bool = False  # Its start is not in the recording, so its true duration is unknown.
     is_partly_healed: bool = False  # Some of the links cut by a partition or an isolation have been restored.
-    setting: Setting | None = None  # The link setting that a fault changed. None if the fault cut the links.
+    setting: Setting | None = None  # The link setting that a fault changed. None for all other bars.
     causes: Sequence[str] = ()  # Wordings of the cause of an outage or a wait. ``labels[n]`` ends with ``causes[n]``.
     listed: Sequence[Bar] = ()  # If the bar represents several faults: one fault for each name in its first label.
     name_label: str | None = None  # The label that consists of just the leader's name.

@@ -22,7 +22,10 @@ if TYPE_CHECKING:
 
 
 class DiscardMarks:
-    """Reads "discard" rows and adds marks to ``board``. Each mark includes the discards of the next ``seconds``."""
+    """Reads "discard" rows and adds marks to ``board``.
+
+    A discard that occurs at most ``seconds`` after the most recent mark is included in that mark.
+    """
 
     def __init__(self, board: Board, seconds: float) -> None:
         self._board, self._seconds = board, seconds

@@ -1,6 +1,6 @@
 """Decides whether the cluster was slower during a fault.
 
-The duration of the fault is compared with a baseline, normally the most recent fault-free interval. There is a
+The performance during the fault is compared with a baseline, normally the most recent fault-free interval. There is a
 *slowdown* in two cases:
 
 - The commit rate dropped by more than a third. Since the rate also drops when there is less to do, clients must have

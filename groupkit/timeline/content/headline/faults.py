@@ -13,7 +13,7 @@ class Noun(NamedTuple):
     """The singular and plural names of a kind of fault."""
 
     singular: str
-    plural: str = ""  # Empty for uncountable nouns, such as "packet loss".
+    plural: str = ""  # Empty if ``singular`` is also used for several faults, as "packet loss" is.
 
 
 # Keyed by the subject of the fault's bar.
