@@ -1,17 +1,18 @@
-"""Reads a recorded run, and turns it into frames, sentences, pictures and files.
+"""Reads a recorded run, and turns it into DataFrames, descriptions, the content of plots, and files.
 
-Start with ``schema.py``, which names the fields of every kind of row. Then read ``timeline.py``, the public class.
+A run is recorded as *rows*: one tuple ``(time, kind, peer, *details)`` for each event. Start with ``schema.py``, which
+lists the fields of each kind of row. Then read ``timeline.py``, which defines the public ``Timeline`` class.
 
-- ``recording.py``: the base class of ``Timeline``, with the peers, start and end of a run.
-- ``frames.py``, ``wide_frame.py``, ``status_frame.py``, ``frame_classes.py``: the pandas frames.
-- ``sentences.py``, ``short_texts.py``: a sentence for each row and reason; commands and values in short.
-- ``violation.py``: ``Violation``, a safety property that did not hold.
-- ``compare.py``: the digest of a run, and the first difference of two runs.
+- ``recording.py``: the base class of ``Timeline``, which provides the peers, start and end of a run.
+- ``frames.py``, ``wide_frame.py``, ``status_frame.py``, ``frame_classes.py``: the pandas DataFrames.
+- ``sentences.py``, ``short_texts.py``: the sentences that describe rows, and short labels for commands and values.
+- ``violation.py``: ``Violation``, which describes a violated safety property.
+- ``compare.py``: the digest (hash) of a run, and the first difference between two runs.
 - ``files.py``, ``file_lines.py``, ``value_checks.py``, ``old_versions.py``: saving and loading.
-- ``windows.py``: checks and clips the window of ``between``.
-- ``wrong_calls.py``: the errors for a file name such as "run.gif", and for a name that ``Timeline`` lacks.
-- ``protocols.py``: what differs between a run of Raft and a run of a user's nodes.
-- ``verbs.py``: the descriptions of all fault verbs.
-- ``analysis/``: what follows from the rows, such as the state at a time, and who led when.
-- ``content/``: what pictures say about a run, without pixels. ``groupkit/pictures/`` draws it.
+- ``windows.py``: validates and clips the time window passed to ``Timeline.between``.
+- ``wrong_calls.py``: the errors for an unknown attribute of ``Timeline``, and for a file name such as "run.gif".
+- ``protocols.py``: the differences between a recording of the built-in Raft and one of a user's protocol.
+- ``verbs.py``: the descriptions of all faults and repairs.
+- ``analysis/``: facts derived from the rows, such as the state at a given time, and who was the leader when.
+- ``content/``: what plots and widgets show about a run, independent of layout. ``groupkit/pictures/`` draws it.
 """

@@ -1,14 +1,14 @@
-"""Compares runs: the digest of a run, and the first difference between two runs.
+"""Compares runs, by calculating a run's digest (hash) or by finding the first difference between two runs.
 
-Both use the *canonical text* of rows and messages, which is the same in any process and under any hash seed. That text
-must never change: users store digests, and files of the formats 1 and 2 contain one.
+Both are based on the *canonical text* of rows and messages, which is the same in any process and with any hash seed.
+This text must never change, because users store digests, and files in formats 1 and 2 contain one.
 
-To write the text of a whole run takes longer than to play it. So ``difference`` compares values first, and writes the
-texts of two records only where their values leave a doubt.
+Generating the text of a whole run takes longer than simulating the run. ``difference`` therefore compares values first,
+and generates the text of two records only if that comparison is inconclusive.
 
-A *row* is a recorded event, ``(time, kind, peer, *details)``; ``schema.py`` lists the details. The record of a message
-is ``(number, sent, arrival, source, destination, content)``. Its content is an object, or for frequent kinds a compact
-tuple, see ``_unpacked``. A *fate* says that a message was lost, or is a duplicate.
+A *row* is a recorded event, ``(time, kind, peer, *details)``, whose details are listed in ``schema.py``. A message is
+recorded as ``(number, sent, arrival, source, destination, content)``. Its content is an object, or a compact tuple for
+frequent kinds of message (see ``_unpacked``). A *fate* records that a message was not delivered, or was a duplicate.
 """
 
 from __future__ import annotations
@@ -29,19 +29,20 @@ from groupkit.sim.recorder import Recorder, Row, Sent, delays
 from groupkit.timeline.schema import KIND, SENT_AT, TIME, UNCOUNTED
 from groupkit.timeline.sentences import sentence
 
-WALL_TIME_KINDS = frozenset({"stall", "pace"})  # the run itself does not depend on these rows
-# A user may add a print() to a protocol, and replay the run to read it.
+WALL_TIME_KINDS = frozenset({"stall", "pace"})  # these rows depend on wall-clock time, and do not affect the run
+# "print" rows are ignored so that a user can add a print() to a protocol, and replay the run to see the output.
 UNCOMPARED = WALL_TIME_KINDS | UNCOUNTED | {"print"}
-LINES_PER_BATCH = 4096  # lines
-MAX_DETAIL_CHARS = 80  # of what is added to two equal sentences
+LINES_PER_BATCH = 4096
+MAX_DETAIL_CHARS = 80  # the maximum length of the detail that is appended to two identical sentences
 _SEQUENCES = frozenset({tuple, list, SharedEntries})
 
 
 def digest(recorder: Recorder) -> str:
-    """Returns the SHA-256 of the canonical text of all rows, messages and fates, as 64 hex digits.
+    """Returns the SHA-256 hash of the canonical text of the rows, messages and fates, as 64 hex digits.
 
-    Rows about wall time (stalls, changes of pace) are left out: a run that was watched live and the same run at full
-    speed have the same digest. So is what nodes print: a set has another text in each process.
+    Rows that depend on wall-clock time (stalls and changes of pace) are omitted, so that a run has the same digest
+    whether it was watched live or run at full speed. Printed output is omitted too, because a set, for example, can
+    print differently in each process. ``UNCOMPARED`` lists all the kinds of row that are omitted.
     """
     total = hashlib.sha256()
     for piece in in_pieces(_canonical_lines(recorder)):
@@ -50,7 +51,7 @@ def digest(recorder: Recorder) -> str:
 
 
 def in_pieces(lines: Iterable[str]) -> Iterator[bytes]:
-    """Yields the lines joined in batches, as bytes. To hash or write them one by one is slow."""
+    """Yields the lines as bytes, joined into batches, because hashing or writing them one by one is slow."""
     lines = iter(lines)
     while batch := list(islice(lines, LINES_PER_BATCH)):
         yield "".join(batch).encode()
@@ -69,33 +70,37 @@ def _canonical_lines(recorder: Recorder) -> Iterator[str]:
 
 
 def _is_changed_entry(row: Row) -> bool:
-    """Whether an invariant reports here that a peer has changed a committed entry.
+    """Whether this row is an invariant's report that a peer changed one of its committed entries.
 
-    Versions up to 0.8.0 did not record such a row, so the digest leaves it out to stay the same."""
+    Versions up to 0.8.0 did not record such rows. They are excluded from the digest so that it stays the same.
+    """
     match row:
-        case (_, "violation", _, _, ("invariant", *_), (_,), _, _):  # ``(_,)``: one peer; other invariants name none
+        # ``(_,)`` matches exactly one peer. The violations of other invariants do not name any peers.
+        case (_, "violation", _, _, ("invariant", *_), (_,), _, _):
             return True
     return False
 
 
 class CanonicalTexts:
-    """Writes the canonical text of rows and messages. ``pickles``: whether a snapshot message includes its data.
+    """Generates the canonical text of rows and messages.
 
-    One log entry or message appears many times, so texts are cached by the id of the object. The recorder keeps the
-    objects alive, so their ids are unique.
+    If ``pickles`` is false, the text of a snapshot message omits its data.
+
+    The same log entry or message appears many times, so texts are cached by the ``id`` of the object. The recorder
+    keeps these objects alive, so their ids are not reused.
     """
 
     def __init__(self, *, pickles: bool = True) -> None:
         self._pickles = pickles
         self._cache: dict[int, str] = {}
-        self._last: tuple[Any, str] = (None, "")  # messages that share one object were sent one after another
+        self._last: tuple[Any, str] = (None, "")  # messages that share a content object are consecutive
 
     def row(self, row: Row) -> str:
         """Returns the text of a row."""
         if row[KIND] != "log":
             return self._join(row)
         time, kind, peer, first_index, entries, last_term, last_index = row
-        if type(entries) is SharedEntries:  # a whole log: only this row has it, and its text is too long to keep
+        if type(entries) is SharedEntries:  # a whole log, which no other row shares; too long to cache
             entries_text = self._entries(entries)
         else:
             entries_text = self._cached(entries, self._entries)
@@ -103,7 +108,7 @@ class CanonicalTexts:
         return f"{before}, {entries_text}, {after}"
 
     def message(self, message: Any) -> str:
-        """Returns the text of the content of a message."""
+        """Returns the text of a message's content."""
         last, text = self._last
         if message is not last:
             fields = message.payload
@@ -114,9 +119,10 @@ class CanonicalTexts:
         return text
 
     def certainly_same(self, ours: Collection[Any], theirs: Collection[Any]) -> bool:
-        """Whether two rows, or other lists of recorded values, have the same text. False means that they may differ.
+        """Whether two rows, or other sequences of recorded values, are certain to have the same canonical text.
 
-        ``==`` alone is not enough: it takes 1 for True and 0.0 for -0.0, and a user's class may define it in any way.
+        False means only that they may differ. ``==`` alone is not enough, because it treats 1 as equal to True and 0.0
+        as equal to -0.0, and because a user's class may define it in any way.
         """
         if len(ours) != len(theirs):
             return False
@@ -143,7 +149,7 @@ class CanonicalTexts:
     def _join(self, values: Iterable[Any]) -> str:
         try:
             return ", ".join([repr(value) if type(value) in PLAIN else self._value(value) for value in values])
-        except ValueError:  # an integer of too many digits for repr()
+        except ValueError:  # an integer with too many digits for repr()
             return ", ".join(map(self._value, values))
 
     def _entries(self, entries: Iterable[Any]) -> str:
@@ -158,9 +164,10 @@ class CanonicalTexts:
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Difference:
-    """The first difference of two runs, at ``time`` (virtual seconds); true if there is one.
+    """The first difference between two runs. It is false if the runs do not differ.
 
-    ``ours`` and ``theirs`` are sentences; empty where that run has nothing more.
+    ``time`` is in virtual seconds. ``ours`` and ``theirs`` are sentences that describe what happened in each run. A
+    sentence is empty if that run has no further event or message to compare.
     """
 
     time: float
@@ -184,13 +191,15 @@ NO_DIFFERENCE = Difference(math.inf, "", "")
 
 
 def difference(ours: Recorder, theirs: Recorder, *, until: float = math.inf, ids: bool = True) -> Difference:
-    """Returns the first difference of two runs, up to and at ``until`` (virtual seconds).
+    """Returns the first difference between two runs, up to and including ``until`` (in virtual seconds).
 
-    It ignores rows about wall time, what nodes print, users' invariants, what ``close`` ends, and what either recorder
-    has dropped. It also ignores the states of machines, which follow from the commands: their pickles differ between
-    processes, and "Machines Equal" differs between versions.
+    The comparison ignores rows that depend on wall-clock time, printed output, violations of users' invariants,
+    commands that failed because of ``close``, and any period that either recorder has dropped.
 
-    ``ids``: whether the id of the group counts, which changes with any rule or setting.
+    It also ignores the contents of state machines, which are determined by the commands. Their pickles differ between
+    processes, and the "Machines Equal" check differs between versions of groupkit.
+
+    If ``ids`` is true, the group's ID is compared too. The ID changes with any rule or setting.
     """
     rows_after, messages_after = complete_after(ours, theirs)
     our_rows, their_rows = (_compared_rows(run, rows_after, until) for run in (ours, theirs))
@@ -200,10 +209,11 @@ def difference(ours: Recorder, theirs: Recorder, *, until: float = math.inf, ids
 
 
 def complete_after(*recorders: Recorder) -> tuple[float, float]:
-    """Returns the times after which all ``recorders`` have every row, and every message; ``-math.inf`` for all times.
+    """Returns the time after which all ``recorders`` have every row, and the corresponding time for messages.
 
-    After a recorder has dropped old records, its oldest remaining time is incomplete, and is excluded. A message counts
-    only where the rows are complete, since a row may have delayed it.
+    A result of ``-math.inf`` means that nothing has been dropped. If a recorder has dropped records, those at its
+    oldest remaining time may be incomplete, so that time is excluded. Messages count as complete only where the rows
+    are too, because a missing row could have delayed a message.
     """
     rows = [run.rows[0][TIME] if run.rows else run.now() for run in recorders if run.dropped_rows]
     messages = [run.sent[0][SENT_AT] if run.sent else run.now() for run in recorders if run.dropped_messages]
@@ -211,9 +221,10 @@ def complete_after(*recorders: Recorder) -> tuple[float, float]:
 
 
 def plainly_equal(ours: Recorder, theirs: Recorder, until: float) -> bool:
-    """Whether the rows and messages of two runs up to ``until`` are ``==``.
+    """Whether the rows and messages of two runs up to ``until`` compare equal with ``==``.
 
-    This is quicker than ``difference``, but it may be False for equal runs, for example for a run from a file.
+    This is faster than ``difference``, but it can return False for identical runs, for example if one of them was
+    loaded from a file.
     """
     rows_after, messages_after = complete_after(ours, theirs)
     our_rows, their_rows = (_rows_between(run, rows_after, until) for run in (ours, theirs))
@@ -221,7 +232,7 @@ def plainly_equal(ours: Recorder, theirs: Recorder, until: float) -> bool:
 
     def with_fields(record: Sent) -> tuple[Any, ...]:
         *route, message = record
-        if hasattr(message, "flat"):  # building a DataFrame has turned its tuple into an object
+        if hasattr(message, "flat"):  # building a DataFrame may have unpacked the compact tuple
             message = message.flat()
         return route, message if type(message) is tuple else (message.kind, message.term, message.payload)
 
@@ -230,7 +241,7 @@ def plainly_equal(ours: Recorder, theirs: Recorder, until: float) -> bool:
             return False
         pairs = zip(progress.counted(our_messages, "comparing"), their_messages)
         return all(our == their or with_fields(our) == with_fields(their) for our, their in pairs)
-    except Exception:  # the == of a user's value, such as an array
+    except Exception:  # ``==`` can raise for a user's value, such as an array
         return False
 
 
@@ -243,7 +254,7 @@ def _sent_between(run: Recorder, after: float, until: float) -> list[Sent]:
 
 
 def _told_apart(first: Difference, our_details: list[str], their_details: list[str]) -> Difference:
-    """Returns ``first``. If its two sentences are equal, they get the first of the details that differs."""
+    """Returns ``first``. If its two sentences are identical, the first detail that differs is appended to them."""
     for our, their in zip(our_details, their_details):
         if first.ours == first.theirs and our != their:
             ours, theirs = _differing_part(our, their), _differing_part(their, our)
@@ -259,7 +270,7 @@ def _differing_part(text: str, other: str) -> str:
 
 
 def _time_texts(words: str, time: float) -> list[str]:
-    """Returns a time rounded, and with all digits."""
+    """Returns two texts for a time: one rounded, and one with full precision."""
     return [f"{words} {time:.6g} s", f"{words} {time!r} s"]
 
 
@@ -289,7 +300,7 @@ def _compared_rows(run: Recorder, after: float, until: float) -> list[Row]:
 
 
 def _may_differ_in_replay(row: Row) -> bool:
-    """Whether a correct replay may lack this row: it comes from a check of users' code, or from ``close``."""
+    """Whether a correct replay may lack this row, because it comes from a check of users' code or from ``close``."""
     match row:
         case (_, "violation", _, "Machines Equal", *_) | (_, "violation", _, _, ("invariant", *_), *_):
             return True
@@ -302,11 +313,11 @@ def _may_differ_in_replay(row: Row) -> bool:
 
 
 def _first_different_message(ours: Recorder, theirs: Recorder, after: float, until: float) -> Difference:
-    # Only runs of a user's own protocol have "protocol" in ``meta``. There a message "snapshot" is compared in full.
-    # In groupkit's Raft its data is a pickle, which may differ between processes.
+    # Only runs of a user's protocol have "protocol" in ``meta``, and their "snapshot" messages are compared in full. In
+    # the built-in Raft, a snapshot's data is a pickle, which may differ between processes.
     our_texts, their_texts = (CanonicalTexts(pickles="protocol" in run.meta) for run in (ours, theirs))
 
-    @lru_cache(maxsize=1024)  # the same content goes to several peers, and comes back from several
+    @lru_cache(maxsize=1024)  # the same content is sent to several peers, and several send the same reply
     def same_content(our_content: Any, their_content: Any) -> bool:
         our, their = _unpacked(ours, our_content), _unpacked(theirs, their_content)
         our_values, their_values = _values_of(our), _values_of(their)
@@ -331,7 +342,7 @@ def _first_different_message(ours: Recorder, theirs: Recorder, after: float, unt
 
 
 def _as_planned(run: Recorder, after: float, until: float) -> list[Sent]:
-    """Returns the messages between two times, each with the arrival that it had before any delay by a fault."""
+    """Returns the messages sent between two times, with their arrival times from before any fault delayed them."""
     records, planned = _sent_between(run, after, until), planned_arrivals(run.rows)
     if not planned:
         return records
@@ -356,14 +367,14 @@ def _message_sentence(run: Recorder, record: Sent) -> str:
 
 
 def _message_details(run: Recorder, record: Sent, texts: CanonicalTexts) -> list[str]:
-    """Returns all that the sentence of a message may leave out."""
+    """Returns the details that may distinguish two messages for which ``_message_sentence`` is the same."""
     number, sent, arrival, _, _, message = record
     arrives = ["never arrives"] * 2 if arrival is None else _time_texts("arrives at", arrival)
     return [f"sent at {sent!r} s", *arrives, texts.message(_unpacked(run, message)), f"message {number}"]
 
 
 def planned_arrivals(rows: Iterable[Row]) -> dict[int, float]:
-    """Returns the first planned arrival of each message that these rows delayed, by the number of the message."""
+    """Returns the original arrival time of each message that these rows delayed, by message number."""
     planned: dict[int, float] = {}
     for _, number, before, _ in delays(rows):
         planned.setdefault(number, before)

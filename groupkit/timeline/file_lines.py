@@ -1,7 +1,8 @@
-"""Writes the rows and messages of a run as the lines of a timeline file, see ``files.py``.
+"""Serialises the rows (events) and messages of a run as lines of a timeline file. ``files.py`` describes the format.
 
-A long run has a million of them, and most hold only names and numbers. ``json`` needs longer to begin than to write
-such a line, so ``_Texts`` writes those values itself. The text is the same as that of ``json`` and ``plain.encode``.
+A long run has a million such lines, and most contain only names and numbers. For these, the overhead of calling
+``json`` exceeds the work of encoding the line, so ``_Texts`` encodes simple values itself. Its output is the same as
+that of ``plain.encode`` followed by ``json``.
 """
 
 from __future__ import annotations
@@ -19,18 +20,18 @@ from groupkit.sim.recorder import Recorder, Row
 from groupkit.timeline.schema import KIND
 
 ENTRIES_A_LINE: Final = 10_000
-SHORT: Final = 2**63  # ``encode`` leaves every integer below this as it is
+SHORT: Final = 2**63  # ``encode`` leaves integers of smaller magnitude unchanged
 
 _to_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 
 
 def json_line(data: Any) -> str:
-    """Returns JSON data as one line."""
+    """Returns ``data`` as a line of JSON."""
     return _to_json(data) + "\n"
 
 
 def row_lines(rows: Sequence[Row]) -> Iterator[str]:
-    """Yields a line for each row. The entries of a "log" row come before it, unless they were written already."""
+    """Yields a line for each row. A "log" row is preceded by those of its entries that have not been written yet."""
     numbering, texts = _EntryNumbers(), _Texts()
     for row in progress.counted(rows, "writing events"):
         if row[KIND] == "log":
@@ -43,11 +44,13 @@ def row_lines(rows: Sequence[Row]) -> Iterator[str]:
 
 
 def message_lines(recorder: Recorder) -> Iterator[str]:
-    """Yields a line for each message. Its content comes before it, unless an equal one was written already."""
+    """Yields a line for each message, preceded by its content unless the same content has already been written."""
     texts, name = _Texts(), cache(_to_json)
-    content_numbers: dict[str, int] = {}  # by the line of the content
-    compact_numbers: dict[tuple[Any, ...], int] = {}  # the same by the compact form, which need not be unpacked again
-    has_stamps = recorder.meta.get("quorum") == "bonded"  # a stamp equals a plain term, but has another text
+    content_numbers: dict[str, int] = {}  # maps each "says" line to its number
+    compact_numbers: dict[tuple[Any, ...], int] = {}  # the same, keyed by the compact tuple, to avoid unpacking
+    # Under bonded quorum, terms can be ``Stamp`` objects, which compare equal to plain terms but are written
+    # differently.
+    has_stamps = recorder.meta.get("quorum") == "bonded"
     previous = previous_time = content_number = None
     for number, sent, arrival, src, dst, message in progress.counted(recorder.sent, "writing messages"):
         if message is not previous:  # the receivers of a broadcast share one object
@@ -61,14 +64,14 @@ def message_lines(recorder: Recorder) -> Iterator[str]:
                 content_number = content_numbers[content]
                 if is_compact and not has_stamps:
                     compact_numbers[message] = content_number
-        if sent is not previous_time:  # the text of a float is slow
+        if sent is not previous_time:  # converting a float to a string is slow
             previous_time, time = sent, str(sent)
         ends = f"{name(src)},{name(dst)}"
         yield f'["message",{number},{time},{"null" if arrival is None else arrival},{ends},{content_number}]\n'
 
 
 def _content(message: Any, texts: _Texts) -> str:
-    """Returns the line "says" of a message."""
+    """Returns the "says" line that holds a message's content."""
     payload = message.payload
     values = texts.of([tuple(value) if type(value) is list else value for value in payload.values()])
     fields = ",".join(map(":".join, zip(texts.of(payload), values)))
@@ -76,19 +79,20 @@ def _content(message: Any, texts: _Texts) -> str:
 
 
 class _Texts:
-    """Writes recorded values as JSON."""
+    """Encodes recorded values as JSON, with caching."""
 
     def __init__(self) -> None:
         self._name = cache(_to_json)
-        self._time, self._time_text = 0.0, "0.0"  # the last float: many rows in a row have one time
-        self._objects: dict[int, tuple[Any, str]] = {}  # by id; a command is in a row, in an entry, and in messages
+        self._time, self._time_text = 0.0, "0.0"  # the last float seen; consecutive rows often share a time
+        # Cached by ``id``, because the same command appears in a row, in a log entry and in messages.
+        self._objects: dict[int, tuple[Any, str]] = {}
 
     def join(self, values: Iterable[Any]) -> str:
-        """Returns the texts of the values, with commas between."""
+        """Returns the JSON of the values, separated by commas."""
         return ",".join(self.of(values))
 
     def of(self, values: Iterable[Any]) -> list[str]:
-        """Returns the text of each value."""
+        """Returns the JSON of each value."""
         texts = []
         for value in values:
             kind = type(value)
@@ -106,25 +110,25 @@ class _Texts:
             elif kind is range and value.step == 1:
                 texts.append(f'{{"range":[{value.start},{value.stop}]}}')
             else:
-                if id(value) not in self._objects:  # it is kept, so that its id stays unique
+                if id(value) not in self._objects:  # keep a reference, so that the id is not reused
                     self._objects[id(value)] = value, _to_json(encode(value))
                 texts.append(self._objects[id(value)][1])
         return texts
 
 
 class _EntryNumbers:
-    """Numbers the log entries of a run, which the rows of all peers share.
+    """Assigns a number to each log entry, so that an entry shared by several peers' rows is written only once.
 
-    Entries are recognised by their id. The recorder keeps them alive, so the ids are unique.
+    Entries are identified by their ``id``. The recorder keeps them alive, so the ids are not reused.
     """
 
     def __init__(self) -> None:
         self._entries: list[Any] = []
         self._numbers: dict[int, int] = {}  # id of an entry -> its number
-        self._rows: dict[int, range | tuple[int, ...]] = {}  # id of the entries of a row -> their numbers
+        self._rows: dict[int, range | tuple[int, ...]] = {}  # id of a row's sequence of entries -> their numbers
 
     def add(self, entries: Sequence[Any]) -> tuple[list[Any], range | tuple[int, ...]]:
-        """Returns the entries that are not in the file yet, and the number of each given entry."""
+        """Returns those of ``entries`` that are not in the file yet, and the numbers of all ``entries``."""
         numbers = self._rows.get(id(entries))
         if numbers is not None:
             return [], numbers
@@ -139,7 +143,7 @@ class _EntryNumbers:
         return self._entries[count:], numbers
 
     def _as_range(self, entries: Sequence[Any]) -> range | None:
-        """Returns the numbers of ``entries`` if all have one and they are consecutive, as most are; otherwise None."""
+        """Returns the numbers of ``entries`` as a range, or None unless they all have numbers that are consecutive."""
         start = self._numbers.get(id(entries[0])) if entries else None
         if start is None:
             return None

@@ -1,45 +1,51 @@
-"""Saves and loads timeline files: gzip-compressed JSON lines.
+"""Saves and loads timeline files, which consist of gzip-compressed JSON lines.
 
-Line 1 is the header, an object::
+The first line is the header, a JSON object::
 
     {"format": "groupkit timeline", "version": 9, "groupkit": "0.1.0", "meta": {…}, "end": 12.5, "events": 1234,
      "dropped_rows": 0, "dropped_messages": 0}
 
-``meta`` has the seed, peers, configuration and rules. ``end`` is the end of the run in virtual seconds, and ``events``
-the number of events until then. The last two say how much the recorder had dropped. Each other line is an array:
+``meta`` holds the seed, peers, configuration and rules. ``end`` is the end of the run in virtual seconds, and
+``events`` is the number of simulation events that had run by then. The last two items say how many rows and messages
+the recorder had dropped. Every other line is an array:
 
 | line | meaning |
 |---|---|
-| ``["input", events, time, verb, arguments]`` | a call from outside, after so many events |
-| ``["upcoming", events, time, verb, arguments]`` | a call that is still to come in a fork |
-| ``["entries", [[term, command, identity], …]]`` | log entries, written once; counted from 0 in the whole file |
-| ``["row", time, kind, peer, …]`` | a recorded row; the one of a log has the numbers of its entries |
-| ``["says", kind, term, {field: value}, text]`` | the content of a message, written once; counted from 0 |
+| ``["input", events, time, verb, arguments]`` | a call from outside the simulation, made after ``events`` events |
+| ``["upcoming", events, time, verb, arguments]`` | a recorded call that a fork has not made yet |
+| ``["entries", [[term, command, identity], …]]`` | log entries, each written once, numbered from 0 across the file |
+| ``["row", time, kind, peer, …]`` | a recorded event; a "log" row refers to its entries by number |
+| ``["says", kind, term, {field: value}, text]`` | the content of a message, written once and numbered from 0 |
 | ``["message", number, sent, arrival, source, destination, says]`` | a message; ``says`` is the number of its content |
-| ``["fate", number, fate, time]`` | what became of a message that was not delivered as planned |
-| ``["waits", peer, factor, [time, due, …]]`` | when the election timer was restarted, and when it was to run out then |
-| ``["end", rows, messages, fates, waits]`` | how many there were |
-| ``["checksum", hex digits]`` | the last line: SHA-256 of all bytes before it |
+| ``["fate", number, fate, time]`` | what happened to a message that was not delivered normally |
+| ``["waits", peer, factor, [time, due, …]]`` | each time that the election timer was set, and when it was due |
+| ``["end", rows, messages, fates, waits]`` | the number of each, to detect missing lines |
+| ``["checksum", hex digits]`` | the last line: the SHA-256 hash of all preceding bytes |
 
-``factor`` is the factor of the peer's ``reluctant(factor)``. Values are written by ``plain.encode``. A reason is a
-list of a code and plain values, see ``REASONS`` in ``sentences.py``. The same run gives the same bytes.
+``factor`` comes from the peer's ``reluctant(factor)``. Values are encoded by ``plain.encode``. A *reason* (the cause of
+an event) is a list that contains a code followed by plain values; see ``REASONS`` in ``sentences.py``. Saving the same
+run always produces the same bytes.
 
-Version 10 adds pipelining, timeouts of queries, and the fault "end_cut". A run without these is saved as version 9.
-In version 8 a strong read also waited for later writes, see ``cluster/replays/old_calls.py``.
-Version 7 also has no rows of the kinds ``caller`` and ``unanswered``, and its clients have no rate and no reads.
-Version 6 also has no ``upcoming`` lines, no rows of the kind ``call``, no ``cluster.client()``, and no ``wake``.
-The inputs of version 5 also have no timeouts, no calls to Raft peers that are down, and nothing of forks.
-Version 4 also has fewer kinds of rows.
+The format has the following versions. Each of the differences also applies to the versions before it.
 
-Versions 1 to 3 are read too. Their rows of logs have the entries themselves. In versions 1 and 2 reasons are English
-text, and so are calls of ``partition``, see ``old_versions.py``. They end with
-``["end", rows, messages, fates, digest, waits]``, where ``digest`` is ``Timeline.digest()`` of the rows as written.
-Version 1 has no ``waits``, so its replay has no timers.
+- Version 10 adds pipelining, query timeouts and the "end_cut" fault. A run without these is saved as version 9.
+- In version 8, a strong read also waited for later writes. See ``cluster/replays/old_calls.py``.
+- Version 7 has no "caller" or "unanswered" rows, and its clients have no rate and do not read.
+- Version 6 has no "upcoming" lines, no "call" rows, no ``cluster.client()`` and no "wake" inputs.
+- The inputs of version 5 include no timeouts, no calls to Raft peers that are down, and nothing related to forks.
+- Version 4 has fewer kinds of row.
+- In version 3, "log" rows contain the entries themselves instead of their numbers.
+- In version 2, reasons are English text and ``partition`` calls have an older form; see ``old_versions.py``. The last
+  line is ``["end", rows, messages, fates, digest, waits]``, where ``digest`` is the ``Timeline.digest()`` of the rows
+  as written.
+- Version 1 has no ``waits``, so no election timers are shown when it is played back.
 
-The checksum finds damage, but a changed file can have a new one. So ``schema.py`` checks every value that is read.
+The checksum detects accidental damage, but someone who edits a file can recalculate it. ``schema.py`` therefore
+validates every value that is read.
 
-Limits: the file has at most 1 GiB, and its text at most 1 GiB or 100 times the size of the file. The header has at most
-16 MiB, another line 256 MiB, and a value 100 levels. Sizes are checked before the first row is read.
+A file can be at most 1 GiB. Its decompressed text is limited to 1 GiB or 100 times the size of the file, whichever is
+larger. The header can be at most 16 MiB and any other line 256 MiB, and values can be nested 100 levels deep. The sizes
+in a compressed file are checked before the first row is read.
 """
 
 from __future__ import annotations
@@ -75,9 +81,10 @@ from groupkit.timeline.verbs import LINK_SETTINGS
 
 FORMAT = "groupkit timeline"
 VERSION = 9
-NEWEST_VERSION = 10  # only for a run that needs it, see ``_version_for``
-GZIP = b"\x1f"  # the first byte of a packed file
-LARGEST, DENSEST = 1 << 30, 100  # a text of more bytes, and of more times the size of the file, is refused
+NEWEST_VERSION = 10  # used only for runs that need it; see ``_version_for``
+GZIP = b"\x1f"  # the first byte of a gzip file
+# The text is rejected if it is larger than both ``LARGEST`` bytes and ``DENSEST`` times the size of the file.
+LARGEST, DENSEST = 1 << 30, 100
 LONGEST_HEADER, LONGEST_LINE = 1 << 24, 1 << 28  # bytes
 WRONG_VALUE_ERRORS = (KeyError, TypeError, ValueError, IndexError, AttributeError, OverflowError, RecursionError)
 
@@ -86,9 +93,9 @@ _log = logging.getLogger("groupkit")
 
 # Saving
 def save(recorder: Recorder, path: str | os.PathLike[str]) -> None:
-    """Writes the run to ``path``. An earlier file is replaced only when the new one is complete."""
+    """Writes the run to ``path``. An existing file is replaced only once the new one is complete."""
     checksum = hashlib.sha256()
-    # Level 4 packs twice as fast as the usual 6, and the file is 6 % larger.
+    # Compression level 4 is twice as fast as the usual level 6, and the file is only 6% larger.
     with replacing(path) as partial, open(partial, "wb") as raw, gzip.GzipFile("", "wb", 4, raw, mtime=0) as packed:
         for piece in in_pieces(_lines(recorder)):
             checksum.update(piece)
@@ -97,7 +104,7 @@ def save(recorder: Recorder, path: str | os.PathLike[str]) -> None:
 
 
 def _lines(recorder: Recorder) -> Iterator[str]:
-    """Yields all lines of the file but the checksum."""
+    """Yields all lines of the file except the checksum."""
     header = {
         "format": FORMAT,
         "version": _version_for(recorder),
@@ -110,7 +117,8 @@ def _lines(recorder: Recorder) -> Iterator[str]:
     }
     line = json_line(header)
     if len(line) > LONGEST_HEADER and WINDOW in recorder.meta:
-        # Such a file could not be loaded. Without this item, the loaded excerpt finds its outages from its own rows.
+        # ``load`` would reject such a long header. Without ``WINDOW``, the loaded excerpt derives its outages from its
+        # own rows.
         _log.info("the excerpt has too many outages and waits to save them; save the whole run to keep them exact")
         line = json_line({**header, "meta": {key: value for key, value in recorder.meta.items() if key != WINDOW}})
     yield line
@@ -128,7 +136,7 @@ def _lines(recorder: Recorder) -> Iterator[str]:
 
 
 def _version_for(recorder: Recorder) -> int:
-    """Returns 10 for a run with something that version 9 lacks. All other runs stay readable for groupkit 0.10.0."""
+    """Returns the format version: 10 if the run needs it, or else 9, which groupkit 0.10.0 can read too."""
     calls = [call for _, _, *call in recorder.inputs] + [[verb, *values] for _, _, verb, values in recorder.upcoming]
     for call in calls:
         match call:
@@ -148,7 +156,10 @@ def _version() -> str:
 
 # Loading
 class TimelineFileError(ValueError, GroupkitError):
-    """A file that is not a complete, readable timeline. ``path`` and ``line`` (from 1) say where."""
+    """Raised if a file is not a complete, readable timeline.
+
+    ``path`` and ``line`` (counted from 1) give the location of the problem.
+    """
 
     def __init__(self, path: str | os.PathLike[str], line: int, what: str) -> None:
         super().__init__(f"{os.fspath(path)}, line {line}: {what}")
@@ -157,24 +168,24 @@ class TimelineFileError(ValueError, GroupkitError):
 
 
 def _count_waits(recorder: Recorder) -> int:
-    """Returns the number of recorded times of election timers."""
+    """Returns how many times are recorded for the election timers. Each setting of a timer records two."""
     return sum(len(waits.times) for waits in recorder.waits.values())
 
 
 def load(path: str | os.PathLike[str]) -> Recorder:
-    """Returns the run that was saved to ``path``. Its clock is at the end of the run.
+    """Returns a recorder with the run that was saved to ``path``. Its clock is stopped at the end of the run.
 
-    Raises ``FileNotFoundError`` if there is no such file. Raises ``TimelineFileError``, with path and line, if the file
-    is not a timeline, was cut short, was changed, or was written by a newer groupkit.
+    Raises ``FileNotFoundError`` if the file does not exist. Raises ``TimelineFileError`` if the file is not a timeline,
+    is truncated, has been modified, or has a newer format than this version of groupkit can read.
     """
-    path = os.fspath(path)  # TypeError for an open file
+    path = os.fspath(path)  # raises TypeError if passed a file object
     room = max(LARGEST, DENSEST * os.path.getsize(path))
     reader = _FileReader(path, room)
     if os.path.getsize(path) > LARGEST:
         reader.refuse(_over_limit_text("the file has", LARGEST, "LARGEST"))
     try:
         with collector_paused(), open(path, "rb") as file:
-            if not file.peek(1).startswith(GZIP):  # unpacked, as some browsers do with a download
+            if not file.peek(1).startswith(GZIP):  # some browsers decompress a download
                 return reader.read(_as_written(reader.lines(file, file)))
             with gzip.GzipFile(fileobj=file) as packed:
                 return reader.read(reader.lines(io.BufferedReader(packed, 1 << 16), file))
@@ -189,7 +200,10 @@ def load(path: str | os.PathLike[str]) -> Recorder:
 
 
 def _as_written(lines: Iterator[bytes]) -> Iterator[bytes]:
-    """Yields the lines of an unpacked file as ``save`` wrote them: an editor or git may have changed their ends."""
+    """Yields the lines of a decompressed file as ``save`` wrote them, undoing changes by an editor or by git.
+
+    This removes a byte order mark and blank lines, and converts Windows line endings.
+    """
     for number, line in enumerate(lines):
         if number == 0:
             line = line.removeprefix(codecs.BOM_UTF8)
@@ -200,11 +214,11 @@ def _as_written(lines: Iterator[bytes]) -> Iterator[bytes]:
 
 
 class _NoTimeline(Exception):
-    """The file is neither packed nor a text that begins as a timeline does."""
+    """The file is not compressed, and does not begin like the text of a timeline either."""
 
 
 class _TooLarge(Exception):
-    """The file is small, but expands to a huge text, or to huge logs."""
+    """The file's size is acceptable, but its decompressed text or its logs would be too large."""
 
     def __str__(self) -> str:
         return (
@@ -214,7 +228,10 @@ class _TooLarge(Exception):
 
 
 def _check_sizes(path: str | os.PathLike[str], room: int) -> None:
-    """Refuses a text of more than ``room`` bytes, or with too long a line. This is much faster than to parse it."""
+    """Raises if the decompressed text exceeds ``room`` bytes, or if a line is too long.
+
+    This is much faster than parsing the file.
+    """
     line, length = 1, 0
     with suppress(EOFError, gzip.BadGzipFile, zlib.error), gzip.open(path, "rb") as packed:  # the reader reports damage
         while piece := packed.read(1 << 16):
@@ -237,27 +254,27 @@ def _over_limit_text(subject: str, limit: int, name: str) -> str:
 
 
 class _FileReader:
-    """Reads one file into ``recorder``. Each kind of line has a method, which checks its values."""
+    """Reads one file into ``recorder``. Each kind of line has a ``read_...`` method, which validates its values."""
 
     def __init__(self, path: str | os.PathLike[str], room: int) -> None:
         self.path = path
         self.line = 0  # the number of the line that is being read
         self.version = VERSION
-        self.contents: list[SavedMessage] = []  # of the "says" lines
+        self.contents: list[SavedMessage] = []  # from the "says" lines
         self.upcoming: list[Upcoming] = []
-        self.log_entries: list[Any] = []  # of the "entries" lines
-        self.shared: dict[range, tuple[Any, ...]] = {}  # the entries of a row, which the rows of other peers reuse
-        self.room = room  # bytes that the text may take, and so may the tuples in ``shared``
+        self.log_entries: list[Any] = []  # from the "entries" lines
+        self.shared: dict[range, tuple[Any, ...]] = {}  # tuples of entries, reused by the rows of several peers
+        self.room = room  # the limit in bytes for the text, and separately for the tuples in ``shared``
         self.recorder = Recorder(float)  # replaced when the header is read
         self.end_time = 0.0
-        self.previous_time = 0.0  # of the row or message before
-        self.previous_number = -1  # of the message before
+        self.previous_time = 0.0  # of the previous row or message
+        self.previous_number = -1  # of the previous message
         self.peers: frozenset[str] = frozenset()
         self.protocol = recorded(self.recorder)
         self.totals: list[Any] | None = None  # the values of the "end" line, once it is read
 
     def refuse(self, problem: str) -> NoReturn:
-        """Raises ``TimelineFileError`` for the present line."""
+        """Raises ``TimelineFileError`` for the current line."""
         raise TimelineFileError(self.path, max(1, self.line), problem) from None
 
     def cut_short(self) -> NoReturn:
@@ -266,9 +283,10 @@ class _FileReader:
         )
 
     def lines(self, text: io.BufferedIOBase, file: IO[bytes]) -> Iterator[bytes]:
-        """Yields the header. If it was accepted and the rest is within the limits, yields the other lines.
+        """Yields the header line, and then the remaining lines if their sizes are within the limits.
 
-        ``text`` is the content of ``file``, unpacked.
+        ``text`` is the decompressed content of ``file``. The sizes are checked only after the caller has accepted the
+        header and asks for the next line.
         """
         header = text.readline(LONGEST_HEADER + 1)
         if len(header) > LONGEST_HEADER:
@@ -278,7 +296,7 @@ class _FileReader:
         if os.path.isfile(self.path):  # a pipe can be read only once
             _check_sizes(self.path, self.room)
         left, size = self.room, os.path.getsize(self.path) if file.seekable() else 0
-        while block := text.read1(1 << 16):  # to ask gzip for each line is slow
+        while block := text.read1(1 << 16):  # reading from gzip line by line is slow
             if not block.endswith(b"\n"):
                 block += text.readline(LONGEST_LINE + 1)
             left -= len(block)
@@ -289,7 +307,7 @@ class _FileReader:
             yield from io.BytesIO(block)
 
     def read(self, lines: Iterable[bytes]) -> Recorder:
-        """Reads all lines, compares the checksum, and returns the run."""
+        """Reads all lines, verifies the checksum, and returns the recorder."""
         readers: dict[str, Callable[..., None]] = {
             "input": self.read_input,
             "upcoming": self.read_upcoming,
@@ -325,7 +343,7 @@ class _FileReader:
         self.cut_short()
 
     def read_checksum(self, lines: Iterator[bytes], expected: str) -> None:
-        """Reads the ``lines`` after the line "end": the checksum, and nothing else."""
+        """Verifies the checksum that follows the "end" line, and checks that no further lines follow."""
         if self.version >= 3:  # earlier versions have none
             raw = next(lines, None) or self.cut_short()
             self.line += 1
@@ -338,7 +356,8 @@ class _FileReader:
     def parse(self, text: str) -> Any:
         """Returns the JSON value of a line."""
         try:
-            # The fast path is for an array that fills its line. Other lines need ``decode``, which allows spaces.
+            # The fast path handles an array that fills the whole line. Other lines need ``decode``, which accepts
+            # whitespace.
             data, end = _decoder.raw_decode(text) if text[0] == "[" else (None, 0)
             if text[end:] != "\n":
                 data = _decoder.decode(text)
@@ -367,7 +386,7 @@ class _FileReader:
         try:
             end, events = value_checks.seconds(data["end"]), value_checks.integer(data["events"])
             self.recorder = Recorder(lambda: end, schema.meta(data["meta"]), events=lambda: events)
-            if version == 6:  # only 0.5.0 wrote it, see ``cluster/protocols/old_versions.py``
+            if version == 6:  # only 0.5.0 wrote this format; see ``cluster/protocols/old_versions.py``
                 self.recorder.meta["strict_swaps"] = True
             self.recorder.dropped_rows = value_checks.whole(data["dropped_rows"])
             self.recorder.dropped_messages = value_checks.whole(data["dropped_messages"])
@@ -379,7 +398,7 @@ class _FileReader:
             self.refuse(f"the header is wrong: {error}")
 
     def checked_time(self, time: Any) -> float:
-        """Returns the time of a row or a message. Times must be in order, and not after the end of the run."""
+        """Validates and returns the time of a row or message. Times must be in order, and not after the run's end."""
         if not self.previous_time <= value_checks.seconds(time) <= self.end_time:
             raise ValueError(
                 f"{time} s is not between the line before, {self.previous_time} s, and the end, {self.end_time} s"
@@ -389,7 +408,7 @@ class _FileReader:
 
     def read_input(self, events: int, time: float, verb: str, arguments: Any) -> None:
         values = decode(value_checks.listed(arguments))
-        if verb == "link":  # a name that is set as an attribute when the run is played again
+        if verb == "link":  # a replay sets the named attribute on the link, so the name must be validated
             value_checks.fields(value_checks.name, value_checks.name, value_checks.one_of(*LINK_SETTINGS), decode)(
                 arguments
             )
@@ -398,7 +417,7 @@ class _FileReader:
         )
 
     def read_upcoming(self, *call: Any) -> None:
-        self.read_input(*call)  # for its checks; the call is then moved from ``inputs`` to ``upcoming``
+        self.read_input(*call)  # validates the call, which is then moved from ``inputs`` to ``upcoming``
         events, time, verb, *arguments = self.recorder.inputs.pop()
         self.upcoming.append((events, time, verb, tuple(arguments)))
         self.recorder.upcoming = self.upcoming
@@ -407,7 +426,7 @@ class _FileReader:
         self.log_entries.extend(value_checks.entries(entries))
 
     def entries_of_row(self, value: Any) -> tuple[Any, ...]:
-        """Returns the entries of a "log" row. The file has their numbers, or up to version 3 the entries themselves."""
+        """Returns the entries of a "log" row, which the file refers to by number (or includes, up to version 3)."""
         if type(value) is list and value and type(value[0]) is int:
             return tuple([self.log_entries[value_checks.whole(number)] for number in value])
         numbers = value_checks.carried(value)
@@ -417,7 +436,7 @@ class _FileReader:
             raise value_checks.wrong(value, f"a range of the {len(self.log_entries)} log entries before it")
         entries = self.shared.get(numbers)
         if entries is None:
-            self.room -= 8 * len(numbers)  # a short range can stand for a huge tuple, with 8 bytes for each entry
+            self.room -= 8 * len(numbers)  # a range takes a few bytes in the file, but 8 per entry in memory
             if self.room < 0:
                 raise _TooLarge
             entries = self.shared[numbers] = tuple(self.log_entries[numbers.start : numbers.stop])
@@ -440,7 +459,7 @@ class _FileReader:
 
     def read_message(self, number: int, sent: float, arrival: float | None, src: str, dst: str, content: int) -> None:
         if not self.recorder.sent:
-            self.previous_time = 0.0  # messages come after the rows
+            self.previous_time = 0.0  # the messages follow the rows, so the times start again
         if value_checks.whole(number) <= self.previous_number:
             raise ValueError(f"message {number} stands behind message {self.previous_number}")
         self.previous_number = number
@@ -477,9 +496,10 @@ class _FileReader:
         self.totals = list(counts)
 
     def finish(self, totals: list[Any]) -> None:
-        """Compares the values of the "end" line with what was read, and translates a run of an old version."""
+        """Checks the totals in the "end" line against what was read, and converts a run from an older format."""
         recorder = self.recorder
-        # ``totals`` is [rows, messages, fates], and then [digest] in version 1, [digest, waits] in 2, or else [waits].
+        # ``totals`` is [rows, messages, fates], followed by [digest] in version 1, by [digest, waits] in version 2, and
+        # by [waits] in later versions.
         written, written_waits = totals[:3], totals[3:]
         written_digest = written_waits.pop(0) if self.version < 3 else None
         counts, waits = [len(recorder.rows), len(recorder.sent), len(recorder.fates)], _count_waits(recorder)

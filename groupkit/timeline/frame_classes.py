@@ -1,4 +1,7 @@
-"""The subclasses of ``pandas.DataFrame`` that some frames of a run are. Each adds one thing that pandas lacks."""
+"""Subclasses of ``pandas.DataFrame`` that some ``Timeline`` methods return.
+
+They adjust a few pandas methods, to preserve dtypes, to support Parquet, or to show a more helpful message.
+"""
 
 from __future__ import annotations
 
@@ -11,14 +14,17 @@ from groupkit.internal.formulas import without_formulas
 
 
 class _AcceptsPlainFrames(type):
-    """Lets a frame that was read from a file equal the original: ``assert_frame_equal`` compares their classes."""
+    """A metaclass that makes ``isinstance`` accept any DataFrame as an instance of these subclasses.
+
+    ``assert_frame_equal`` compares classes. Without this, a DataFrame read from a file would not equal the original.
+    """
 
     def __instancecheck__(cls, instance: object) -> bool:
         return isinstance(instance, pd.DataFrame)
 
 
 class _Frame(pd.DataFrame, metaclass=_AcceptsPlainFrames):
-    """A frame whose pickle is that of a plain one, so that it opens without groupkit."""
+    """A DataFrame that is pickled as a plain ``pandas.DataFrame``, so that it can be loaded without groupkit."""
 
     def __reduce__(self) -> tuple[Any, ...]:
         plain = pd.DataFrame(self)
@@ -27,13 +33,14 @@ class _Frame(pd.DataFrame, metaclass=_AcceptsPlainFrames):
 
 
 class _FrameOverTime(_Frame):
-    """A frame whose index is the time in seconds."""
+    """A DataFrame that is indexed by time in seconds."""
 
     def resample(self, *args: Any, **options: Any) -> Any:  # type: ignore[misc]  # The stubs call it final.
-        """Works as ``pandas.DataFrame.resample``. If the index is still in seconds, the error names ``every=``.
+        """Like ``pandas.DataFrame.resample``, but the error for an index in seconds suggests ``every=``.
 
-        pandas asks for timedeltas instead. But an outage has no rows, so a plot of the resampled rows would lack it.
-        A single column is a plain ``Series``, and has pandas' own error.
+        pandas' own error asks for timedeltas instead. That advice would be misleading, because there are no rows during
+        an outage, so a plot of the resampled data would not show the outage. A single column is a plain ``Series``, and
+        still raises pandas' own error.
         """
         try:
             return super().resample(*args, **options)
@@ -47,12 +54,13 @@ class _FrameOverTime(_Frame):
 
 
 class WideFrame(_FrameOverTime):
-    """A frame whose ``melt`` and ``stack`` give peers the categorical dtype that they have in all other frames.
+    """A DataFrame with one column per peer, whose ``melt`` and ``stack`` keep the peers categorical.
 
-    ``merge_asof`` needs equal dtypes. Categorical column labels are not enough: ``reset_index`` turns them into text.
+    The peers then have the same dtype as in the timeline's other DataFrames, which ``merge_asof`` requires. Categorical
+    column labels would not be enough, because ``reset_index`` converts them to strings.
     """
 
-    _metadata = ["_peers"]  # pandas hands these attributes on to derived frames
+    _metadata = ["_peers"]  # pandas copies these attributes to derived DataFrames
     _peers: tuple[str, ...] = ()
 
     @property
@@ -60,14 +68,14 @@ class WideFrame(_FrameOverTime):
         return WideFrame
 
     def melt(self, *args: Any, **options: Any) -> Any:
-        """Works as ``pandas.DataFrame.melt``, and makes the column of the peers categorical."""
+        """Like ``pandas.DataFrame.melt``, but the peer column of the result is categorical."""
         long = super().melt(*args, **options)
         peer_column = len(long.columns) - 2  # the values are in the last column
         long.isetitem(peer_column, self._as_peers(long.iloc[:, peer_column]))
         return long
 
     def stack(self, *args: Any, **options: Any) -> Any:
-        """Works as ``pandas.DataFrame.stack``, and makes the level of the peers categorical."""
+        """Like ``pandas.DataFrame.stack``, but the peer level of the result is categorical."""
         return pd.DataFrame.stack(self.set_axis(self._as_peers(self.columns), axis=1), *args, **options)
 
     def _as_peers(self, labels: Any) -> Any:
@@ -76,32 +84,34 @@ class WideFrame(_FrameOverTime):
 
 
 class StatusFrame(_FrameOverTime):
-    """A frame with categorical peers among the labels of its columns."""
+    """The DataFrame of ``Timeline.status``, whose column labels have a categorical level for the peers."""
 
     @property
     def _constructor(self) -> type[StatusFrame]:
         return StatusFrame
 
     def to_parquet(self, *args: Any, **options: Any) -> Any:
-        """Works as ``pandas.DataFrame.to_parquet``, with plain labels: pandas cannot read categorical ones again.
+        """Like ``pandas.DataFrame.to_parquet``, but writes plain column labels.
 
-        Use the engine pyarrow: fastparquet crashes on this frame."""
+        pandas cannot read categorical labels back. Use the pyarrow engine, because fastparquet crashes on this
+        DataFrame.
+        """
         plain = pd.DataFrame(self).set_axis(pd.Index(self.columns.tolist()).set_names(self.columns.names), axis=1)
         plain.attrs = self.attrs
         return plain.to_parquet(*args, **options)
 
 
 class ValuesFrame(_Frame):
-    """A frame with users' values, such as commands, which may be of any type."""
+    """A DataFrame that contains users' values, such as commands, which can be of any type."""
 
     @property
     def _constructor(self) -> type[ValuesFrame]:
         return ValuesFrame
 
     def to_parquet(self, *args: Any, **options: Any) -> Any:
-        """Works as ``pandas.DataFrame.to_parquet``. A column that Parquet has no type for is written as text.
+        """Like ``pandas.DataFrame.to_parquet``, but a column that Parquet cannot represent is written as text.
 
-        An example is a column of pairs such as ``(1, "x")``. Its values are written with ``repr``.
+        For example, a column of pairs such as ``(1, "x")`` is written as the ``repr`` of each value.
         """
         plain = pd.DataFrame(self).copy()
         plain.attrs = self.attrs
@@ -114,7 +124,10 @@ class ValuesFrame(_Frame):
 
 
 class NotRecorded(_Frame):
-    """An empty frame of something that the protocol does not record. It prints a ``hint``; derived frames are plain."""
+    """An empty DataFrame for data that the protocol does not record.
+
+    It displays ``hint`` below the table. DataFrames that are derived from it are plain ones.
+    """
 
     hint = ""
 

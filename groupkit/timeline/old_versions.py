@@ -1,4 +1,8 @@
-"""Translates runs that earlier versions recorded: reasons in English, and the arguments of ``partition``."""
+"""Converts runs that were recorded by early versions of groupkit to the current form.
+
+Those versions recorded *reasons* (the causes of events) as English text instead of codes, and recorded all the sides of
+a ``partition`` as a single argument.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def translate(recorder: Recorder) -> None:
-    """Converts a recorded run to the present form, in place. What is in that form already stays as it is."""
+    """Converts a recorded run to the current form, in place. Records that are already in that form are unchanged."""
     recorder.rows[:] = map(_translated_row, recorder.rows)
     recorder.inputs[:] = map(_translated_input, recorder.inputs)
     for *_, message in recorder.sent:
@@ -27,9 +31,9 @@ def translate(recorder: Recorder) -> None:
 
 
 def note_failed_reads(recorder: Recorder) -> None:
-    """Sets ``meta["lacks_failed_reads"]`` if a query has no answer. For runs from files of format 7 or older.
+    """Sets ``meta["lacks_failed_reads"]`` if any query has no answer. Call this for files in format 7 or older.
 
-    These formats have no row for the failure of a query. With the flag, ``analysis/attempts.py`` counts no reads.
+    These formats do not record that a query failed. If the flag is set, ``analysis/attempts.py`` ignores all reads.
     """
     asked = {number for _, _, _, number, _, _ in rows_of_kind(recorder.rows, "query")}
     if asked - {number for _, _, _, number, _ in rows_of_kind(recorder.rows, "answer")}:
@@ -37,12 +41,13 @@ def note_failed_reads(recorder: Recorder) -> None:
 
 
 class OldRecorder(Recorder):
-    """A recorder that version 0.1.0 pickled. It becomes a ``Recorder`` as soon as it has its attributes."""
+    """Unpickles a recorder from version 0.1.0. The object becomes a ``Recorder`` once its state is restored."""
 
     __slots__ = ()
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        # ``timeline`` must not depend on ``raft``, so this import is local. Each run of version 0.1.0 is one of Raft.
+        # ``timeline`` must not depend on ``raft``, so this import is local. All runs of version 0.1.0 used the built-in
+        # Raft.
         from groupkit.raft.messages import opened
 
         super().__setstate__({**state, "unpack": opened, "summarise": summarise})
@@ -68,9 +73,9 @@ def _translated_input(call: Input) -> Input:
     return call
 
 
-ENDS_WITH_REASON = frozenset({"election", "vote", "unseated", "rivals", "bond", "command"})  # kinds of rows
+ENDS_WITH_REASON = frozenset({"election", "vote", "unseated", "rivals", "bond", "command"})  # kinds of row
 
-# The reasons as version 0.1.0 worded them. These texts must never change.
+# Maps the text that version 0.1.0 recorded to the code of each reason. These texts must never change.
 EARLY_REASONS = {  # {n} stands for a number, {} for other text
     "heard nothing from {} for an election timeout": "leader_silent",
     "knows no leader": "no_leader",
@@ -114,7 +119,7 @@ EARLY_REASONS = {  # {n} stands for a number, {} for other text
 
 @cache
 def early_reason(text: str) -> Reason | str:
-    """Returns the code and the values for a reason of version 0.1.0. Text that is not recognised stays as it is."""
+    """Converts a reason from version 0.1.0 to a tuple of its code and values. Unrecognised text is returned as is."""
     for template, code in EARLY_REASONS.items():
         pattern = re.escape(template).replace(r"\{n\}", r"(\d+)").replace(r"\{\}", "(.+)")
         if matched := re.fullmatch(pattern, text):

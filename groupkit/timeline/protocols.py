@@ -1,4 +1,7 @@
-"""What differs between a recorded run of groupkit's Raft and one of a user's nodes, for files, frames and plots."""
+"""Describes how a recording of groupkit's built-in Raft differs from a recording of a user's protocol.
+
+The code for files, DataFrames and plots calls ``recorded`` to get the description that applies to a run.
+"""
 
 from __future__ import annotations
 
@@ -13,13 +16,13 @@ from groupkit.timeline.schema import is_builtin_raft
 from groupkit.timeline.sentences import reason_code, reason_text
 from groupkit.timeline.verbs import DESCRIPTIONS
 
-# What pictures can show, if the protocol has it. "election" means that there are rows about elections.
+# The features of a protocol that plots can show. "election" means that elections are recorded.
 ATTRIBUTES = ("role", "term", "leader", "log", "committed", "election")
 NO_ELECTIONS = (
     "Elections, votes and timers are recorded only for groupkit's own Raft. "
     "timeline.roles() and plot.roles(timeline) show who was a candidate, and who led."
 )
-# Kind of message -> its field with log entries or commands.
+# Maps a kind of message to the field that holds its log entries or commands.
 CARRYING = {"append": "entries", "fetched": "entries", "forward": "commands"}
 RAFT_MESSAGES = (
     "prevote", "vote", "vote_reply", "append", "heartbeat", "append_reply", "commit", "snapshot", "fetch",
@@ -31,25 +34,25 @@ RAFT_MESSAGES = (
 class RecordedNodes:
     """Describes the recording of a user's protocol."""
 
-    certain: frozenset[str] = frozenset()  # the ``ATTRIBUTES`` that it has even before the first row about them
-    first_role = "peer"  # of a peer before its first "state" row
-    carrying: Mapping[str, str] = {}  # kind of a message -> its field with entries or commands
-    messages: tuple[str, ...] = ()  # the kinds that legends explain; pictures write other kinds beside the message
-    rows = schema.NODE_ROWS  # the kinds of rows that it records, and how those from a file are checked
-    payload = staticmethod(schema.node_payload)  # checks the fields of a message from a file
+    certain: frozenset[str] = frozenset()  # the ``ATTRIBUTES`` that it has even if no row shows them yet
+    first_role = "peer"  # a peer's role before its first "state" row
+    carrying: Mapping[str, str] = {}  # kind of message -> the field that holds its entries or commands
+    messages: tuple[str, ...] = ()  # the kinds that legends explain; other kinds are labelled in the plot
+    rows = schema.NODE_ROWS  # the kinds of row that it records, with the checks for loading them
+    payload = staticmethod(schema.node_payload)  # validates the fields of a message loaded from a file
 
     def __init__(self, raft_verbs: Sequence[str]) -> None:
         self.verbs = WORLD_VERBS | {verb: DESCRIPTIONS[verb] for verb in raft_verbs}  # the fault verbs that it accepts
 
     def outline(self, message: Any, brief: bool) -> tuple[int | None, bool | None, str]:
-        """Returns the term of a message, its answer (yes, no or None), and with ``brief`` its text."""
+        """Returns a message's term, its yes/no answer (None if it has none), and its text if ``brief`` is true."""
         # A message with exactly one boolean field counts as a reply that says yes or no.
         answers = [value for value in message.payload.values() if type(value) is bool]
         text = f"{kind_of(message)}({message.brief()})" if brief else ""
         return int(message.term) or None, answers[0] if len(answers) == 1 else None, text
 
     def text_columns(self, messages: Sequence[Any]) -> dict[str, list[str]]:
-        """Returns additional columns for the frame of these messages."""
+        """Returns the additional columns that ``Timeline.messages`` has for this protocol."""
         return {"text": [message.brief() for message in messages]}
 
     def fields(self, message: Any) -> dict[str, Any]:
@@ -58,7 +61,7 @@ class RecordedNodes:
 
 
 class RecordedRaft:
-    """Describes the recording of groupkit's Raft. ``RecordedNodes`` explains the attributes and methods."""
+    """Describes the recording of groupkit's built-in Raft. ``RecordedNodes`` explains the attributes and methods."""
 
     certain = frozenset(ATTRIBUTES)
     first_role = "follower"
@@ -77,19 +80,19 @@ class RecordedRaft:
 
     def fields(self, message: Any) -> dict[str, Any]:
         fields = dict(message.payload)
-        fields.pop("entries", None)  # the frame has their number; the log has the entries
+        fields.pop("entries", None)  # the DataFrame already has an "entries" column with their count
         if "reason" in fields:
             fields.update(why=reason_text(fields["reason"]), reason=reason_code(fields["reason"]))
         return fields
 
 
 def recorded(recorder: Recorder) -> RecordedRaft | RecordedNodes:
-    """Returns the description of the protocol that was recorded. Only groupkit's Raft has a quorum rule."""
+    """Returns the description of the protocol that ``recorder`` has recorded."""
     return RecordedRaft() if is_builtin_raft(recorder.meta) else RecordedNodes(recorder.meta.get("raft_verbs", ()))
 
 
 def attributes_of(recorder: Recorder) -> frozenset[str]:
-    """Returns the ``ATTRIBUTES`` that the protocol of a run has. groupkit's Raft has all of them."""
+    """Returns the ``ATTRIBUTES`` that a run's protocol has. The built-in Raft has all of them."""
     declared = recorder.meta.get("attributes")
     if declared is not None:
         has_leader_role = "role" in declared and "leader" in seen_in(recorder).roles
@@ -116,7 +119,7 @@ def _attributes_in(rows: Sequence[Row]) -> frozenset[str]:
 
 
 def kind_of(message: Any) -> str:
-    """Returns the kind of a message as frames and pictures name it: an append without entries is a heartbeat."""
+    """Returns a message's kind as shown in DataFrames and plots, where an append without entries is a "heartbeat"."""
     if message.kind == "append" and _length(message, "entries") == 0:
         return "heartbeat"
     return str(message.kind)
@@ -129,7 +132,10 @@ def carried(message: Any) -> int:
 
 
 def _length(message: Any, field: str) -> int | None:
-    """Returns the length of the list in a field, or None: a user's message may have the same name for another value."""
+    """Returns the length of the sequence in a message field, or None if the field does not hold a sequence.
+
+    A user's protocol may use the same field name for a different kind of value.
+    """
     value = None if type(message) is SavedMessage else getattr(message, field, None)
     if value is None:
         value = message.payload.get(field)

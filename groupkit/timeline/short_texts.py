@@ -1,4 +1,4 @@
-"""Short texts for pictures: a command such as ``+3``, a log entry, and an attribute of a user's node."""
+"""Short labels for plots and widgets: for commands (such as ``+3``), log entries, and attributes of a user's node."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from typing import Any, Final
 
 from groupkit.plain import cut, full_repr, short_repr, stable_repr
 
-_COMMAND_LENGTH = 60  # characters of a command
-_VALUE_LENGTH = 60  # characters of an attribute
-_MOST_SORTED = 1000  # a larger set is not sorted, since pictures ask for its text many times a second
+_COMMAND_LENGTH = 60  # the maximum length of a command's label
+_VALUE_LENGTH = 60  # the maximum length of an attribute's label
+_MOST_SORTED = 1000  # larger sets show only their size, because widgets would sort them many times a second
 _BRACKETS: dict[type, str] = {tuple: "()", list: "[]", set: "{}", frozenset: "{}", dict: "{}"}
-# Commands of the ready-made machines in short. A file may hold commands whose classes are not loaded, so only their
-# text is looked at.
-_SHORT_FORMS: Final = {  # name of the class -> pattern of its arguments, template of the short text
+# Abbreviations for the commands of the built-in state machines. They are matched against a command's text, because a
+# file may contain commands whose classes have not been imported.
+_SHORT_FORMS: Final = {  # class name -> (pattern for its arguments, template for the label)
     "Increment": (r"n=(.*)", "+{}"),
     "Decrement": (r"n=(.*)", "−{}"),
     "Reset": ("", "reset"),
@@ -30,7 +30,7 @@ _SHORT_FORMS: Final = {  # name of the class -> pattern of its arguments, templa
 
 
 def command_text(command: Any) -> str:
-    """Returns a command in short, such as ``+3`` or ``x=5``. A command of a user's machine is written as in Python."""
+    """Returns a short label for a command, such as ``+3`` or ``x=5``. Unknown commands are shown as in Python."""
     text = short_repr(command, 4 * _COMMAND_LENGTH)
     if text == "BLANK":
         return "no-op"
@@ -48,7 +48,7 @@ def command_text(command: Any) -> str:
 
 
 def _voters_text(names: str) -> str:
-    """Returns "voters abc→abd" for "a, b, c -> a, b, d". Longer names keep a space between them."""
+    """Converts "a, b, c -> a, b, d" to "voters abc→abd". If any name is longer, the names are separated by spaces."""
     sets = [part.split(", ") for part in names.split(" -> ")]
     gap = "" if all(len(name) == 1 for name in chain(*sets)) else " "
     return "voters " + "→".join(map(gap.join, sets))
@@ -59,18 +59,18 @@ def _without_quotes(text: str) -> str:
 
 
 def term_and_text(entry: Sequence[Any]) -> tuple[int, str]:
-    """Returns the term of a log entry, and its command in short."""
+    """Returns a log entry's term, and a short label for its command."""
     term, command = entry[:2]
     return int(term), command_text(command)
 
 
 def is_shortened(text: str) -> bool:
-    """Whether a text of ``value_text`` may leave out a part of its value, so that other values have it too."""
+    """Whether a result of ``value_text`` may have been truncated, so that different values could have the same text."""
     return "…" in text or " elements}" in text
 
 
 def checksum(value: Any) -> int:
-    """Returns a number that stands for the whole text of a value. A page compares it where it shows only a part."""
+    """Returns a checksum of a value's full text, so that the browser can compare values whose labels are truncated."""
     text = full_repr(value)  # many times faster than ``stable_repr``, but sets and addresses differ from run to run
     if "{" in (text[1:] if type(value) is dict else text) or "<" in text:
         text = short_repr(value, sys.maxsize)
@@ -78,7 +78,10 @@ def checksum(value: Any) -> int:
 
 
 def value_text(value: Any, levels: int = 3) -> str:
-    """Returns an attribute of a user's node in short: as in Python, but text without quotes, and – for None."""
+    """Returns a short label for an attribute of a user's node.
+
+    The value is shown as in Python, except that strings have no quotes and None is shown as a dash.
+    """
     kind = type(value)
     if value is None or kind is str:
         return "–" if value is None else cut(value, _VALUE_LENGTH)

@@ -1,4 +1,4 @@
-"""Builds the frame of ``Timeline.status``: the index is the time, and the columns are (field, peer)."""
+"""Builds the DataFrame for ``Timeline.status``, which is indexed by time and has (field, peer) columns."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ FIELDS: Final = ("alive", "role", "term", "leader", "online", "log", "committed"
 
 
 def status(run: Recording, every: Every | None) -> pd.DataFrame:
-    """Returns the status of each peer at each multiple of ``every``, or for None at each change."""
+    """Returns the status of each peer at each multiple of ``every``, or at each change if ``every`` is None."""
     by_peer, group = statuses.statuses_of(with_derived(run.recorder.rows, run.recorder), run.peers, run.start)
     lines = {peer: reader.columns() for peer, reader in by_peer.items()}
     if every is None:
@@ -53,7 +53,7 @@ def status(run: Recording, every: Every | None) -> pd.DataFrame:
 
 
 def _fields_of(run: Recording) -> list[str]:
-    """Returns the fields that the protocol of a run has."""
+    """Returns those of ``FIELDS`` that apply to the run's protocol."""
     has = {"alive", *attributes_of(run.recorder)}
     if "committed" in has:
         has.add("lag")
@@ -63,7 +63,7 @@ def _fields_of(run: Recording) -> list[str]:
 
 
 def _positions(changes: Sequence[float], times: Times) -> Any:
-    """Returns for each of ``times`` the position of the last change until then."""
+    """Returns, for each of ``times``, the position of the last change at or before that time."""
     return np.searchsorted(changes, times, side="right") - 1
 
 
@@ -78,8 +78,8 @@ def _categorical(values: Sequence[str | None], names: Sequence[str]) -> pd.Categ
 
 
 def _labels(fields: Sequence[str], peers: Sequence[str]) -> pd.MultiIndex:
-    """Returns the labels (field, peer). Their codes are in order: otherwise pandas warns when columns are dropped."""
+    """Returns the (field, peer) column labels. Their codes are sorted, or pandas would warn when dropping columns."""
     names = pd.Index(list(peers), dtype="str")
-    levels: Any = [list(fields), pd.CategoricalIndex(names, categories=names)]  # as in other frames, for merges
+    levels: Any = [list(fields), pd.CategoricalIndex(names, categories=names)]  # categorical, to allow merges
     codes: Any = [np.repeat(np.arange(len(fields)), len(peers)), np.tile(np.arange(len(peers)), len(fields))]
     return pd.MultiIndex(levels=levels, codes=codes, names=["field", "peer"])

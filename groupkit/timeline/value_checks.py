@@ -1,7 +1,8 @@
-"""Checks of single values in a timeline file. ``schema.py`` says which check applies to which field.
+"""Validates individual values in a timeline file. ``schema.py`` says which check applies to which field.
 
-A check takes a JSON value and returns the value to record. It raises ``ValueError`` with the value and what is allowed.
-``optional``, ``one_of``, ``several`` and ``fields`` build checks from others.
+A *check* is a function that takes a JSON value and returns the value to record. If the value is invalid, it raises a
+``ValueError`` that shows the value and says what is allowed. ``optional``, ``one_of``, ``several`` and ``fields`` build
+new checks.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from typing import Any
 from groupkit.plain import Stamp, cut, decode, packed
 
 Check = Callable[[Any], Any]
-LARGEST_NUMBER = 2**53  # up to here JavaScript, which plays pages, has exact whole numbers
+LARGEST_NUMBER = 2**53  # JavaScript, which plays exported runs, represents integers exactly up to this limit
 LONGEST_TIME = 1e12  # virtual seconds
 
 
@@ -25,12 +26,12 @@ def wrong(value: Any, expected: str) -> ValueError:
 
 
 def unchecked(value: Any) -> Any:
-    """Accepts any value. It is for fields whose check depends on another field."""
+    """Accepts any value. This is for fields that are validated separately, or whose check depends on another field."""
     return value
 
 
 def whole(value: Any) -> int:
-    """Accepts a whole number from 0 on: an index, a term or a count."""
+    """Accepts a non-negative integer, such as an index, a term or a count."""
     if type(value) is int and 0 <= value <= LARGEST_NUMBER:
         return value
     raise wrong(value, "a whole number from 0 to 2**53")
@@ -44,20 +45,20 @@ def flag(value: Any) -> bool:
 
 
 def text(value: Any) -> str:
-    """Accepts any text."""
+    """Accepts any string."""
     if type(value) is str:
         return value
     raise wrong(value, "text")
 
 
 def role(value: Any) -> str:
-    """Accepts the role of a user's node. Files up to 0.3.0 have the ``repr`` of a member of a ``StrEnum``."""
+    """Accepts the role of a user's node. Files up to 0.3.0 store a ``StrEnum`` member as its ``repr``."""
     member = type(value) is dict and re.fullmatch(r"<[\w.]+: '(.*)'>", str(value.get("shown")))
     return member[1] if member else text(value)
 
 
 def reason(value: Any) -> Any:
-    """Accepts a reason: a code and plain values, or text as in files of versions 1 and 2."""
+    """Accepts a reason: a code followed by plain values, or a string as in format versions 1 and 2."""
     if type(value) is str:
         return value
     if type(value) is list and value and type(value[0]) is str and value[0].isidentifier():
@@ -66,12 +67,12 @@ def reason(value: Any) -> Any:
 
 
 def optional_reason(value: Any) -> Any:
-    """Accepts a reason, or an empty list for none."""
+    """Accepts a reason, or an empty list if there is none."""
     return () if value == [] else reason(value)
 
 
 def plain(value: Any) -> Any:
-    """Accepts null, text, true, false or a finite number."""
+    """Accepts null, a string, a boolean or a finite number."""
     if value is None or type(value) in (str, int, bool) or (type(value) is float and math.isfinite(value)):
         return value
     raise wrong(value, "text or a number")
@@ -92,33 +93,33 @@ def seconds(value: Any) -> float:
 
 
 def rate(value: Any) -> float:
-    """Accepts a factor above 0, such as the rate of a clock."""
+    """Accepts a positive factor, such as the rate of a clock."""
     if seconds(value) > 0:
         return value  # type: ignore[no-any-return]
     raise wrong(value, "a rate above 0")
 
 
 def number(value: Any) -> int:
-    """Accepts a term or an index of a user's protocol, which may begin at -1."""
+    """Accepts a term or an index in a user's protocol, which may be negative (some protocols start at -1)."""
     if type(value) is int and abs(value) <= LARGEST_NUMBER:
         return value
     raise wrong(value, "a whole number from -2**53 to 2**53")
 
 
 def integer(value: Any) -> int:
-    """Accepts any whole number: a seed may be below 0, and a message may have -1 for "none"."""
+    """Accepts any integer. A seed can be negative, and a message can use -1 for "none"."""
     if type(value) is int:
         return value
     raise wrong(value, "a whole number")
 
 
 def pace(value: Any) -> float:
-    """Accepts a pace, the only number of a row that may be infinite."""
+    """Accepts a pace (the speed of the simulation), which unlike the other numbers in a row may be infinite."""
     return math.inf if value == {"float": "inf"} else seconds(value)
 
 
 def term(value: Any) -> int:
-    """Accepts the term of a log entry. Under bonded quorum it also names its leader."""
+    """Accepts the term of a log entry. Under bonded quorum, a term also includes the name of its leader."""
     if type(value) is not dict:
         return whole(value)
     if list(value) != ["term"] or type(value["term"]) is not list or len(value["term"]) != 2:
@@ -128,12 +129,12 @@ def term(value: Any) -> int:
 
 
 def optional(check: Check) -> Check:
-    """Returns a check that accepts null, and what ``check`` accepts."""
+    """Returns a check that accepts null, as well as anything that ``check`` accepts."""
     return lambda value: None if value is None else check(value)
 
 
 def one_of(*allowed: str) -> Check:
-    """Returns a check that accepts only these texts."""
+    """Returns a check that accepts only the given strings."""
 
     def checked(value: Any) -> str:
         if type(value) is str and value in allowed:
@@ -169,7 +170,10 @@ def several(check: Check, least: int = 0) -> Check:
 
 
 def fields(*checks: Check, least: int | None = None) -> Check:
-    """Returns a check that accepts a list with a value for each check. The last may be missing, down to ``least``."""
+    """Returns a check that accepts a list with one value for each of ``checks``.
+
+    If you pass ``least``, trailing values may be omitted, provided that at least this many remain.
+    """
     most = len(checks)
     fewest = most if least is None else least
 
@@ -184,13 +188,13 @@ def fields(*checks: Check, least: int | None = None) -> Check:
 
 
 def names_as_list(value: Any) -> list[str]:
-    """Accepts names of peers that were recorded as a list. A plain JSON list would stand for a tuple."""
+    """Accepts peer names that were recorded as a Python list. (A plain JSON array would represent a tuple.)"""
     if type(value) is dict and list(value) == ["list"]:
         return [name(peer) for peer in listed(value["list"])]
     raise wrong(value, "a list of names")
 
 
-identity = optional(fields(text, whole))  # of a command: its origin and serial number
+identity = optional(fields(text, whole))  # identifies a command by its origin and serial number
 
 
 def entries(value: Any) -> tuple[Any, ...]:
@@ -205,7 +209,7 @@ def entries(value: Any) -> tuple[Any, ...]:
 
 
 def carried(value: Any) -> Any:
-    """Accepts what an append carried: the range of the indexes of its entries, or the entries themselves."""
+    """Accepts the entries of an append message, given either in full or as a range of indexes."""
     if type(value) is dict and len(value) == 1 and "range" in value:
         return range(*_bounds(value["range"]))
     return entries(value)

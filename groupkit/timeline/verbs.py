@@ -1,4 +1,8 @@
-"""The descriptions of all fault verbs, Raft's included, and what follows from them: cut links, repairs and words."""
+"""Describes all faults, including Raft's, and derives the links that they cut, their repairs and their labels.
+
+A *verb* is the name of a fault or of a repair, such as "kill" or "restart". ``sim/verbs.py`` describes the verbs that
+work with every protocol, and this module adds those that are specific to Raft.
+"""
 
 from __future__ import annotations
 
@@ -8,10 +12,10 @@ from typing import Any, Final
 from groupkit.sim.verbs import WORLD_VERBS, Description, Pair
 
 Call = tuple[Any, ...]  # a verb and its arguments
-PeerFaults = Mapping[str, tuple[Any, ...]]  # the lasting faults of one peer: verb -> recorded arguments
+PeerFaults = Mapping[str, tuple[Any, ...]]  # a peer's active faults: verb -> recorded arguments
 
-# ``peer_row`` and ``world_row`` give the types of the arguments that are recorded with a fault of one peer, or of the
-# whole network. ``Description`` explains all fields.
+# ``peer_row`` and ``world_row`` specify the arguments that are recorded for a fault of one peer, and for a fault of the
+# whole network. ``Description`` explains all the fields.
 RAFT_VERBS: Final[dict[str, Description]] = {
     "timeout_now": Description(peer_row="", menu=("Let its election timer run out",)),  # "": no arguments
     "align_timers": Description(world_row="due+", acts_on="network"),  # "due+": one or more pairs (peer, deadline)
@@ -30,25 +34,29 @@ LINK_SETTINGS: Final = ("latency", "loss", "duplicate", "reorder")  # what the v
 CUTTING: Final = frozenset(verb for verb, described in DESCRIPTIONS.items() if described.cuts)
 LINK_VERBS: Final = CUTTING | {verb for verb, described in DESCRIPTIONS.items() if described.acts_on == "links"}
 PEER_VERBS: Final = tuple(verb for verb, described in DESCRIPTIONS.items() if described.acts_on == "peer")
-# The verbs that take one peer away from the others, such as "kill" and "isolate".
+# The verbs that make one peer unavailable to the others, such as "kill" and "isolate".
 DISABLING: Final = frozenset(verb for verb in PEER_VERBS if DESCRIPTIONS[verb].halts or verb in CUTTING)
 
 
 def pairs_cut(verb: str, peer: str | None, args: Sequence[Any], peers: Sequence[str]) -> set[Pair]:
-    """Returns the directions that a recorded fault cuts. For most verbs there are none."""
+    """Returns the (source, destination) pairs that a recorded fault cuts. For most verbs, the set is empty."""
     return set(DESCRIPTIONS[verb].directions_cut(peer, args, peers))
 
 
 def word_of(verb: str) -> str:
-    """Returns the name of a fault in pictures, such as "isolated" or "slow disk".
+    """Returns the name that plots use for a fault, such as "isolated" or "slow disk".
 
-    A timeline draws a lasting fault as a bar. ``content/bars/`` also uses this name to tell the kinds of bars apart.
+    Plots draw a fault that has a duration as a bar. ``content/bars/`` also uses this name to distinguish the kinds of
+    bar.
     """
     return DESCRIPTIONS[verb].word or verb.replace("_", " ")
 
 
 def undo(verb: str, peer: Any) -> list[Call]:
-    """Returns the calls that end a fault of ``peer``, or a cut. The list is empty if the verb does not last."""
+    """Returns the calls that undo the fault ``verb`` on ``peer``, or an empty list if there is nothing to undo.
+
+    A fault that cuts links is undone by healing all links.
+    """
     described = DESCRIPTIONS[verb]
     if described.cuts:
         return [("heal",)]
@@ -61,13 +69,16 @@ def undo(verb: str, peer: Any) -> list[Call]:
 
 
 def undo_all(peer: Any) -> list[Call]:
-    """Returns the calls that end all faults of ``peer`` except cuts: repairs, the restart, then the normal values."""
+    """Returns the calls that undo all possible faults of ``peer``, except for cut links.
+
+    Repairs come first, then the restart, and then the calls that reset a value, such as the clock rate.
+    """
     calls = dict.fromkeys(call for verb in PEER_VERBS if verb not in CUTTING for call in undo(verb, peer))
     return sorted(calls, key=lambda call: (bool(DESCRIPTIONS[call[0]].normal), call[0] == "restart"))
 
 
 def faults_after(before: PeerFaults, verb: str, args: tuple[Any, ...]) -> PeerFaults:
-    """Returns the lasting faults of a peer after a fault or a repair. ``before`` is not changed."""
+    """Returns a peer's active faults after a fault or a repair. ``before`` is not modified."""
     described = DESCRIPTIONS[verb]
     after = {name: value for name, value in before.items() if verb not in (name, *DESCRIPTIONS[name].ended_by)}
     if described.ended_by or (described.normal and args != described.normal):
@@ -76,10 +87,10 @@ def faults_after(before: PeerFaults, verb: str, args: tuple[Any, ...]) -> PeerFa
 
 
 def label_of(verb: str, args: tuple[Any, ...]) -> str:
-    """Returns the label of a lasting fault, such as "frozen"; "" if pictures have a sign for it."""
+    """Returns the label of an active fault, such as "frozen", or "" if the fault is drawn as a symbol instead."""
     return DESCRIPTIONS[verb].label.format(*args)
 
 
 def labels_of(faults: PeerFaults) -> dict[str, str]:
-    """Returns the label of each fault that has one, by its verb."""
+    """Returns the labels of these faults by verb, omitting faults that have no label."""
     return {verb: label for verb, args in faults.items() if (label := label_of(verb, args))}

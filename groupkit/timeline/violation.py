@@ -1,4 +1,4 @@
-"""``Violation``: a safety property that did not hold, with the events that led to it."""
+"""``Violation``: a report that a safety property was violated, with the events that led to it."""
 
 from __future__ import annotations
 
@@ -31,7 +31,11 @@ if TYPE_CHECKING:
 
 
 class Event(NamedTuple):
-    """An event that led to a violation: ``time`` (s), ``kind`` of row, ``peer`` (None: the network) and ``text``."""
+    """An event that led to a violation.
+
+    ``time`` is in virtual seconds, ``kind`` is the kind of event as in ``Timeline.events``, and ``text`` describes it.
+    ``peer`` is None if the event concerns the whole network.
+    """
 
     time: float
     kind: str
@@ -42,23 +46,27 @@ class Event(NamedTuple):
         return f"{self.time:.3f} s: {self.text}"
 
 
-MESSAGES_BEFORE = 150  # in the plot of a violation, at most
+MESSAGES_BEFORE = 150  # the maximum number of earlier messages that ``Violation.plot`` shows by default
 
 
 @dataclass(frozen=True, repr=False)
 class Violation(BrokenProperty):
-    """A safety property that did not hold: ``property``, ``peers``, ``index`` and ``term`` (0: it is about none),
-    ``time`` (virtual seconds) and ``text``.
+    """A violation of a safety property or of an invariant.
 
-    ``events`` led to it, ``timeline`` is the run up to that moment, ``plot()`` draws the messages around it. With
-    ``record=False`` all three raise ``LookupError``.
+    ``property`` is the name of the property, ``time`` is when it was violated (in virtual seconds), and ``text``
+    describes the violation. ``peers``, ``index`` and ``term`` identify the peers, log index and term involved.
+    ``index`` and ``term`` are 0 if they do not apply.
+
+    To investigate, use ``events`` to list the events that led to the violation, ``timeline`` to get the run up to that
+    time, or ``plot()`` to draw the messages around it. All three raise ``LookupError`` if the cluster was created with
+    ``record=False``.
     """
 
     recorder: Recorder | None = field(default=None, compare=False, repr=False)
 
     @property
     def text(self) -> str:
-        """What did not hold, as a sentence."""
+        """A sentence that describes the violation."""
         match self.reason:
             case ("machines_differ", peer, index, other, machine, place, ours, theirs, *_):
                 place, ours, theirs = vars(self).get(CLOSER_LOOK, (place, ours, theirs))
@@ -76,7 +84,7 @@ class Violation(BrokenProperty):
         return reason_text(self.reason)
 
     def _why_machines_differ(self) -> str:
-        """Returns the template of the sentence for the cause that the earlier rows show; "" if they show none."""
+        """Returns the sentence template for the cause that the earlier rows reveal, or "" if they reveal none."""
         if self.recorder is None:
             return ""
         rows = self.recorder.rows
@@ -84,8 +92,8 @@ class Violation(BrokenProperty):
         earlier_codes = {reason_code(reason) for _, _, _, _, reason, *_ in earlier}
         if "committed_other_entry" in earlier_codes:
             return AFTER_OTHER_COMMANDS
-        # "After the same commands" blames the user's machine, so all other causes must be excluded: no rows are
-        # missing, no disk has lost writes, and nothing but a user's own invariant was violated before.
+        # "After the same commands" blames the user's state machine, so all other causes must be ruled out first: no
+        # rows are missing, no disk has lost writes, and any earlier violations were of the user's own invariants.
         is_complete = not self.recorder.dropped_rows and AFTER_LOST_WRITES not in self.reason
         return AFTER_SAME_COMMANDS if is_complete and earlier_codes <= {"invariant"} else ""
 
@@ -95,23 +103,26 @@ class Violation(BrokenProperty):
 
     @classmethod
     def of(cls, broken: BrokenProperty, recorder: Recorder | None) -> Violation:
-        """Returns a broken property as a ``Violation`` that refers to the recorder of its run."""
+        """Converts a ``BrokenProperty`` to a ``Violation`` that refers to the recorder of its run."""
         arguments = {attribute.name: getattr(broken, attribute.name) for attribute in fields(broken)}
         violation = cls(**arguments, recorder=recorder)
-        vars(violation).update(vars(broken))  # It may have a ``CLOSER_LOOK``.
+        vars(violation).update(vars(broken))  # This copies the ``CLOSER_LOOK`` attribute, if there is one.
         return violation
 
     @property
     def events(self) -> tuple[Event, ...]:
-        """The 5 to 12 events that led to the violation, oldest first.
+        """Up to 12 events that led to the violation, oldest first.
 
-        They are what its peers logged, voted and committed at this index and in this term, and their faults. Each has
-        ``time`` (s), ``kind``, ``peer`` and ``text``. Events that the recorder has dropped are missing.
+        The selection favours the log changes, votes and commits of the peers involved at this index and in this term,
+        followed by their faults. If the violation names no peers, you get the most recent events instead. Events that
+        the recorder has dropped are missing.
+
+        Each event has the attributes ``time`` (in virtual seconds), ``kind``, ``peer`` and ``text``.
         """
         rows = self._run().recorder.rows
         position = self._position(rows)
         earlier = event_rows(rows[:position])
-        # A change of a log is checked before it is recorded. So the row just after the violation may be its cause.
+        # A change to a log is checked before it is recorded, so the cause may be the row just after the violation.
         for row in rows[position + 1 : position + 2]:
             match row:
                 case (self.time, "log", peer, _, _, _, _) if peer in self.peers:
@@ -121,23 +132,26 @@ class Violation(BrokenProperty):
 
     @property
     def timeline(self) -> Timeline:
-        """The run up to and at the moment of the violation: frames, plots, ``to_html`` and ``Replay`` end there."""
+        """The run up to and including the time of the violation.
+
+        Its DataFrames and plots end at that time, and so does its playback in ``to_html`` or a ``Replay`` widget.
+        """
         return self._run().until(self.time)
 
     def plot(self, *, ax: Axes | None = None, start: float | None = None, end: float | None = None) -> Axes:
-        """Draws the messages around the violation, with its moment marked; see ``groupkit.plot.spacetime``.
+        """Draws the messages around the violation, and marks its time. See ``groupkit.plot.spacetime``.
 
         Parameters
         ----------
         ax : Axes, optional
-            Where to draw, in place of a new figure.
+            Where to draw. By default, a new figure is created.
         start : float, optional
-            The first time, in virtual seconds. By default the plot begins with the events that led to the violation, or
-            150 messages before it if that is later.
+            The start of the plot, in virtual seconds. By default, the plot starts with the events that led to the
+            violation, or 150 messages before the violation if that is later.
         end : float, optional
-            The last time. By default the plot ends a little after the violation.
+            The end of the plot, in virtual seconds. The default is shortly after the violation.
         """
-        from groupkit.plot.spacetime_diagram import spacetime_around  # an exception in the order of imports
+        from groupkit.plot.spacetime_diagram import spacetime_around  # local: plot is a higher layer
 
         run = self._run()
         if start is None:
@@ -150,7 +164,7 @@ class Violation(BrokenProperty):
         return spacetime_around(run, self.time, f"{self.property} violated", ax=ax, start=start, end=end)
 
     def _run(self) -> Timeline:
-        from groupkit.timeline.timeline import Timeline  # it lists its violations, so it imports this module
+        from groupkit.timeline.timeline import Timeline  # local, because that module imports this one
 
         if self.recorder is None:
             raise LookupError(
@@ -160,7 +174,7 @@ class Violation(BrokenProperty):
         return Timeline(self.recorder)
 
     def _position(self, rows: list[Row]) -> int:
-        """Returns the position of the violation's own row; if it has none, that of the first later row."""
+        """Returns the position of this violation's row in ``rows``, or that of the first later row if it is missing."""
         position = bisect_left(rows, self.time, key=itemgetter(TIME))
         while position < len(rows) and rows[position][TIME] == self.time:
             match rows[position]:
@@ -172,7 +186,7 @@ class Violation(BrokenProperty):
     def __reduce__(self) -> tuple[Any, ...]:
         """Pickles the violation without its recorder."""
         arguments = [getattr(self, attribute.name) for attribute in fields(BrokenProperty)]
-        # Other attributes are left out: a cached property of a subclass may refer to the whole run.
+        # Other attributes are omitted, because a cached property of a subclass could refer to the whole run.
         state = {name: value for name, value in vars(self).items() if name == CLOSER_LOOK}
         return Violation, tuple(arguments), state
 
@@ -180,7 +194,7 @@ class Violation(BrokenProperty):
         return f"<{self.property} violated at {self.time:.3f} s{self._where()}>"
 
     def _where(self) -> str:
-        """Returns the peers, the term and the index as text, as far as the violation has them."""
+        """Returns the peers, the term and the index as text, omitting those that do not apply."""
         peers = f" by {' and '.join(self.peers)}" if self.peers else ""
         term = f", term {self.term}" if self.term else ""
         index = f", index {self.index}" if self.index else ""

@@ -1,4 +1,4 @@
-"""Frames with the time as their index and a column for each peer: ``committed()`` and ``log()``."""
+"""Builds the DataFrames for ``Timeline.committed`` and ``log``, which are indexed by time with one column per peer."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ from groupkit.timeline.frame_classes import WideFrame
 Times = npt.NDArray[np.float64]
 Every = float | str | timedelta  # the time between two rows
 
-MIN_ROW_DISTANCE = 2e-9  # seconds between two rows at least: a timedelta is rounded to nanoseconds
+MIN_ROW_DISTANCE = 2e-9  # in seconds; rows must stay distinct when converted to timedeltas (whole nanoseconds)
 MOST_SAMPLES = 10_000_000
-PLAIN_NUMBER = re.compile(r"\s*\+?((\d+|[1-9]\d{0,2}(,\d{3})+)(\.\d*)?)?\s*")  # a comma only between thousands
+PLAIN_NUMBER = re.compile(r"\s*\+?((\d+|[1-9]\d{0,2}(,\d{3})+)(\.\d*)?)?\s*")  # commas may only separate thousands
 
 
 def at_changes(lines: dict[str, Steps], start: float, end: float, corners: bool) -> pd.DataFrame:
-    """Returns a frame with a row for each change. With ``corners``, a row just before it has the old values."""
+    """Returns a DataFrame with a row for each change. With ``corners``, each is preceded by a row of the old values."""
     times = np.unique(np.concatenate([[start, end], *(line.times for line in lines.values())]))
     apart = max(MIN_ROW_DISTANCE, 2 * math.ulp(end))
     index = _spread(times, 2 * apart)
-    first = np.searchsorted(index, start, side="right") - 1  # there is no room before the start
+    first = np.searchsorted(index, start, side="right") - 1  # skip rows that were moved before the start
     times, index = times[first:], np.maximum(index[first:], start)
     if corners:
         times, index = times.repeat(2)[:-1], np.column_stack([index - apart, index]).ravel()[1:]
@@ -38,7 +38,10 @@ def at_changes(lines: dict[str, Steps], start: float, end: float, corners: bool)
 
 
 def _spread(times: Times, least: float) -> Times:
-    """Moves rising ``times`` at least ``least`` apart. Earlier ones move back: the last of a moment keeps its time."""
+    """Returns the sorted ``times``, spread out so that they are at least ``least`` apart.
+
+    Times are only moved backwards, so the last of a cluster of close times keeps its value.
+    """
     spread = times.copy()
     for close in np.flatnonzero(np.diff(times) < least)[::-1]:
         position = int(close)
@@ -49,12 +52,12 @@ def _spread(times: Times, least: float) -> Times:
 
 
 def sampled(lines: dict[str, Steps], start: float, end: float, every: Every) -> pd.DataFrame:
-    """Returns a frame with the values at each multiple of ``every`` from ``start`` to ``end``."""
+    """Returns a DataFrame with the values at each multiple of ``every`` from ``start`` to ``end``."""
     return _frame(lines, *sample_times(start, end, every))
 
 
 def sample_times(start: float, end: float, every: Every, most: int = MOST_SAMPLES) -> tuple[Times, Times]:
-    """Returns the times at which to read the values for each multiple of ``every``, and the labels of these rows."""
+    """Returns the times at which to read the values, and the index labels, for each multiple of ``every``."""
     step = _in_seconds(every)
     least = max(MIN_ROW_DISTANCE, (end - start) / most)
     if step < least:
@@ -68,7 +71,7 @@ def sample_times(start: float, end: float, every: Every, most: int = MOST_SAMPLE
 
 
 def check_switch(value: object, name: str) -> None:
-    """Raises ``TypeError`` if a switch got a length of time, such as "500ms", which was meant for ``every``."""
+    """Raises ``TypeError`` if a boolean parameter was passed a duration, such as "500ms", meant for ``every``."""
     if isinstance(value, str):
         is_time = any(map(str.isdigit, value)) and any(map(str.isalpha, value))
     elif is_number(value):
@@ -81,7 +84,7 @@ def check_switch(value: object, name: str) -> None:
 
 
 def _in_seconds(every: Every) -> float:
-    """Returns the argument ``every`` as seconds. Raises an error unless it is a length of time above 0."""
+    """Converts the ``every`` argument to seconds. Raises an error unless it is a positive duration."""
     if not isinstance(every, str | timedelta | np.timedelta64):
         return seconds(every, "every")
     length = math.nan
@@ -94,18 +97,18 @@ def _in_seconds(every: Every) -> float:
 
 
 def _is_unambiguous(length: str | timedelta | np.timedelta64) -> bool:
-    """Whether a length of time has a unit and plain numbers. pandas reads "5" as nanoseconds, and "0,5s" as 5 s."""
+    """Whether a duration has a unit and plainly written numbers. pandas reads "5" as 5 ns, and "0,5s" as 5 s."""
     if isinstance(length, np.timedelta64):
         unit, _ = np.datetime_data(length.dtype)
         return unit != "generic"
     if isinstance(length, timedelta):
         return True
-    numbers = re.split(r"[^\W\d]+,?|:", length)  # what stands between the units
+    numbers = re.split(r"[^\W\d]+,?|:", length)  # the text between the units
     return any(map(str.isalpha, length)) and all(map(PLAIN_NUMBER.fullmatch, numbers))
 
 
 def _frame(lines: dict[str, Steps], times: Times, index: Times) -> pd.DataFrame:
-    """Returns a frame with the values at ``times``, in rows that have the labels ``index``."""
+    """Returns a DataFrame of the values at ``times``, with ``index`` as the row labels."""
     values = {
         name: np.array(line.values, np.int64)[np.searchsorted(line.times, times, side="right") - 1]
         for name, line in lines.items()

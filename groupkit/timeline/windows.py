@@ -1,4 +1,4 @@
-"""Checks the two ends of a window of time, and clips them to a run, for ``Timeline.between``."""
+"""Validates the time window that is passed to ``Timeline.between``, and clips it to the run."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from groupkit.timeline.recording import Recording
 
 
 def clipped(run: Recording, start: object, end: object) -> tuple[float, float]:
-    """Returns the first and the last time that ``run`` has of a window. ``Timeline.between`` explains the arguments."""
+    """Returns the start and end of a window, clipped to ``run``. ``Timeline.between`` explains the arguments."""
     first = -math.inf if start is None else _time(start, "start")
     last = math.inf if end is None else _time(end, "end")
     if first > last:

@@ -1,4 +1,4 @@
-"""Errors for wrong calls of a ``Timeline``: a name that it lacks, and a file of another kind than a saved run."""
+"""Helpful errors for two mistakes with a ``Timeline``: an unknown attribute, and saving with a misleading suffix."""
 
 from __future__ import annotations
 
@@ -13,16 +13,18 @@ FRAMES: Final = (
     "faults", "commands", "queries", "entries", "voters", "states", "events",
 )  # fmt: skip
 
-# Files that other programs open by their suffix. Under any other name, such as "run.dat", a whole run is saved.
+# Suffixes that ``save`` rejects, because other programs expect a specific format. Other suffixes, as in "run.dat", are
+# accepted.
 PICTURES: Final = (".png", ".svg", ".pdf", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".eps", ".ps", ".bmp")
 FILMS: Final = (".gif", ".apng", ".mp4", ".m4v", ".mov", ".avi", ".mkv", ".webm", ".mpg", ".mpeg")
 TABLES: Final = {".csv": "to_csv", ".tsv": "to_csv", ".xlsx": "to_excel", ".xls": "to_excel", ".parquet": "to_parquet"}
 
 
 class MissingNames:
-    """The ``__getattr__`` of ``Timeline``, whose error has the closest names and lists the frames.
+    """Provides ``Timeline.__getattr__``, whose error suggests similar names and lists the DataFrame methods.
 
-    Only an instance has it. Without Jedi, IPython completes no call of an object whose class shows a ``__getattr__``.
+    This descriptor returns None when it is accessed on the class. Without Jedi, IPython does not complete calls on an
+    object whose class has a visible ``__getattr__``.
     """
 
     def __set_name__(self, owner: type, name: str) -> None:
@@ -36,11 +38,13 @@ class MissingNames:
 
 
 def _refuse(timeline: object, name: str) -> object:
-    # Python's own error is right for a property that has failed, and for the names that pickle and IPython try.
+    # Keep Python's own error for a property that raised ``AttributeError``, and for the private names that pickle and
+    # IPython probe for.
     if hasattr(type(timeline), name) or name.startswith("_"):
         return object.__getattribute__(timeline, name)
 
-    names = object.__dir__(timeline)  # A subclass's own ``__dir__`` may look up a missing name, and so come here again.
+    # A subclass's own ``__dir__`` might look up a missing name, and so call this function again.
+    names = object.__dir__(timeline)
     closest = advice(name, sorted(names), main=("plot()", "between(start, end)", "save(path)"))
     frames = ", ".join(f"{frame}()" for frame in FRAMES)
     text = f"{type(timeline).__name__!r} object has no attribute {name!r}. {closest}"
@@ -48,7 +52,7 @@ def _refuse(timeline: object, name: str) -> object:
 
 
 def check_suffix(suffix: str, path: str) -> None:
-    """Raises ``ValueError`` if the name of the file promises a picture, a film or a table, and not a saved run."""
+    """Raises ``ValueError`` if the suffix is that of an image, a video or a table, which ``save`` cannot write."""
     if suffix in PICTURES:
         way = f"timeline.plot().figure.savefig({path!r})"
     elif suffix in FILMS:
