@@ -1,4 +1,7 @@
-"""The command line, ``groupkit COMMAND`` or ``python -m groupkit COMMAND``. ``COMMANDS`` has the module of each."""
+"""The command line: ``groupkit COMMAND`` or ``python -m groupkit COMMAND``.
+
+``COMMANDS`` maps each subcommand to the module that implements it.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,7 @@ COMMANDS = {
 
 
 def main(arguments: list[str]) -> int:
-    """Runs the command that the first argument names, and returns the exit status."""
+    """Runs the subcommand named by the first argument, and returns the exit status."""
     print_any_text()
     name = arguments[0] if arguments else ""
     if name == "--version":
@@ -45,7 +48,10 @@ def main(arguments: list[str]) -> int:
 
 
 def script() -> int:
-    """Runs the installed command ``groupkit``. Like ``python -m``, it finds modules in the current folder."""
+    """The entry point of the installed ``groupkit`` command.
+
+    Like ``python -m groupkit``, it can import modules from the current directory.
+    """
     sys.path.append(os.getcwd())
     return main(sys.argv[1:])
 

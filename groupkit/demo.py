@@ -1,7 +1,7 @@
 """A demo for the terminal: ``groupkit demo [--seed N] [--png PATH]``.
 
-Five peers elect a leader, commit commands, lose the leader and elect another one. Then the network is partitioned and
-healed. The same seed gives the same output.
+Five peers elect a leader and commit some commands. The leader is killed, and the others elect a new one. Finally, the
+network is partitioned and healed. The same seed always produces the same output.
 """
 
 from __future__ import annotations
@@ -28,14 +28,14 @@ from groupkit.timeline.analysis.periods import periods_of
 if TYPE_CHECKING:
     import pandas as pd
 
-WIDEST = 92  # columns; a narrower terminal is filled, a wider one is not
+WIDEST = 92  # the maximum width of the output, in columns
 PNG = Path("groupkit-demo.png")
 Moment = tuple[str, float, set[str]]  # the end of a step: name, virtual time (s), peers that were down
-history_of = periods_of  # earlier releases have this name here
+history_of = periods_of  # an alias, because earlier releases exported this name here
 
 
 class Demo:
-    """The steps of the demo: each does something with the cluster and explains it on the console."""
+    """The steps of the demo. Each step acts on the cluster, and explains on the console what happened."""
 
     def __init__(self, cluster: Cluster, console: Console) -> None:
         self.cluster = cluster
@@ -58,7 +58,7 @@ class Demo:
         return leader
 
     async def commit(self, leader: PeerId) -> None:
-        """Submits five commands at a follower."""
+        """Submits five commands through a follower."""
         self.begin("They commit commands")
         follower = self.other_than(leader)
         where = await self.submit(follower, 5)
@@ -71,7 +71,7 @@ class Demo:
         self.show("commit")
 
     async def kill(self, leader: PeerId) -> PeerId:
-        """Kills the leader, and returns the one that the others elect."""
+        """Kills the leader, and returns the new leader that the others elect."""
         self.begin("The leader is killed")
         watcher = self.other_than(leader)
         changed = watcher.when().leader_changed()
@@ -91,7 +91,7 @@ class Demo:
         return after
 
     async def restart(self, peer: PeerId) -> None:
-        """Restarts the killed peer with its disk."""
+        """Restarts the killed peer, with its disk intact."""
         self.begin(f"{peer} is restarted")
         self.cluster.restart(peer)
         await self.cluster.when().converged()
@@ -102,7 +102,7 @@ class Demo:
         self.show("restart")
 
     async def split(self, leader: PeerId) -> asyncio.Future[Any]:
-        """Leaves the leader with a minority. Returns the future of a command that it cannot commit."""
+        """Partitions the leader into a minority, and returns the future of a command that it cannot commit."""
         old = self.cluster[leader].group
         friend = self.other_than(leader).peer_id()
         rest = [peer.id for peer in self.cluster if peer.id not in (leader, friend)]
@@ -129,7 +129,7 @@ class Demo:
         return stranded
 
     async def heal(self, caller: PeerId, stranded: asyncio.Future[Any]) -> None:
-        """Heals the network. All logs become equal, and the uncommitted command is lost."""
+        """Heals the network. The logs converge, and the uncommitted command is lost and then resubmitted."""
         self.begin("The network is healed")
         self.cluster.heal()
         await self.cluster.when().converged()
@@ -147,7 +147,7 @@ class Demo:
         self.show("heal")
 
     async def value(self) -> str:
-        """Returns a sentence with the value of the counter at every peer."""
+        """Returns a sentence that reports the counter's value on all peers."""
         values = {(await peer.group.query(Counter.Value())).result for peer in self.cluster}
         return f"The counter is {' or '.join(map(str, values))} at every peer."
 
@@ -169,7 +169,7 @@ class Demo:
         return IndexRange(indexes[0], indexes[-1])
 
     def failures(self, since: float) -> str:
-        """Returns a sentence about the terms without a winner since that time, or "" if there were none."""
+        """Returns a sentence about the terms that had no winner after the time ``since``, or "" if there were none."""
         timeline = self.cluster.timeline
         held = [
             election
@@ -226,7 +226,7 @@ def _term(term: int, down: bool) -> Text:
 
 
 def leadership_table(frame: pd.DataFrame) -> Table:
-    """Returns the frame ``timeline.leadership()`` as a table for the terminal."""
+    """Converts the result of ``timeline.leadership()`` to a table for the terminal."""
     table = _table("timeline.leadership()", "leader", "term", "from (s)", "to (s)", "for (s)", "followed by")
     for leader, term, start, end, duration, still, most in frame.itertuples(index=False, name=None):
         until = "still" if still else f"{end:.3f}"
@@ -235,7 +235,7 @@ def leadership_table(frame: pd.DataFrame) -> Table:
 
 
 def committed_table(frame: pd.DataFrame, moments: Sequence[Moment]) -> Table:
-    """Returns a table of the frame ``timeline.committed()`` at the end of each step."""
+    """Returns a table that shows the values of ``timeline.committed()`` at the end of each step."""
     peers = [str(peer) for peer in frame.columns]
     table = _table("timeline.committed() at the end of each step", "step", "time (s)", *peers)
     for step, time, down in moments:
@@ -253,10 +253,10 @@ def _table(title: str, first: str, *others: str) -> Table:
 
 
 def draw(timeline: Timeline, png: Path) -> None:
-    """Writes the plot of the committed index to the file ``png``."""
+    """Saves a plot of the commit index to the file ``png``."""
     import matplotlib
 
-    matplotlib.use("Agg")  # a file, no window
+    matplotlib.use("Agg")  # render to a file without opening a window
     from groupkit import plot
 
     figure: Any = plot.committed(timeline).figure
@@ -265,7 +265,7 @@ def draw(timeline: Timeline, png: Path) -> None:
 
 
 async def play(console: Console, seed: int) -> tuple[Timeline, list[Moment]]:
-    """Runs all steps. Returns the timeline and the end of each step."""
+    """Runs all steps, and returns the timeline and a ``Moment`` for the end of each step."""
     async with Cluster(5, machine=Counter, seed=seed) as cluster:
         demo = Demo(cluster, console)
         first = await demo.elect()
@@ -285,7 +285,7 @@ def main(words: Sequence[str] | None = None) -> int:
     if options.png.is_dir() or not options.png.absolute().parent.is_dir():
         parser.error(f"--png {options.png}: name a file in a folder that exists")
     if hasattr(sys.stdout, "reconfigure"):
-        sys.stdout.reconfigure(errors="replace")  # a terminal that lacks a character shows "?"
+        sys.stdout.reconfigure(errors="replace")  # print "?" for characters that the terminal cannot encode
     console = Console(highlight=False)
     console.width = min(console.width, WIDEST)
     timeline, moments = run(lambda: play(console, options.seed))

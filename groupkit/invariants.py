@@ -1,32 +1,41 @@
 """Raft's safety properties, as invariants for ``Cluster``, ``storm``, ``explore`` and ``Stepper``.
 
+An *invariant* is a function that checks the nodes during a run. ``RAFT_SAFETY`` is a tuple of three of them:
+``one_leader_a_term``, ``committed_entries_equal`` and ``leader_has_committed_entries``.
+
     >>> from groupkit.invariants import RAFT_SAFETY
     >>> cluster = Cluster(5, node=textbook.Raft, invariants=RAFT_SAFETY)
 
-They read the attributes ``role``, ``term``, ``log`` and ``committed``. A log begins at index 1. Of an entry that is a
-tuple or a list, only the term and the command are compared, which come first. Any other entry is compared whole.
-``(index, term, command)`` is recognised in a named tuple, or once the last index is above the node's term. Until then
-it looks like ``(term, command, a note)``, and its command is not compared.
+These invariants read each node's ``role``, ``term``, ``log`` and ``committed`` attributes.
 
-In a cluster with named groups, each group that has all four attributes is checked alone. Other nodes, such as clients
-and watchers, are then left out. So give a further group that only elects ``log = ()`` and ``committed = 0``.
+**Roles.** A node counts as a leader if its ``role`` is "leader". The roles "primary", "master" and "coordinator" count
+too, unless the node's ``leader`` attribute names another peer. Roles are case-insensitive, and may be ``Enum`` members.
+If your roles are other values, such as numbers, define a ``LEADER`` constant in the node's class or module.
 
-None stands for an entry, a term or a command that a peer has not kept, and equals any other. The ``log`` of groupkit's
-own Raft begins after its snapshot; the entries in the snapshot count as None.
+**Logs.** The first item in ``log`` has index 1. If an entry is a tuple or a list, only its first two items are
+compared, which should be the term and the command. Any other kind of entry is compared as a whole. Entries of the form
+``(index, term, command)`` are recognised if they are named tuples whose second field is ``term``, or once the last
+index exceeds the node's term. Until then, they look like ``(term, command, extra)``, so their commands are not
+compared.
 
-A node leads if its ``role`` is "leader". So does a "primary", "master" or "coordinator", unless its ``leader`` names
-another peer. Capital letters do not matter, and a role may be a member of an ``Enum``. Any other role, such as a
-number, needs a constant ``LEADER`` in the node's class or in its module.
+Use None for an entry, term or command that a peer has not kept. It is treated as equal to any value. In groupkit's
+built-in Raft, ``log`` begins after the snapshot, and the entries in the snapshot count as None.
 
-Where ``committed_entries_equal`` is among the invariants, each peer is also compared with itself before the step: what
-a running peer has committed never changes. A restart begins with no past, and ``committed`` itself may go back.
+A subclass of ``textbook.Raft`` that overrides ``term_at`` may store its log differently. By default, ``storm`` and
+``explore`` therefore check it only with ``one_leader_a_term``.
 
-The functions themselves keep nothing between two calls. But a cluster or a storm that has them among its invariants
-remembers the leaders and committed entries of your nodes, so it also compares with peers that have crashed. It stops
-that in a group once a disk there was wiped or has lost writes. ``explore`` compares only the peers of one state.
+**Groups.** In a cluster with named groups, each group whose nodes have all four attributes is checked separately. Other
+nodes, such as clients and watchers, are then ignored. If another group only elects a leader and you want it checked
+too, give its nodes ``log = ()`` and ``committed = 0``.
 
-A subclass of ``textbook.Raft`` that overrides ``term_at`` may store its log differently. By default, it is checked only
-with ``one_leader_a_term``.
+**Earlier states.** If ``committed_entries_equal`` is one of the invariants, each peer is also compared with its own
+state before each step, because the entries that a running peer has committed must never change. This comparison starts
+afresh when the peer restarts, and ``committed`` itself is allowed to decrease.
+
+The functions themselves keep no state between calls. However, a cluster or a storm that uses them remembers the leaders
+and committed entries of your nodes, so that it can also compare against peers that have crashed. It stops doing this
+for a group once one of the group's disks has been wiped or has lost writes. ``explore`` does not keep this record, and
+compares peers with each other only within a single state.
 """
 
 from __future__ import annotations
@@ -54,12 +63,13 @@ Check = TypeVar("Check", bound=Callable[..., Any])
 
 
 def stateless(invariant: Check) -> Check:
-    """Declare that an invariant of your own remembers nothing between its calls. Write ``@stateless`` above it.
+    """A decorator that declares that your invariant keeps no state between calls.
 
-    It then sees the memory of your nodes also while they wait for a slow disk; see ``Cluster.slow_disk``. If it does
-    remember, it may report a violation for a state that a crash has undone.
+    While a node waits for a slow disk, its memory is ahead of its disk. An invariant marked with ``@stateless`` sees
+    the node's memory even during this time (see ``Cluster.slow_disk``). If the invariant does keep state, it may report
+    a violation based on a change that a crash has undone.
     """
-    # A printed script has the decorators of a definition, but would lose a call of this function around a lambda.
+    # A generated script reproduces the decorators of a definition, but it would lose a ``stateless(lambda ...)`` call.
     if not (isfunction(invariant) or isclass(invariant)) or invariant.__name__ == "<lambda>":
         raise TypeError(f"write @stateless above the definition of a function or a class; got {short_repr(invariant)}")
     setattr(invariant, DECLARED_STATELESS, True)
@@ -67,7 +77,7 @@ def stateless(invariant: Check) -> Check:
 
 
 def one_leader_a_term(nodes: Sequence[Any]) -> None:
-    """At most one peer leads in a term (Election Safety, Raft 5.2)."""
+    """Checks that each term has at most one leader (Election Safety, Raft paper section 5.2)."""
     for group in raft_groups(nodes, ("role", "term")):
         leaders: dict[int, str] = {}
         for node in group:
@@ -76,9 +86,9 @@ def one_leader_a_term(nodes: Sequence[Any]) -> None:
 
 
 def committed_entries_equal(nodes: Sequence[Any]) -> None:
-    """What two peers have committed at the same index is equal (State Machine Safety, Raft 5.4.3).
+    """Checks that peers agree on the committed entry at each index (State Machine Safety, Raft paper section 5.4.3).
 
-    As an invariant, it also fails in a step that replaces or removes an entry which a running peer has committed.
+    When used as an invariant, it also fails if a running peer replaces or removes an entry that it has committed.
     """
     for group in raft_groups(nodes, OF_RAFT, ("log", "committed")):
         for node, other in combinations(group, 2):
@@ -88,7 +98,7 @@ def committed_entries_equal(nodes: Sequence[Any]) -> None:
 
 
 def leader_has_committed_entries(nodes: Sequence[Any]) -> None:
-    """A leader has all entries that were committed up to its term (Leader Completeness, Raft 5.4)."""
+    """Checks that a leader has all entries committed up to its term (Leader Completeness, Raft paper section 5.4)."""
     for group in raft_groups(nodes, OF_RAFT):
         for leader, node in product([node for node in group if acts_as_leader(node)], group):
             committed = node.committed
@@ -102,9 +112,11 @@ RAFT_SAFETY: Final = (one_leader_a_term, committed_entries_equal, leader_has_com
 
 
 def default_invariants(classes: Iterable[type]) -> Sequence[Callable[..., Any]]:
-    """Returns what is checked for nodes of these classes if no invariants are given: the textbook has Raft's safety.
+    """Returns the invariants to check for nodes of these classes if the user passes none.
 
-    A subclass with its own ``term_at`` has another kind of log, as with snapshots. Its log is not read."""
+    Only ``textbook.Raft`` and its subclasses have default invariants. A subclass that overrides ``term_at`` may store
+    its log differently, for example to support snapshots, so only its leaders are checked.
+    """
     rafts = [cls for cls in classes if issubclass(cls, Raft)]
     if not rafts:
         return ()
@@ -112,10 +124,10 @@ def default_invariants(classes: Iterable[type]) -> Sequence[Callable[..., Any]]:
 
 
 class ChangedEntry(NamedTuple):
-    """A committed entry that one step has replaced or removed. ``why`` is the text of this violation."""
+    """A committed entry that a peer replaced or removed in one step. ``why`` is the violation's message."""
 
     peer: str
-    at: int  # its index
+    at: int  # the entry's index
     why: str
 
 
@@ -125,7 +137,7 @@ def checks_each_step(invariants: Iterable[Callable[..., Any]]) -> bool:
 
 
 def committed_entries(node: Any) -> list[Any]:
-    """Returns the entries that ``node`` has committed; none if it does not run Raft."""
+    """Returns the entries that ``node`` has committed, or an empty list if it lacks Raft's attributes."""
     try:
         # ``role`` and ``term`` are read only to raise ``AttributeError`` for a node that lacks them.
         _, _, entries = node.role, node.term, log_up_to(node, node.committed)
@@ -135,15 +147,17 @@ def committed_entries(node: Any) -> list[Any]:
 
 
 def changed_entry(before: Sequence[Any], node: Any) -> ChangedEntry | None:
-    """Returns the first entry that ``node`` no longer has, of its ``committed_entries`` ``before`` a step.
+    """Returns the first previously committed entry that ``node`` has replaced or removed, or None.
 
-    This is the part of ``committed_entries_equal`` that no single state shows. The step must not be a restart.
+    ``before`` is the result of ``committed_entries`` before the step, which must not be a restart. This is the part of
+    ``committed_entries_equal`` that cannot be checked in a single state.
     """
     if not before or (log := log_up_to(node, len(before))) == before:
         return None
     for index, entry in enumerate(before, 1):
         now = list(log[index - 1 : index])
-        if logs_differ([entry], now, node) and not same_value([entry], now):  # a command may be unequal to its own copy
+        # ``same_value`` is needed because a command may compare unequal to its own copy.
+        if logs_differ([entry], now, node) and not same_value([entry], now):
             has = short_repr(now[0]) if now else "no entry"
             text = f"{node.id} had committed {short_repr(entry)} at index {index}, and now has {has} there"
             return ChangedEntry(node.id, index, f"{committed_entries_equal.__name__} does not hold: {text}")
@@ -151,9 +165,12 @@ def changed_entry(before: Sequence[Any], node: Any) -> ChangedEntry | None:
 
 
 def acts_as_leader(node: Any) -> bool:
-    """Whether ``node`` leads. One that names no ``leader`` counts as its own. A role without a name gives a warning."""
+    """Whether ``node`` acts as a leader. If its ``leader`` is missing or None, only its role decides.
+
+    Issues a warning if it cannot tell which of the node's roles means "leader".
+    """
     role = node.role
-    if type(role) is str and role in ("leader", "follower"):  # nearly all calls
+    if type(role) is str and role in ("leader", "follower"):  # the fast path, taken by nearly all calls
         return role == "leader"
     is_readable = _names_a_leader(type(role)) if isinstance(role, Enum) else isinstance(role, str | None)
     if not is_readable and type(leader_constant(node)) is not type(role):
@@ -172,17 +189,18 @@ def _names_a_leader(roles: type[Enum]) -> bool:
 
 def log_up_to(node: Any, index: int) -> Any:
     """Returns the entries of ``node`` from index 1 to ``index``, with None for each one in its snapshot."""
-    in_snapshot = getattr(node, "_entries_in_snapshot", 0)  # only the views of groupkit's Raft have it
+    in_snapshot = getattr(node, "_entries_in_snapshot", 0)  # only views of the built-in Raft have this
     if not in_snapshot:
         return node.log[:index]
     return ([None] * in_snapshot + node.log)[:index]
 
 
 def raft_groups(nodes: Sequence[Any], *choices: Sequence[str]) -> Iterable[Sequence[Any]]:
-    """Returns the nodes of each group that runs Raft.
+    """Returns the groups that run Raft, each as a sequence of nodes.
 
-    Those are the nodes with the first of these ``choices`` of attributes that any node has. With named groups
-    (``node.groups`` is not empty), ``OF_RAFT`` is tried first, and the ``peers`` of a node are its group.
+    Each of ``choices`` is a list of attribute names. The first list that any node satisfies is used, and the nodes that
+    satisfy it are selected. If the cluster has named groups (``node.groups`` is not empty), ``OF_RAFT`` is tried first,
+    and the nodes are grouped by their ``peers``.
     """
     if nodes and getattr(nodes[0], "groups", None):
         return _named_groups(nodes, choices)
@@ -196,8 +214,9 @@ def raft_groups(nodes: Sequence[Any], *choices: Sequence[str]) -> Iterable[Seque
 
 
 def _named_groups(nodes: Sequence[Any], choices: Sequence[Sequence[str]]) -> Iterable[Sequence[Any]]:
-    """Does ``raft_groups`` for a cluster with named groups."""
-    # Peers that are down count for the choice, or it would change with each crash. Copies of nodes have no host.
+    """Implements ``raft_groups`` for a cluster with named groups."""
+    # Include peers that are down when choosing the attributes, or the choice could change with each crash. Copies of
+    # nodes have no host, so only ``nodes`` is available for them.
     host = getattr(nodes[0], "_host", None)
     everyone = nodes if host is None else [other.node for other in host.shared.hosts.values()]
     for names in (OF_RAFT, *choices):
@@ -223,7 +242,7 @@ def _has_all(node: Any, names: Sequence[str]) -> bool:
 
 
 def logs_differ(log: Sequence[Any], other: Sequence[Any], node: Any) -> bool:
-    """Whether two logs differ in length, in a term or in a command. ``node`` is the owner of one of them."""
+    """Whether two logs differ in length, in a term or in a command. ``node`` is the node that owns one of them."""
     if log == other:
         return False
     if len(log) != len(other):
@@ -238,7 +257,11 @@ def logs_differ(log: Sequence[Any], other: Sequence[Any], node: Any) -> bool:
 
 
 def _compared_parts(entry: Any, width: int) -> Sequence[Any]:
-    """Returns the first ``width`` parts of an entry, since peers may add notes of their own; or else all of it."""
+    """Returns the parts of an entry to compare.
+
+    For a sequence, these are the first ``width`` items, because a peer may append its own data. Any other entry is
+    compared as a whole.
+    """
     if hasattr(entry, "__getitem__") and not isinstance(entry, str | bytes | Mapping):
         parts: Sequence[Any] = entry[:width]
         return parts
@@ -246,7 +269,7 @@ def _compared_parts(entry: Any, width: int) -> Sequence[Any]:
 
 
 def _entries_begin_with_index(node: Any) -> bool:
-    """Whether the entries of ``node`` are certainly (index, term, command), and not (term, command, a note)."""
+    """Whether the entries of ``node`` are certain to be (index, term, command) rather than (term, command, extra)."""
     last = node.log[-1] if len(node.log) else None
     if not isinstance(last, tuple | list) or len(last) < 3:
         return False

@@ -1,6 +1,6 @@
-"""Which files belong to the lessons, and what a copy of each contains.
+"""Selects the files that belong to the lessons, and rewrites their links so that they work in a student's copy.
 
-``hatch_build.py`` runs this file before anything is installed, so it uses only the standard library.
+``hatch_build.py`` runs this file before anything is installed, so it must use only the standard library.
 """
 
 import hashlib
@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote, unquote
 
-PACKAGED = "course"  # the folder of the package in which a wheel has notebooks/ and docs/
+PACKAGED = "course"  # in a wheel, the package's subfolder that contains notebooks/ and docs/
 FOR_TEACHERS = ("notebooks/README.md", "notebooks/answers.md")
-# Matches Markdown code in backticks, or a relative link: [text](path#anchor), with a leading ! for a picture.
+# Matches either Markdown code in backticks, or a relative link: [text](path#anchor), with a leading ! for an image.
 # Code is matched only so that links inside it stay unchanged. (?!\w+:) excludes URLs such as https://...
 CODE_OR_LINK = re.compile(
     r"(`+)[\s\S]*?\1|(?P<picture>!?)\[(?P<text>[^\]]*)\]\((?!\w+:)(?P<path>[^)\s#]+)(?P<anchor>#[^)\s]*)?\)"
@@ -23,10 +23,13 @@ CODE_OR_LINK = re.compile(
 
 
 def contents(root: Path, teacher: bool, copied: Collection[str] = ()) -> dict[str, bytes]:
-    """Returns the content of each file in notebooks/, and of each file in docs/ that they link to, by path.
+    """Returns a dict that maps the path of each file to be copied to the content of its copy.
 
-    The links are changed so that they work among the copies. ``copied`` has the paths that an earlier copy has put into
-    the target folder. Its pages are included again, or their old links could lead to lessons that are gone.
+    This covers the files in notebooks/, and the files in docs/ that they link to, directly or indirectly. Links are
+    rewritten to work in the copy. The files in ``FOR_TEACHERS`` are included if ``teacher`` is true.
+
+    ``copied`` lists the paths that an earlier copy put into the target folder. Those pages are included again, because
+    their old links could otherwise point to lessons that no longer exist.
     """
     names = sorted(path.relative_to(root).as_posix() for path in root.glob("notebooks/**/*") if path.is_file())
     left_out = () if teacher else FOR_TEACHERS
@@ -35,7 +38,7 @@ def contents(root: Path, teacher: bool, copied: Collection[str] = ()) -> dict[st
     names += [name for name in pages if place_of_copy(name) in copied and name not in names and (root / name).is_file()]
 
     def relink(name: str, link: re.Match[str]) -> str:
-        """Returns ``link`` for the copy of the file ``name``. Appends a newly linked file of docs/ to ``names``."""
+        """Rewrites a link in the file ``name``. If it leads to a new file in docs/, adds that file to ``names``."""
         if not link["path"]:  # code in backticks
             return link[0]
         target = posixpath.normpath(posixpath.join(posixpath.dirname(name), unquote(link["path"])))
@@ -51,12 +54,15 @@ def contents(root: Path, teacher: bool, copied: Collection[str] = ()) -> dict[st
 
 
 def place_of_copy(name: str) -> str:
-    """Returns the path of a file among the copies. Jupyter opens nothing above its folder, so docs/ goes inside."""
+    """Returns the path of a file's copy, relative to the target folder.
+
+    Jupyter cannot open files above its root folder, so the notebooks go at the top level, with docs/ as a subfolder.
+    """
     return name.removeprefix("notebooks/")
 
 
 def _read(path: Path, relink: Callable[[re.Match[str]], str]) -> bytes:
-    """Returns the content of a copy of this file, with each link replaced by ``relink``."""
+    """Returns the content for a copy of this file, with each link rewritten by ``relink``."""
     if path.suffix == ".md":
         return CODE_OR_LINK.sub(relink, path.read_text(encoding="utf-8")).encode()
     if path.suffix != ".ipynb":
@@ -70,6 +76,9 @@ def _read(path: Path, relink: Callable[[re.Match[str]], str]) -> bytes:
 
 
 def digest_of_cells(notebook: dict[str, Any]) -> str:
-    """Returns a hash of the cells' text. Outputs and empty cells do not count: running a lesson is no change."""
+    """Returns a hash of the cells' source text.
+
+    Outputs and empty cells are ignored, so that running a lesson does not count as changing it.
+    """
     cells = [(cell["cell_type"], "".join(cell["source"])) for cell in notebook["cells"]]
     return hashlib.sha256(json.dumps([(kind, text) for kind, text in cells if text.strip()]).encode()).hexdigest()

@@ -1,9 +1,10 @@
-"""Copies the lessons into a folder: ``groupkit lessons [FOLDER]``.
+"""Implements ``groupkit lessons [FOLDER]``, which copies the lessons into a folder.
 
-Each copy remembers the digest that it had when it was copied. A later call replaces a copy only if it still has that
-digest, so a student's changes are never lost. The same test decides whether a copy under a former name is removed.
+A digest (hash) of each file is stored when the file is copied. Running the command again replaces a file only if it
+still matches that digest, so a student's changes are never overwritten. The same test decides whether to remove the old
+copy of a lesson that has been renamed.
 
-``dev.py`` imports this file from outside the environment, so it uses only the standard library.
+``dev.py`` imports this file from outside the virtual environment, so it must use only the standard library.
 """
 
 import argparse
@@ -16,8 +17,8 @@ from pathlib import Path
 
 from groupkit.lesson_files import PACKAGED, contents, digest_of_cells, place_of_copy
 
-RECORD = ".copied.json"  # a digest of each copy that is no notebook. A notebook has it in its metadata
-# The names of lessons up to 0.6.0, and the lesson that has their subject now
+RECORD = ".copied.json"  # stores the digests of copied files, except that notebooks have theirs in their metadata
+# Maps the name that a lesson had up to 0.6.0 to the current lesson on the same subject.
 FORMER_NAMES = {
     "02_play.ipynb": "02_break_it.ipynb",
     "03_write_a_protocol.ipynb": "06_what_can_fail.ipynb",
@@ -66,7 +67,7 @@ def main(arguments: list[str]) -> int:
 
 
 def copy(root: Path, folder: Path, say: Callable[[str], object], teacher: bool = False) -> int:
-    """Copies new and corrected files, and returns their number. A copy that the user has changed stays as it is."""
+    """Copies new and updated files, and returns how many it wrote. Files that the user has changed are kept."""
     record, written = _read_record(folder), 0
     for original, content in contents(root, teacher, [name for name in record if (folder / name).exists()]).items():
         name = place_of_copy(original)
@@ -91,7 +92,7 @@ def copy(root: Path, folder: Path, say: Callable[[str], object], teacher: bool =
 
 
 def _clear_former_names(folder: Path, say: Callable[[str], object]) -> None:
-    """Removes the unchanged copies of lessons that have another name now, and says what became of each."""
+    """Removes unchanged copies of lessons that have been renamed, and reports what happened to each old copy."""
     for former, name in FORMER_NAMES.items():
         if not (folder / former).is_file():
             continue
@@ -113,7 +114,7 @@ def _read_record(folder: Path) -> dict[str, str]:
 
 
 def _digests(name: str, content: bytes, record: dict[str, str]) -> tuple[str | None, str]:
-    """Returns the digest of a file when it was copied (None if it is no copy), and its digest now."""
+    """Returns the digest that a file had when it was copied (None if groupkit did not copy it), and its current one."""
     if not name.endswith(".ipynb"):
         return record.get(name), hashlib.sha256(content).hexdigest()
     try:
@@ -124,7 +125,7 @@ def _digests(name: str, content: bytes, record: dict[str, str]) -> tuple[str | N
 
 
 def _write(path: Path, content: bytes) -> None:
-    """Writes a file whole or not at all. Half a file would count as changed by the user, and would stay."""
+    """Writes a file atomically. A partly written file would look like a user's change, and would never be replaced."""
     path.parent.mkdir(parents=True, exist_ok=True)
     new = path.with_name(f".{path.name}.{os.getpid()}")
     try:

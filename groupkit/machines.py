@@ -1,4 +1,4 @@
-"""Ready-made state machines: Counter, Register and KeyValue, with their commands and queries."""
+"""The built-in state machines ``Counter``, ``Register`` and ``KeyValue``, with their commands and queries."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from typing import Any
 
 from groupkit.internal.arguments import is_number, is_whole
 from groupkit.plain import short_repr
-from groupkit.plain.sameness import same_value as same_value  # 0.5.0 has this name here
+from groupkit.plain.sameness import same_value as same_value  # re-exported, because 0.5.0 had this name here
 from groupkit.raft.fingerprints import same as same
 from groupkit.raft.machine import Context, NoOp, StateMachine
 
 
 class Counter(StateMachine):
-    """A state machine that holds one number, 0 at first.
+    """A state machine that holds a single number, which is initially 0.
 
-    Its commands are ``Increment(n=1)``, ``Decrement(n=1)`` and ``Reset()``; the result of each is the new number. Its
-    query is ``Value()``.
+    Its commands are ``Increment(n=1)``, ``Decrement(n=1)`` and ``Reset()``, and the result of each is the new value.
+    Its query is ``Value()``.
 
     >>> group = Cluster(3, machine=Counter)["a"].group
     >>> (await group.execute(Counter.Increment(3))).result
@@ -59,7 +59,7 @@ class Counter(StateMachine):
         self.value: float = 0
 
     def apply(self, command: Any, ctx: Context) -> float:
-        """Applies a command, and returns the new number."""
+        """Applies a command, and returns the counter's new value."""
         if isinstance(command, Counter.Increment | Counter.Decrement):
             change = command.n if isinstance(command, Counter.Increment) else -command.n
             try:
@@ -73,16 +73,17 @@ class Counter(StateMachine):
         return self.value
 
     def query(self, query: Any) -> float:
-        """Answers ``Value()`` with the number."""
+        """Returns the counter's value for a ``Value()`` query."""
         if isinstance(query, Counter.Value):
             return self.value
         raise _unknown(self, "query", query, "Value()")
 
 
 class Register(StateMachine):
-    """A state machine that holds one value, None at first.
+    """A state machine that holds a single value, which is initially None.
 
-    Its commands are ``Write(v)`` and ``CompareAndSet(old, new)``. Its query is ``Read()``.
+    Its commands are ``Write(value)`` and ``CompareAndSet(old, new)``. The result of ``CompareAndSet`` is whether it set
+    the value. Its query is ``Read()``.
 
     >>> group = Cluster(3, machine=Register)["a"].group
     >>> await group.execute(Register.Write("old"))
@@ -99,7 +100,7 @@ class Register(StateMachine):
 
     @dataclass(frozen=True, slots=True)
     class CompareAndSet:
-        """Command: set the register to ``new`` if it equals ``old``. A list counts as a tuple."""
+        """Command: set the register to ``new`` if it equals ``old``. A list equals a tuple with the same items."""
 
         old: Any
         new: Any
@@ -109,13 +110,13 @@ class Register(StateMachine):
         """Query: the value of the register."""
 
     commands = (Write, CompareAndSet)
-    _is_expected = staticmethod(same)  # a replay of a run of 0.5.0 has another comparison
+    _is_expected = staticmethod(same)  # overridden when replaying a run recorded by 0.5.0
 
     def __init__(self) -> None:
         self.value: Any = None
 
     def apply(self, command: Any, ctx: Context) -> bool | None:
-        """Applies a command. The result of ``CompareAndSet`` is whether it has set the value."""
+        """Applies a command. Returns None for ``Write``, and for ``CompareAndSet`` whether it set the value."""
         if isinstance(command, Register.Write):
             self.value = command.value
             return None
@@ -127,19 +128,20 @@ class Register(StateMachine):
         raise _unknown(self, "command", command, "Write(v) and CompareAndSet(old, new)")
 
     def query(self, query: Any) -> Any:
-        """Answers ``Read()`` with the value."""
+        """Returns the register's value for a ``Read()`` query."""
         if isinstance(query, Register.Read):
             return self.value
         raise _unknown(self, "query", query, "Read()")
 
 
 class KeyValue(StateMachine):
-    """A state machine that holds values by key, like a dict.
+    """A state machine that stores values by key, like a dict.
 
-    Its commands are ``Put(k, v)``, ``Append(k, v)`` and ``Delete(k)``. Its queries are ``Get(k)`` and ``Items()``.
+    Its commands are ``Put(key, value)``, ``Append(key, value)`` and ``Delete(key)``. Its queries are ``Get(key)`` and
+    ``Items()``.
 
-    ``Append`` adds ``v`` to the end of the value with ``+``; for a missing key it is a ``Put``. If the two cannot be
-    added, such as a number and text, the value stays.
+    ``Append`` uses ``+`` to add ``value`` to the end of the current value. If the key is missing, it acts like ``Put``.
+    If the two values cannot be added, such as a number and a string, the current value is left unchanged.
 
     >>> group = Cluster(3, machine=KeyValue)["a"].group
     >>> await group.execute(KeyValue.Put("ann", 5))
@@ -157,20 +159,20 @@ class KeyValue(StateMachine):
 
     @dataclass(frozen=True, slots=True)
     class Append:
-        """Command: add ``value`` to the end of the value of ``key``."""
+        """Command: append ``value`` to the current value of ``key``."""
 
         key: Any
         value: Any
 
     @dataclass(frozen=True, slots=True)
     class Delete:
-        """Command: remove ``key`` if it is there."""
+        """Command: remove ``key`` if it exists."""
 
         key: Any
 
     @dataclass(frozen=True, slots=True)
     class Get:
-        """Query: the value of ``key``, or None."""
+        """Query: the value of ``key``, or None if the key does not exist."""
 
         key: Any
 
@@ -184,7 +186,7 @@ class KeyValue(StateMachine):
         self.items: dict[Any, Any] = {}
 
     def check_command(self, command: Any) -> None:
-        """Raises for a key that a dict could not find again."""
+        """Rejects a command whose key could not be looked up in a dict, because it is unhashable or NaN."""
         key = command.key
         if type(key) is str:
             return
@@ -196,7 +198,7 @@ class KeyValue(StateMachine):
             raise ValueError("NaN cannot be a key: it is not equal to itself")
 
     def apply(self, command: Any, ctx: Context) -> None:
-        """Applies a command to its key."""
+        """Applies a ``Put``, ``Append`` or ``Delete`` command."""
         if isinstance(command, KeyValue.Put):
             self.items[command.key] = command.value
         elif isinstance(command, KeyValue.Append):
@@ -209,7 +211,7 @@ class KeyValue(StateMachine):
             raise _unknown(self, "command", command, "Put(k, v), Append(k, v) and Delete(k)")
 
     def query(self, query: Any) -> Any:
-        """Answers ``Get(k)`` with the value or None, and ``Items()`` with a dict of all keys and values."""
+        """Returns the key's value (or None) for ``Get(key)``, and a dict of all keys and values for ``Items()``."""
         if isinstance(query, KeyValue.Get):
             return self.items.get(query.key)
         if isinstance(query, KeyValue.Items):
@@ -218,7 +220,10 @@ class KeyValue(StateMachine):
 
 
 def example_command(machine: type[StateMachine], number: int) -> Any:
-    """Returns a command for a ready-made machine, or for a subclass of one. ``number`` makes the commands differ."""
+    """Returns a sample command for a built-in state machine or a subclass of one.
+
+    ``number`` varies the command, except for a ``Counter``.
+    """
     if issubclass(machine, Counter):
         return Counter.Increment(1)
     if issubclass(machine, Register):
@@ -231,7 +236,7 @@ def example_command(machine: type[StateMachine], number: int) -> Any:
 
 
 def example_query(machine: type[StateMachine], command: Any, number: int) -> Any:
-    """Returns a query that shows the effect of ``command``, or for None that of ``example_command(number)``."""
+    """Returns a query that shows the effect of ``command``, or of ``example_command`` if ``command`` is None."""
     if issubclass(machine, Counter):
         return Counter.Value()
     if issubclass(machine, Register):
@@ -246,7 +251,10 @@ def example_query(machine: type[StateMachine], command: Any, number: int) -> Any
 
 
 def check_query(machine: StateMachine, query: Any) -> None:
-    """Raises ``TypeError`` if a ready-made machine has no such query. For others that may depend on the state."""
+    """Raises ``TypeError`` if a built-in state machine does not support ``query``.
+
+    Other state machines are not checked, because whether they accept a query may depend on their state.
+    """
     if type(machine).query in (Counter.query, Register.query, KeyValue.query):
         machine.query(query)
 
@@ -256,7 +264,7 @@ def _unknown(machine: StateMachine, what: str, value: Any, accepted: str) -> Typ
 
 
 def _make_plain(command: Any) -> None:
-    """Makes the ``n`` of a command an int or a float; it may be a number of numpy or pandas."""
+    """Converts a command's ``n`` to a plain int or float, for example from a NumPy or pandas number."""
     value = command.n
     if not is_number(value):
         raise TypeError(f"{type(command).__name__} takes a number, not {short_repr(value)}")
@@ -264,6 +272,6 @@ def _make_plain(command: Any) -> None:
 
 
 def _sum_of_large(first: float, second: float) -> float:
-    """Adds a float and an integer that is too large for a float. The fraction is lost."""
+    """Adds a float and an integer that is too large to convert to a float. The fractional part is discarded."""
     the_float = first if isinstance(first, float) else second
     return int(first) + int(second) if math.isfinite(the_float) else the_float

@@ -1,10 +1,13 @@
-"""Published Raft measurements, and the scenarios that repeat them.
+"""Published measurements of Raft, and scenarios that reproduce them in the simulator.
 
-    >>> frame = sweep(papers.crash, papers.ranges(), 2, progress=False)  # better: 1000
+A *scenario* is an async function that you pass to ``sweep``. This example repeats the leader-crash experiment in Figure
+16 of the extended Raft paper, and compares the results with the published ones:
+
+    >>> frame = sweep(papers.crash, papers.ranges(), 2, progress=False)  # use 1000 seeds for reliable results
     >>> papers.beside(frame)
     published ... measured ...
 
-Tables have milliseconds, as published. Scenarios take and return virtual seconds.
+The tables are in milliseconds, as published. The scenarios take and return virtual seconds.
 """
 
 from __future__ import annotations
@@ -48,15 +51,15 @@ __all__ = [
 
 
 def __dir__() -> list[str]:
-    """Completion offers what a user needs. The other names of ``__all__`` were released, so they stay importable."""
+    """Limits tab completion to the names that users need. The rest of ``__all__`` is kept for compatibility."""
     return ["SPLIT_VOTES", "beside", "crash", "figure_16", "ranges", "split_probability", "split_vote"]
 
 
 RAFT = "D. Ongaro, J. Ousterhout: In Search of an Understandable Consensus Algorithm, USENIX ATC 2014"
 DISSERTATION = "D. Ongaro: Consensus: Bridging Theory and Practice, dissertation, Stanford University, 2014"
 
-# Figure 16 of the extended version of RAFT, section 9.4 of DISSERTATION:
-# lowest and highest timeout; median, 99th percentile, largest (ms).
+# Figure 16 in the extended version of RAFT, and section 9.4 of DISSERTATION. Each row holds the lowest and highest
+# election timeout, followed by the median, 99th percentile and maximum of the downtime. All values are in milliseconds.
 FIGURE_16 = (
     (150, 150, None, None, None),  # nearly always more than 10 s
     (150, 151, 1199, 6015, 8235),
@@ -70,17 +73,19 @@ FIGURE_16 = (
     (12, 24, 30, 87, 152),
 )
 
-# Chapter 9 of DISSERTATION: five servers, one of them down; latency in units of the range; split votes.
+# From chapter 9 of DISSERTATION, for five servers of which one is down. Each pair holds a latency, as a fraction of the
+# width of the election timeout range, and the resulting rate of split votes.
 SPLIT_VOTES = ((0.01, 0.0006), (0.1, 0.052), (0.2, 0.181))
 
-AS_PUBLISHED = Rules(pre_vote=False, check_quorum=False)  # the measured servers had neither
-BROADCAST = (0.001, 0.010)  # one way; four requests in parallel and their answers then take 14.8 ms on average
-LIMIT = 20.0  # seconds; a run without a leader ends then, and counts as so long
-STEPS = 6  # heartbeats for which a leader must have led undisturbed before it is crashed
+AS_PUBLISHED = Rules(pre_vote=False, check_quorum=False)  # the servers in the paper used neither rule
+# One-way latency in seconds. With this range, four parallel requests and their replies take 14.8 ms on average.
+BROADCAST = (0.001, 0.010)
+LIMIT = 20.0  # seconds; a run that has no leader by then is stopped, and reports this as its downtime
+STEPS = 6  # how many heartbeat intervals a leader must stay in office before the experiment starts
 INSTANT = 1e-9  # seconds; shorter than every latency and timeout here
 
-# For the scenario ``divided``, which compares Raft with Mosaik, a Rust library whose quorum counts only connected
-# peers. These times are a tenth of Mosaik's defaults, so that runs are short.
+# Settings for the ``divided`` scenario, which compares Raft with Mosaik, a Rust library whose quorum counts only
+# connected peers. The times are a tenth of Mosaik's defaults, to keep the runs short.
 QUICK = ConsensusConfig(
     heartbeat_interval=0.05,
     heartbeat_jitter=0.015,
@@ -90,22 +95,27 @@ QUICK = ConsensusConfig(
     query_timeout=0.2,
 )
 SHAPES = ("leader alone", "leader in the smaller part", "leader in the larger part", "three parts", "leader not heard")
-CALM = 0.5  # seconds for which the clients of ``divided`` write before the partition
-PAUSE = 0.2  # seconds that a client sleeps after an acknowledged write
+CALM = 0.5  # how long the clients in ``divided`` write before the partition, in seconds
+PAUSE = 0.2  # how long a client sleeps after an acknowledged write, in seconds
 TRIES = 0.4  # the timeout of one write, in seconds
-USUAL_WRITE = 0.12  # the most seconds of a write without a fault: eight messages of 15 ms
+USUAL_WRITE = 0.12  # the longest that a write takes without faults, in seconds: eight messages of 15 ms each
 
 
 def ranges(widest: float = 1.0) -> list[dict[str, float]]:
-    """Returns the ranges of timeouts of Figure 16 as points for ``sweep``, in seconds.
+    """Returns the election timeout ranges in Figure 16, as a list of parameters for ``sweep``.
 
-    Ranges that end above ``widest`` seconds are left out, and so is 150–150 ms, which rarely elects a leader.
+    Each item is a dict with the keys "low" and "high", in seconds. Ranges that end above ``widest`` seconds are
+    omitted, and so is 150–150 ms, which rarely elects a leader.
     """
     return [{"low": low / 1000, "high": high / 1000} for low, high, *_ in FIGURE_16 if low < high <= widest * 1000]
 
 
 def figure_16() -> pd.DataFrame:
-    """Returns Figure 16 as published: index ``timeouts`` ("150–155"), columns ``median``, ``p99``, ``largest`` (ms)."""
+    """Returns the published results in Figure 16 of the extended Raft paper, as a DataFrame.
+
+    The index, ``timeouts``, holds the election timeout ranges, such as "150–155". The columns ``median``, ``p99`` and
+    ``largest`` give the downtime after a leader crash. All values are in milliseconds.
+    """
     import pandas as pd
 
     names = [_range(low, high) for low, high, *_ in FIGURE_16]
@@ -118,21 +128,21 @@ def figure_16() -> pd.DataFrame:
 
 
 def beside(frame: pd.DataFrame, value: str = "downtime") -> pd.DataFrame:
-    """Returns Figure 16 as published and as measured, side by side, in milliseconds.
+    """Returns the published results in Figure 16 side by side with your measurements, in milliseconds.
 
     Parameters
     ----------
     frame : DataFrame
-        A sweep of ``crash`` over ``ranges()``. Runs that ended in an error are left out.
+        The result of ``sweep(crash, ranges(), ...)``. Runs that ended in an error are ignored.
     value : str, default "downtime"
-        The column that is compared, in seconds.
+        The column to compare, whose values are in seconds.
 
     Returns
     -------
     DataFrame
-        Median, 99th percentile and largest value under ``published``, ``measured`` and ``ratio`` (measured over
-        published). Of a thousand runs, only ten are beyond the 99th percentile and one is the largest, so these two
-        vary with the seeds.
+        The median, 99th percentile and maximum for each timeout range, under the headings ``published``, ``measured``
+        and ``ratio`` (measured divided by published). Even with a thousand runs, the 99th percentile depends on only
+        ten of them and the maximum on one, so expect both to vary with the seeds.
     """
     import pandas as pd
 
@@ -152,18 +162,19 @@ def _range(low: float, high: float) -> str:
 
 
 def split_probability(latency: float, able: int = 4, servers: int = 5) -> float:
-    """Returns the probability that a first election has no winner, by chapter 9 of the dissertation.
+    """Returns the probability that the first election has no winner, according to chapter 9 of Ongaro's dissertation.
 
-    The first candidate fails if c - 1 others time out before its request arrives, with c = able - ⌊servers/2⌋ + 1.
+    The first candidate fails if c - 1 other servers time out before its vote request arrives, where c = able -
+    ⌊servers/2⌋ + 1.
 
     Parameters
     ----------
     latency : float
-        The fixed one-way latency, in units of the range of timeouts: from 0 to 1.
+        The fixed one-way latency, as a fraction (0 to 1) of the width of the election timeout range.
     able : int, default 4
-        How many servers are up.
+        The number of servers that are up.
     servers : int, default 5
-        How many servers there are.
+        The total number of servers.
     """
     if not 0 <= latency <= 1:
         raise ValueError(f"latency is in units of the range of timeouts, from 0 to 1, not {latency!r}")
@@ -174,24 +185,27 @@ def split_probability(latency: float, able: int = 4, servers: int = 5) -> float:
 
 
 def first_timeout(able: int = 4) -> float:
-    """Returns the average position in the range of timeouts at which the first of ``able`` servers times out."""
+    """Returns when the first of ``able`` servers times out on average, as a fraction of the election timeout range."""
     return 1 / (able + 1)
 
 
 def raft(low: float, high: float, *, seed: int, latency: Any, rules: Rules = AS_PUBLISHED, peers: int = 5) -> Cluster:
-    """Returns a cluster with timeouts from ``low`` to ``high``, and heartbeats at exactly half of ``low``."""
+    """Returns a cluster with election timeouts from ``low`` to ``high``, and a heartbeat interval of ``low / 2``."""
     config = ConsensusConfig(
         heartbeat_interval=low / 2,
         heartbeat_jitter=0.0,
         election_timeout=low,
         election_timeout_jitter=high - low,
-        max_missed_heartbeats=100_000,  # the papers have no bonds
+        max_missed_heartbeats=100_000,  # the papers have no bonds (connections), so never let one time out
     )
     return Cluster(peers, seed=seed, latency=latency, config=config, rules=rules, record=False)
 
 
 async def settled(cluster: Cluster, low: float, high: float, rate: float = 1.0) -> None:
-    """Waits until "a", whose clock runs at ``rate``, leads all others and is about to send heartbeats."""
+    """Makes "a" the leader, and waits until all peers follow it and it is just about to send heartbeats.
+
+    ``rate`` is the speed of that peer's clock.
+    """
     a = cluster["a"].group
     while True:
         cluster.timeout_now("a")
@@ -200,7 +214,7 @@ async def settled(cluster: Cluster, low: float, high: float, rate: float = 1.0) 
         except TimeoutError:
             continue
         term = a.term()
-        await cluster.clock.advance(STEPS * low / 2 / rate - INSTANT)  # the first was sent as it won
+        await cluster.clock.advance(STEPS * low / 2 / rate - INSTANT)  # the first heartbeat was sent on winning
         if all(peer.group.leader() == "a" and peer.group.term() == term for peer in cluster):
             return
 
@@ -215,32 +229,33 @@ async def crash(
     asymmetry: float = 0.0,
     drift: float = 0.0,
 ) -> dict[str, Any]:
-    """Scenario: the leader of five crashes, as in Figure 16 of the extended Raft paper.
+    """Scenario: the leader of five servers crashes, as in Figure 16 of the extended Raft paper.
 
-    The crash comes at a uniformly random time between two heartbeats.
+    The time of the crash is chosen uniformly at random between two heartbeats.
 
     Parameters
     ----------
     seed : int
         The seed of the run.
     low, high : float
-        The range from which election timeouts are drawn, in seconds. Heartbeats are sent every ``low / 2``.
+        The range from which election timeouts are drawn, in seconds. Heartbeats are sent every ``low / 2`` seconds.
     latency : float or (float, float), default (0.001, 0.010)
         The one-way latency of each link, in seconds.
     shorter : int, default 2
-        How many of the four survivors lack the last entry.
+        How many of the four surviving servers are missing the last log entry.
     loss : float, default 0
-        The fraction of messages that each link loses from the crash on.
+        The fraction of messages that each link loses after the crash.
     asymmetry : float, default 0
-        From the crash on, one direction of each link is slower by this fraction, and the other one faster.
+        After the crash, the latency of each link is increased by this fraction in one direction, and reduced by it in
+        the other.
     drift : float, default 0
-        The rates of the clocks are drawn from ``1 - drift`` to ``1 + drift``.
+        Each server's clock rate is drawn from the range ``1 - drift`` to ``1 + drift``.
 
     Returns
     -------
     dict
-        ``downtime``, the seconds from the crash until a survivor receives the first message of a new leader (at most
-        20 s), and ``elections``, the number of terms that it took.
+        ``downtime`` is the time in seconds from the crash until a survivor receives the first message from a new
+        leader, capped at 20 s. ``elections`` is the number of terms that this took.
     """
     if not 0 <= drift < 1 / 3:
         raise ValueError(
@@ -254,7 +269,8 @@ async def crash(
                 cluster.drift(peer, rate)
         await settled(cluster, low, high, rates[0])
         await _last_messages(cluster, shorter)
-        # The leader "a" crashes at a random time before its next heartbeat. ``_last_messages`` has taken 3 instants.
+        # Crash the leader, "a", at a random time before its next heartbeat. ``_last_messages`` has already advanced the
+        # clock by ``3 * INSTANT``.
         heartbeat_interval = low / 2 / rates[0]
         await cluster.clock.advance((heartbeat_interval - 3 * INSTANT) * draw.random())
         _disturb_links(cluster, draw, loss, asymmetry)
@@ -276,10 +292,11 @@ async def _new_leader(group: Group) -> None:
 
 
 async def _last_messages(cluster: Cluster, shorter: int) -> None:
-    """Sends the leader's last messages at one moment: a heartbeat to ``shorter`` survivors, an entry to the others.
+    """Makes the leader send its last messages simultaneously: a heartbeat to ``shorter`` peers, an entry to the rest.
 
-    Each survivor gets exactly one message, and all others are dropped. A second message, such as the new commit index,
-    would reset its receiver's election timer again. The experiment needs timers that start together.
+    Each survivor receives exactly one message, and all other messages are dropped. A second message, such as one with
+    the new commit index, would reset the receiver's election timer again, but the experiment needs the timers to start
+    together.
     """
     others = [peer.id for peer in cluster][1:]
     ahead = others[: len(others) - shorter]
@@ -287,13 +304,13 @@ async def _last_messages(cluster: Cluster, shorter: int) -> None:
     await cluster.clock.advance(2 * INSTANT)  # the heartbeats are sent
     rule.remove()
     cluster.drop(lambda message: message.src == "a" and message.dst not in ahead)
-    cluster.drop(lambda message: message.dst == "a")  # so it commits nothing
+    cluster.drop(lambda message: message.dst == "a")  # so that the leader cannot commit the entry
     cluster["a"].group.feed("last")
     await cluster.clock.advance(INSTANT)  # the entry is sent at the end of this instant
 
 
 def _disturb_links(cluster: Cluster, draw: Random, loss: float, asymmetry: float) -> None:
-    """Gives every link this loss, and one slower and one faster direction."""
+    """Applies packet loss to every link, and makes one of its directions slower and the other faster."""
     for peer, other in combinations(cluster, 2):
         there, back = cluster.link(peer, other), cluster.link(other, peer)
         if asymmetry:
@@ -306,24 +323,25 @@ def _disturb_links(cluster: Cluster, draw: Random, loss: float, asymmetry: float
 
 
 async def split_vote(seed: int, latency: float, able: int = 4, servers: int = 5) -> dict[str, Any]:
-    """Scenario: the first election of servers that start at once, with timeouts from 1 s to 2 s.
+    """Scenario: the first election among servers that start simultaneously, with election timeouts of 1 to 2 s.
 
     Parameters
     ----------
     seed : int
         The seed of the run.
     latency : float
-        The fixed one-way latency, in units of the range of timeouts, which is 1 s here.
+        The fixed one-way latency in seconds. The timeout range is 1 s wide, so this is also the fraction that
+        ``split_probability`` takes.
     able : int, default 4
-        How many servers are up.
+        The number of servers that are up.
     servers : int, default 5
-        How many servers there are.
+        The total number of servers.
 
     Returns
     -------
     dict
-        ``split``, whether the first term had no winner, and ``first``, the position of the winner's timeout in the
-        range (None for a split vote).
+        ``split`` is whether the first term had no winner. ``first`` is the position of the winner's timeout within the
+        range, from 0 to 1, or None after a split vote.
     """
     config = ConsensusConfig(election_timeout=1.0, election_timeout_jitter=1.0, heartbeat_interval=0.5)
     async with Cluster(servers, seed=seed, latency=latency, config=config, rules=AS_PUBLISHED, record=False) as cluster:
@@ -340,23 +358,23 @@ async def split_vote(seed: int, latency: float, able: int = 4, servers: int = 5)
 async def first_terms(
     seed: int, spread: int, low: float = 0.150, high: float = 0.300, pre_vote: bool = False
 ) -> dict[str, Any]:
-    """Scenario: five servers start at once, each in a random term.
+    """Scenario: five servers start simultaneously, each in a random term.
 
     Parameters
     ----------
     seed : int
         The seed of the run.
     spread : int
-        The terms are drawn from 1 to ``1 + spread``.
+        The terms are drawn from the range 1 to ``1 + spread``.
     low, high : float, default 0.150 and 0.300
         The range from which election timeouts are drawn, in seconds.
     pre_vote : bool, default False
-        Whether the rule pre-vote is on.
+        Whether pre-vote is enabled.
 
     Returns
     -------
     dict
-        ``downtime``, the seconds from the start until a majority follows one leader.
+        ``downtime`` is the time in seconds from the start until a majority follows one leader, capped at 20 s.
     """
     draw = Random(f"terms {seed}")
     rules = Rules(pre_vote=pre_vote, check_quorum=False)
@@ -364,7 +382,7 @@ async def first_terms(
         cluster.partition(*[{peer.id} for peer in cluster])
         for peer in cluster:
             for _ in range(1 + draw.randint(0, spread)):
-                cluster.timeout_now(peer)  # a candidate that reaches nobody: its term goes up by one
+                cluster.timeout_now(peer)  # the isolated peer starts an election, which increments its term
         cluster.heal()
         with suppress(TimeoutError):
             await cluster.when().leader_elected(timeout=LIMIT)
@@ -374,16 +392,16 @@ async def first_terms(
 async def drifting(
     seed: int, rate: float, pre_vote: bool, seconds: float = 4.0, low: float = 0.150, high: float = 0.300
 ) -> dict[str, Any]:
-    """Scenario: the clock of one follower runs too fast or too slow. There is no other fault.
+    """Scenario: one follower's clock runs too fast or too slow, and there are no other faults.
 
     Parameters
     ----------
     seed : int
         The seed of the run.
     rate : float
-        How many times as fast as the others that clock runs.
+        The speed of that follower's clock, relative to the other clocks.
     pre_vote : bool
-        Whether the rules pre-vote and check-quorum are on.
+        Whether pre-vote and check-quorum are enabled.
     seconds : float, default 4
         How long the scenario lasts.
     low, high : float, default 0.150 and 0.300
@@ -392,7 +410,8 @@ async def drifting(
     Returns
     -------
     dict
-        ``elections``, how many terms began, and ``deposed``, whether the first leader no longer leads at the end.
+        ``elections`` is the number of new terms. ``deposed`` is true if the original leader is not the leader at the
+        end.
     """
     rules = Rules(pre_vote=pre_vote, check_quorum=pre_vote)
     async with raft(low, high, seed=seed, latency=BROADCAST, rules=rules) as cluster:
@@ -405,25 +424,31 @@ async def drifting(
 
 
 async def divided(seed: int, shape: str, quorum: str, seconds: float = 3.0) -> dict[str, Any]:
-    """Scenario: Raft or Mosaik in a partition. Each of the five peers has a client that writes new keys.
+    """Scenario: a network partition, under the quorum rule of either Raft or Mosaik.
+
+    Mosaik is a Rust library whose quorum counts only connected peers. Each of the five peers has a client that keeps
+    writing new keys.
 
     Parameters
     ----------
     seed : int
         The seed of the run.
     shape : str
-        The shape of the partition, one of ``SHAPES``.
+        The shape of the partition, which must be one of ``SHAPES``.
     quorum : {"members", "bonded"}
-        The quorum rule of Raft, or that of Mosaik.
+        The quorum rule: "members" for Raft's, or "bonded" for Mosaik's.
     seconds : float, default 3
         How long the partition lasts.
 
     Returns
     -------
     dict
-        ``acknowledged``, the number of acknowledged writes; ``lost``, how many of them no peer has in the end;
-        ``unavailable``, the share of the partition in which a client could not write (mean of the five); and
-        ``rejoined``, the seconds from healing until open writes have ended and all peers agree (None: not in time).
+        - ``acknowledged``: the number of acknowledged writes.
+        - ``lost``: how many of those writes no peer has at the end.
+        - ``unavailable``: the fraction of the partition's duration in which a client could not write, averaged over the
+          five clients.
+        - ``rejoined``: the time in seconds from healing the partition until the pending writes have finished and all
+          peers agree, or None if they do not agree in time.
     """
     async with Cluster(5, machine=KeyValue, seed=seed, config=QUICK, quorum=quorum, record=False) as cluster:
         clock = cluster.clock
@@ -458,7 +483,7 @@ async def divided(seed: int, shape: str, quorum: str, seconds: float = 3.0) -> d
 
 
 def divide(cluster: Cluster, shape: str) -> None:
-    """Partitions five peers around their leader, in one of the ``SHAPES``."""
+    """Partitions five peers in one of the ``SHAPES``, which are defined relative to the current leader."""
     leader = cluster.leader()
     if leader is None:
         raise AssertionError("there is no leader yet")
@@ -479,17 +504,17 @@ def divide(cluster: Cluster, shape: str) -> None:
 
 
 class _Client:
-    """A client that writes one key after the other through one peer, until ``stopped`` is set."""
+    """A client that writes one new key after another through a single peer, until ``stopped`` is set."""
 
     def __init__(self, group: Group) -> None:
         self.group = group
         self.stopped = False
-        self.pauses = False  # between two writes
-        self.acknowledged: dict[str, float] = {}  # key -> when
-        self._waits: list[tuple[float, float]] = []  # from a first try to the next success
+        self.pauses = False  # true while it sleeps between two writes
+        self.acknowledged: dict[str, float] = {}  # key -> time of the acknowledgement
+        self._waits: list[tuple[float, float]] = []  # (time of a first attempt, time of the next success)
 
     async def write(self) -> None:
-        """Writes until ``stopped`` is set, and notes when each key was acknowledged."""
+        """Writes until ``stopped`` is set, and records when each write was acknowledged."""
         clock, name, number = self.group.network.clock, self.group.peer_id(), 0
         first_try = clock.now
         while not self.stopped:
@@ -499,19 +524,20 @@ class _Client:
                 await self.group.execute(KeyValue.Put(key, number), timeout=TRIES)
                 self.acknowledged[key] = clock.now
             except CommandError:
-                continue  # it may be there in the end, but it was not acknowledged
+                continue  # the write may still be committed, but it was not acknowledged
             self._waits.append((first_try, clock.now))
             if not self.stopped:
                 self.pauses = True
                 await clock.sleep(PAUSE)
                 self.pauses = False
             first_try = clock.now
-        self._waits.append((first_try, clock.now))  # the last tries may all have failed
+        self._waits.append((first_try, clock.now))  # the last attempts may all have failed
 
     def unavailable(self, start: float, end: float) -> float:
-        """Returns the share of the time from ``start`` to ``end`` in which this client could not write.
+        """Returns the fraction of the time from ``start`` to ``end`` in which this client could not write.
 
-        As in ``outages(clients=True)``, that is from a write until the next success, if this takes longer than usual.
+        As in ``Timeline.outages(clients=True)``, this counts the time from a write until the next success, provided
+        that it is longer than a normal write takes.
         """
         stuck = [(first, last) for first, last in self._waits if last - first > USUAL_WRITE]
         return sum(max(0.0, min(last, end) - max(first, start)) for first, last in stuck) / (end - start)

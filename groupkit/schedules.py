@@ -1,4 +1,7 @@
-"""For each safety rule of Raft, the shortest known run that breaks a cluster without this rule.
+"""Scripted runs that show why each of Raft's rules is needed.
+
+Each *schedule* is named after a rule in ``Rules``, and is the shortest known run that goes wrong when that rule is
+switched off. With the rule on, the same steps do no harm:
 
     >>> played = await schedules.own_term_commit.play()  # the rule is off
     >>> played.harm
@@ -6,7 +9,7 @@
     >>> bool(await schedules.own_term_commit.play(rule=True))
     True
 
-``ALL`` has every schedule by the name of its rule in ``Rules``.
+``ALL`` maps the name of each rule to its schedule.
 """
 
 from __future__ import annotations
@@ -29,21 +32,21 @@ if TYPE_CHECKING:
 
 Steps = Callable[[Cluster], Awaitable[str | None]]
 ADD = Counter.Increment
-# No peer becomes a candidate by itself while a schedule runs.
+# These timeouts are so long that no peer starts an election on its own during a schedule.
 LONG_TIMEOUTS = ConsensusConfig(election_timeout=30.0, election_timeout_jitter=10.0, forward_timeout=2.0)
 QUIET = LONG_TIMEOUTS  # its name in version 0.1.0
 
 
 @dataclass(frozen=True, slots=True)
 class Played:
-    """The result of ``Schedule.play()``. It is true if every property held.
+    """The result of ``Schedule.play()``. It is true if nothing went wrong.
 
     Attributes
     ----------
     cluster : Cluster
-        The live cluster, as the schedule left it.
+        The live cluster, in the state in which the schedule left it.
     harm : str
-        What went wrong, or "" if nothing did.
+        A description of what went wrong, or "" if nothing did.
     """
 
     cluster: Cluster
@@ -55,24 +58,24 @@ class Played:
 
 @dataclass(frozen=True)
 class Schedule:
-    """A written run that shows why one rule of Raft is needed.
+    """A scripted run that shows why one of Raft's rules is needed.
 
     Attributes
     ----------
     rule : str
         The name of the rule in ``Rules``.
     section : str
-        Where the paper or the dissertation has the rule.
+        Where the Raft paper or Ongaro's dissertation describes the rule.
     falls : str
         The property that is violated without the rule.
     peers : int
-        The size of the cluster.
+        The number of peers in the cluster.
     act : async function
-        The steps of the run, a function of the cluster.
+        The function that performs the steps of the run. It takes the cluster as its argument.
     text : str
-        What happens, in one sentence.
+        A one-sentence description of what happens.
     options : dict
-        Further arguments of ``Cluster``.
+        Additional keyword arguments for ``Cluster``.
     """
 
     rule: str
@@ -84,12 +87,12 @@ class Schedule:
     options: dict[str, Any]
 
     def cluster(self, *, rule: bool = False, pace: float | None = None, seed: int = 1) -> Cluster:
-        """Returns a new cluster for this schedule, for example to show it in a dashboard before ``play``.
+        """Returns a new cluster for this schedule, for example to show in a dashboard before you call ``play``.
 
         Parameters
         ----------
         rule : bool, default False
-            Whether the rule is on.
+            Whether the rule is switched on.
         pace : float, optional
             Virtual seconds per real second, as in ``Cluster``.
         seed : int, default 1
@@ -103,16 +106,16 @@ class Schedule:
     async def play(
         self, cluster: Cluster | None = None, *, rule: bool = False, pace: float | None = math.inf
     ) -> Played:
-        """Runs this schedule, and returns what went wrong as a ``Played``.
+        """Runs this schedule, and returns a ``Played`` that says what went wrong, if anything.
 
         Parameters
         ----------
         cluster : Cluster, optional
-            A cluster from ``cluster()``. By default a new one is made.
+            A cluster created by this schedule's ``cluster()`` method. By default, a new one is created.
         rule : bool, default False
-            Whether the rule is on in the new cluster.
+            Whether the rule is switched on. Ignored if you pass ``cluster``.
         pace : float, default inf
-            Virtual seconds per real second in the new cluster.
+            Virtual seconds per real second. Ignored if you pass ``cluster``.
         """
         if cluster is not None and not isinstance(cluster, Cluster):
             raise TypeError(f"a schedule is played on a Cluster, made by its cluster(), not on {cluster!r}")
@@ -128,10 +131,11 @@ ALL: dict[str, Schedule] = {}
 
 
 def schedule(section: str, falls: str, *, peers: int = 3, **options: Any) -> Callable[[Steps], Schedule]:
-    """Returns a decorator that makes a ``Schedule`` of a function, and adds it to ``ALL``.
+    """Returns a decorator that turns an async function into a ``Schedule``, and adds it to ``ALL``.
 
-    The function has the name of the rule, and its docstring says what happens. It returns what went wrong, unless that
-    is one of the cluster's ``violations``. ``options`` are arguments of ``Cluster``.
+    The function must be named after the rule, and its docstring becomes the schedule's ``text``. It returns a
+    description of what went wrong, or None if nothing did or if the cluster's ``violations`` already report it.
+    ``options`` are passed to ``Cluster``.
     """
 
     def make(steps: Steps) -> Schedule:
@@ -144,7 +148,7 @@ def schedule(section: str, falls: str, *, peers: int = 3, **options: Any) -> Cal
 
 
 async def _lead(cluster: Cluster, peer: str) -> None:
-    """Makes ``peer`` a candidate until it leads. It may need several terms, and gets four tries."""
+    """Makes ``peer`` start elections until it becomes the leader, up to four times, as it may need several terms."""
     for _ in range(4):
         cluster.timeout_now(peer)
         await cluster.clock.sleep(0.1)
@@ -153,7 +157,7 @@ async def _lead(cluster: Cluster, peer: str) -> None:
 
 
 async def _strong_read(group: Group) -> None:
-    """Sends a strong query. Without a majority it fails, as it should."""
+    """Sends a strong query, and ignores the failure that is expected if the peer has no majority."""
     with suppress(QueryError):
         await group.query(Counter.Value(), timeout=3)
 
@@ -195,7 +199,7 @@ async def own_term_commit(cluster: Cluster) -> None:
     a, e = cluster["a"].group, cluster["e"].group
     await _lead(cluster, "a")
     cluster.partition({"a", "b"}, {"c", "d", "e"})
-    a.feed_many([ADD(1)] * 1500)  # more than one message holds, so that the first ones are replicated alone
+    a.feed_many([ADD(1)] * 1500)  # too many for one message, so the first batch is replicated separately
     await cluster.clock.sleep(1.0)  # a and b hold 1500 entries of term 1
     cluster.kill("a")
     await _lead(cluster, "e")
@@ -220,10 +224,10 @@ async def own_term_commit(cluster: Cluster) -> None:
     cluster.heal("c", "d")
     cluster.heal("c", "e")
     await cluster.clock.sleep(1.0)
-    await _lead(cluster, "e")  # the term of its last entry is later than theirs, so c and d vote for it
+    await _lead(cluster, "e")  # its last entry has a later term than theirs, so c and d vote for it
     await cluster.clock.sleep(1.0)
     if e.is_leader():
-        e.feed(ADD(1))  # an entry of its own term lets it commit the others
+        e.feed(ADD(1))  # committing an entry of its own term also commits the earlier ones
         await cluster.clock.sleep(1.0)
 
 
@@ -302,7 +306,7 @@ async def stale_ignored(cluster: Cluster) -> None:
     """An acknowledgement of term 1 arrives in term 3 and is counted for entries that its sender never had."""
     await _lead(cluster, "a")
     await cluster.clock.sleep(1.0)
-    cluster.link("c", "a").latency = 6.0  # the acknowledgement of c arrives much later
+    cluster.link("c", "a").latency = 6.0  # c's acknowledgement will arrive much later
     cluster.partition({"a", "c"}, {"b", "d", "e"})
     cluster["a"].group.feed_many([ADD(1)] * 10)
     await cluster.clock.sleep(0.1)  # c holds ten entries of term 1, and has acknowledged them
@@ -385,7 +389,7 @@ async def timers_randomised(cluster: Cluster) -> str | None:
     return None if cluster.leader() else f"after 60 s and {term} terms there is still no leader"
 
 
-# -- Changes of the voters. No change can be committed here that all agree on: each schedule makes two majorities.
+# -- Membership changes. Except in the last schedule, each side of a partition comes to consider itself a majority.
 
 BREAKS_IN_TWO = ConsensusConfig(election_timeout=30.0, election_timeout_jitter=10.0, voters=("a", "b", "c"))
 
@@ -439,11 +443,11 @@ async def own_term_before_change(cluster: Cluster) -> None:
     await cluster.clock.sleep(1.0)
     cluster.partition({"a", "e"}, {"b", "c", "d"})
     adding = a.add_voter("e")
-    await cluster.clock.sleep(0.1)  # a and e count five voters now
+    await cluster.clock.sleep(0.1)  # a and e now believe that there are five voters
     await _lead(cluster, "b")
     cluster.cut("b", "d")
     cluster.cut("c", "d")
-    removing = b.remove_voter("a")  # b and c are a majority of the three that are left
+    removing = b.remove_voter("a")  # b and c are a majority of the three remaining voters
     await cluster.clock.sleep(0.1)
     b.feed(ADD(100))
     await cluster.clock.sleep(0.1)

@@ -1,4 +1,4 @@
-"""Raft as one class, written to be read next to the paper. The numbers in brackets are the paper's sections.
+"""Raft as a single class, written to be read alongside the paper. Numbers in parentheses refer to its sections.
 
     >>> from groupkit.textbook import Raft
     >>> cluster = Cluster(5, node=Raft, seed=1)
@@ -6,9 +6,8 @@
     PeerId('a')
 
 The paper is "In Search of an Understandable Consensus Algorithm (Extended Version)" by Diego Ongaro and John
-Ousterhout. One thing is missing: a new leader appends no empty entry (8), so older entries are committed only with the
-next command (5.4.2). groupkit's own Raft (``raft/protocol.py``) has it, and also snapshots, pre-vote, leases and reads.
-"""
+Ousterhout. This class omits the no-op entry of a new leader (8), so older entries are committed only with the next
+command (5.4.2). The built-in Raft (``raft/protocol.py``) has the no-op, plus snapshots, pre-vote, leases and reads."""
 
 from __future__ import annotations
 
@@ -20,13 +19,14 @@ __all__ = ["Raft"]
 
 
 class Raft(Node):
-    """One server. An entry of ``log`` is ``(term, command)``; the first entry has index 1. After a change of the
-    leader, a request may never get an answer. So give it a timeout: ``request("x", timeout=1)``. In long runs, use
-    tuples or frozen dataclasses as commands: each dict or list in the log is compared again after every handler."""
+    """A Raft server. Its ``log`` is a list of ``(term, command)`` entries, and log indexes start at 1.
 
-    durable = ("term", "vote", "log")  # on the disk before any message leaves (Figure 2)
+    After a leader change, a request may never be answered, so pass a timeout: ``request("x", timeout=1)``. In long
+    runs, use tuples or frozen dataclasses as commands: dicts and lists in the log are compared after each handler."""
+
+    durable = ("term", "vote", "log")  # written to disk before any message is sent (Figure 2)
     shows = ("vote",)
-    heartbeat = 0.05  # seconds between two messages of a leader
+    heartbeat = 0.05  # seconds between the leader's heartbeats
 
     def __init__(self) -> None:
         self.term = 0
@@ -36,16 +36,16 @@ class Raft(Node):
         self.leader: str | None = None
         self.committed = 0  # the entries up to this index are committed ...
         self.applied = 0  # ... and up to this index they are applied
-        self.votes: set[str] = set()  # of a candidate: who voted for it
-        self.next: dict[str, int] = {}  # of a leader: the index to send next to each server
-        self.match: dict[str, int] = {}  # of a leader: up to which index each server has the same log
-        self.requests: dict[int, tuple[int, Any]] = {}  # of a leader: index -> (term, the client's request)
+        self.votes: set[str] = set()  # as a candidate: the servers that voted for it
+        self.next: dict[str, int] = {}  # as the leader: the next index to send to each server
+        self.match: dict[str, int] = {}  # as the leader: the highest index known to match on each server
+        self.requests: dict[int, tuple[int, Any]] = {}  # as the leader: index -> (term, the client's request)
 
     def on_start(self) -> None:
         self.wait_for_leader()
 
     def wait_for_leader(self) -> None:
-        """Start the election timer again: a leader or a candidate was heard (5.2)."""
+        """Restart the election timer, for example after hearing from the leader or granting a vote (5.2)."""
         self.after(self.election_timeout(), self.start_election)
 
     def term_at(self, index: int) -> int:
@@ -54,20 +54,20 @@ class Raft(Node):
     # ---------------------------------------------------------------- five rules
 
     def election_timeout(self) -> tuple[float, float]:
-        """Long enough for several heartbeats, and different on each server (5.2, 5.6)."""
+        """Return the range of the random election timeout, which must span several heartbeats (5.2, 5.6)."""
         return 0.15, 0.30
 
     def grants_vote(self, candidate: str, term: int, last_index: int, last_term: int) -> bool:
-        """One vote in a term, and only for a log that is at least as up to date as this one (5.2, 5.4.1)."""
+        """Vote for at most one candidate per term, and only if its log is at least as up to date (5.2, 5.4.1)."""
         up_to_date = (last_term, last_index) >= (self.term_at(len(self.log)), len(self.log))
         return term == self.term and self.vote in (None, candidate) and up_to_date
 
     def fits(self, prev_index: int, prev_term: int) -> bool:
-        """Whether this log has the entry that the leader's new entries follow (5.3)."""
+        """Whether this log contains the entry that immediately precedes the leader's new entries (5.3)."""
         return prev_index <= len(self.log) and self.term_at(prev_index) == prev_term
 
     def take(self, prev_index: int, entries: list[tuple[int, Any]]) -> None:
-        """Add the leader's entries. An entry that differs is removed, with all that follow it (5.3)."""
+        """Append the leader's entries. Delete a conflicting entry, along with all that follow it (5.3)."""
         for index, entry in enumerate(entries, prev_index + 1):
             if index <= len(self.log) and self.term_at(index) != entry[0]:
                 del self.log[index - 1 :]
@@ -75,14 +75,14 @@ class Raft(Node):
                 self.log.append(entry)
 
     def can_commit(self, index: int) -> bool:
-        """A majority has the entry, and it is of this leader's own term (5.3, 5.4.2)."""
+        """Whether a majority has stored the entry, and the entry is from this leader's own term (5.3, 5.4.2)."""
         stored = sum(self.match[server] >= index for server in self.peers)
         return 2 * stored > len(self.peers) and self.term_at(index) == self.term
 
     # ---------------------------------------------------------------- terms (5.1) and elections (5.2)
 
     def see_term(self, term: int) -> None:
-        """A newer term makes a follower of every server."""
+        """If ``term`` is newer than the current term, adopt it and become a follower."""
         if term > self.term:
             self.term, self.vote, self.leader = term, None, None
             if self.role == "leader":
@@ -129,7 +129,7 @@ class Raft(Node):
             self.after(self.heartbeat, self.send_heartbeats)
 
     def replicate(self, server: str) -> None:
-        """Send the entries that the server lacks; none of them: a heartbeat."""
+        """Send the entries that the server is missing. If there are none, the message is a heartbeat."""
         prev = self.next[server] - 1
         self.send(
             server, "append_entries", term=self.term, prev_index=prev, prev_term=self.term_at(prev),
@@ -159,7 +159,7 @@ class Raft(Node):
             self.match[sender] = max(self.match[sender], index)
             self.next[sender] = self.match[sender] + 1
             self.find_committed()
-        elif 0 < index == self.next[sender] - 1:  # the logs differ there, or its disk is lost: try one entry earlier
+        elif 0 < index == self.next[sender] - 1:  # the logs differ there, or its disk was wiped: go back one entry
             self.next[sender], self.match[sender] = index, min(self.match[sender], index - 1)
             self.replicate(sender)
 
@@ -181,11 +181,11 @@ class Raft(Node):
                 asked_in, request = self.requests.pop(self.applied)
                 if asked_in == term:
                     self.answer(request, result)
-                else:  # the entry of another leader took its place
+                else:  # another leader's entry has replaced this request's entry
                     self.refuse(request, self.leader)
 
     def apply(self, index: int, command: Any) -> Any:
-        """Override this to run a state machine; the client is answered with what it returns."""
+        """Override this to run a state machine. The return value is sent to the client as the answer."""
         return index
 
     def on_client_request(self, request: Any, command: Any) -> None:
