@@ -164,8 +164,8 @@ def _range(low: float, high: float) -> str:
 def split_probability(latency: float, able: int = 4, servers: int = 5) -> float:
     """Returns the probability that the first election has no winner, according to chapter 9 of Ongaro's dissertation.
 
-    The first candidate fails if c - 1 other servers time out before its vote request arrives, where c = able -
-    ⌊servers/2⌋ + 1.
+    The first candidate fails if c - 1 other servers time out before its vote request arrives, where
+    c = able - ⌊servers/2⌋ + 1.
 
     Parameters
     ----------

@@ -389,7 +389,7 @@ async def timers_randomised(cluster: Cluster) -> str | None:
     return None if cluster.leader() else f"after 60 s and {term} terms there is still no leader"
 
 
-# -- Membership changes. Except in the last schedule, each side of a partition comes to consider itself a majority.
+# -- Membership changes. In the first three schedules, switching the rule off gives each side of a partition a majority.
 
 BREAKS_IN_TWO = ConsensusConfig(election_timeout=30.0, election_timeout_jitter=10.0, voters=("a", "b", "c"))
 

@@ -54,7 +54,7 @@ class Raft(Node):
     # ---------------------------------------------------------------- five rules
 
     def election_timeout(self) -> tuple[float, float]:
-        """Return the range of the random election timeout, which must span several heartbeats (5.2, 5.6)."""
+        """Return the range from which timeouts are drawn. Each must be several heartbeats long (5.2, 5.6)."""
         return 0.15, 0.30
 
     def grants_vote(self, candidate: str, term: int, last_index: int, last_term: int) -> bool:

@@ -24,11 +24,12 @@ the recorder had dropped. Every other line is an array:
 
 ``factor`` comes from the peer's ``reluctant(factor)``. Values are encoded by ``plain.encode``. A *reason* (the cause of
 an event) is a list that contains a code followed by plain values; see ``REASONS`` in ``sentences.py``. Saving the same
-run always produces the same bytes.
+run again produces the same bytes.
 
-The format has the following versions. Each of the differences also applies to the versions before it.
+Version 10 of the format adds pipelining, query timeouts and the "end_cut" fault. A run without these is saved as
+version 9. Older versions can still be read. They differ as follows, and each difference also applies to the versions
+before it:
 
-- Version 10 adds pipelining, query timeouts and the "end_cut" fault. A run without these is saved as version 9.
 - In version 8, a strong read also waited for later writes. See ``cluster/replays/old_calls.py``.
 - Version 7 has no "caller" or "unanswered" rows, and its clients have no rate and do not read.
 - Version 6 has no "upcoming" lines, no "call" rows, no ``cluster.client()`` and no "wake" inputs.

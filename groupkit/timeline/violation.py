@@ -113,9 +113,9 @@ class Violation(BrokenProperty):
     def events(self) -> tuple[Event, ...]:
         """Up to 12 events that led to the violation, oldest first.
 
-        The selection favours the log changes, votes and commits of the peers involved at this index and in this term,
-        followed by their faults. If the violation names no peers, you get the most recent events instead. Events that
-        the recorder has dropped are missing.
+        The events are chosen from those that concern the peers involved. Their log changes and commits at this index
+        and their votes in this term have the highest priority, and their faults have the next highest. If the violation
+        names no peers, you get the most recent events instead. Events that the recorder has dropped are missing.
 
         Each event has the attributes ``time`` (in virtual seconds), ``kind``, ``peer`` and ``text``.
         """
