@@ -1,30 +1,32 @@
-"""Deep storms, ``storm(deep=True)``: faults that are aimed at the peer which has just made progress.
+"""Deep storms of a protocol, ``storm(node=..., deep=True)``, whose faults target the peer that just made progress.
 
-The known mistakes of replicated protocols need several changes of the leader in a row, each at a bad moment, with
-writes before them and reads after them. Faults at random times seldom give that. So a deep storm watches the run, and
-works in *rounds*. In each round:
+Many known bugs in replicated protocols appear only after several leader changes in a row, each at an unfortunate
+moment, with writes before them and reads after them. Faults at random times seldom produce such a sequence. A deep
+storm therefore watches the run, and works in *rounds*. A typical round has three steps:
 
-1. The *victim* is cut off, alone or with a minority. It is the peer that has just answered a client, or that has just
-   made a new kind of broadcast.
-2. The victim gets a burst of writes, which it cannot commit.
-3. Clients ask the other peers. They read first, and then write another key. A few answers end the round.
+1. The *victim* is cut off, either alone or together with a minority. The victim is the peer that has just responded to
+   a client, or has just sent a new kind of broadcast.
+2. The victim receives a burst of writes, which it cannot commit.
+3. Clients send requests to the other peers. They read first, and then write to a different key. The round ends after a
+   few responses.
 
-Where these runs hold, a seed may add one more: its last fault stays for a while, or it has other tactics.
+If the storm passes, some seeds add an extra run, in which either the last fault lasts longer or different tactics are
+used.
 
-A deep storm sees only who sends which kind of message, who answers, and how long the timers are. It reads no attribute
-of a node.
+To choose its targets, a deep storm observes only which peer sends which kind of message, which peer responds to a
+client, and how long the timers are. It does not read the nodes' state.
 
-The actions are chosen during the run, but they are ordinary actions with times. Afterwards they are the storm's plan,
-which is played, shrunk and printed like any other.
+Although the actions are chosen during the run, they are ordinary timed actions. Afterwards they become the storm's
+plan, which can be replayed, shrunk and exported like any other plan.
 
-- ``rounds.py``: the tactics, each with its reason. Start here.
-- ``plans.py``: the plan before and after the first run, and the extra run that a seed may add.
-- ``director.py``: turns the rounds into actions, while the cluster runs.
-- ``echoes.py``: other tactics, for such an extra run.
+- ``rounds.py``: the tactics, and the reason for each. Start here.
+- ``plans.py``: the plan before and after the first run, and the extra run that some seeds add.
+- ``director.py``: turns the rounds into actions while the cluster runs.
+- ``echoes.py``: additional tactics for the extra run.
 - ``strikes.py``: the faults with which a round begins.
-- ``steps.py``: what the director sees of the run.
-- ``time_scale.py``: learns how long the protocol needs for a failover.
-- ``budget.py``: how many rounds there are.
-- ``workload.py``: picks reads and writes among the user's requests.
-- ``simpler.py``: fewer and simpler rounds, the first stage of shrinking.
+- ``steps.py``: what the director can observe about the run.
+- ``time_scale.py``: estimates how long the protocol needs for a failover.
+- ``budget.py``: decides how many rounds there are.
+- ``workload.py``: selects reads and writes from the user's requests.
+- ``simpler.py``: generates fewer and simpler rounds, for the first stage of shrinking.
 """

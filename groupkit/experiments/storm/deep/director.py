@@ -1,12 +1,17 @@
-"""Turns the rounds of a deep storm into actions, while the cluster runs.
+"""Turns the rounds of a deep storm into actions while the cluster runs.
 
-``Director.actions`` is an asynchronous generator: ``play`` takes one action from it, does it at its time, and asks for
-the next. In between, the director sleeps. ``DirectedRun.on_step`` sees each step of the nodes. If a tactic has a
-use for a step, it plans an action and wakes the director.
+See the package docstring for the terms *round* and *victim*. A *step* is an event in which a node sends messages or
+responds to a client. The *time scale* is roughly how long a failover takes. A round is *silent* if it times out without
+a response from outside the victim's side. *Room* is the number of additional writes that may remain unanswered before
+the history becomes too hard to check.
 
-The director never touches the cluster itself, and to sleep or to watch changes no run. So its actions alone repeat the
-run. Their times are whole milliseconds, a little after the step. That reads well in a script, and leaves room for the
-small shifts that shrinking causes.
+``Director.actions`` is an asynchronous generator. ``play`` takes one action from it, performs the action at its
+scheduled time, and asks for the next one. Between actions, the director sleeps. ``DirectedRun.on_step`` is called for
+each step. If a tactic reacts to that step, ``on_step`` schedules an action and wakes the director.
+
+The director never modifies the cluster itself, and neither sleeping nor watching affects the run. Its actions alone are
+therefore enough to reproduce the run. They are scheduled at whole milliseconds, slightly after the step that triggered
+them. Such times are easy to read in a script, and tolerate the small shifts that shrinking causes.
 """
 
 from __future__ import annotations
@@ -34,47 +39,49 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.plan import MakeValue
     from groupkit.runtime.futures import Wait
 
-ROUND_SCALES: Final = 4  # how long a round waits for answers, as a multiple of the time scale
-ROUNDS_PER_SECOND: Final = 4  # at most, on average, in a storm with ``seconds``
-LEARNING_SECONDS: Final = 30.0  # the longest wait while the time scale is learned
-LEARNING_EVENTS: Final = 1500  # the most events in that wait
-MOST_SILENT_ROUNDS: Final = 3  # in a row without an answer; then the run ends
-MOST_LATE_MESSAGES: Final = 4  # of one kind in a round: a copy may cause further messages, which are copied in turn
-LITTLE_ROOM: Final = 10  # for writes without an answer, see ``Workload.room``
-READ_SHARE: Final = 0.3  # of the requests for which no tactic asks for a read
-FOLLOW_SHARE: Final = 0.6  # of the answers, see ``Round.follows``
-STEP_SHARE: Final = 0.2  # of the new steps end a round with ``end="step"``
+ROUND_SCALES: Final = 4  # how long a round waits for responses, as a multiple of the time scale
+ROUNDS_PER_SECOND: Final = 4  # the limit on the average rate of rounds in a storm with ``seconds``
+LEARNING_SECONDS: Final = 30.0  # the longest wait for a response while the time scale is being measured
+LEARNING_EVENTS: Final = 1500  # the maximum number of events during that wait
+MOST_SILENT_ROUNDS: Final = 3  # a run without ``seconds`` ends after this many consecutive silent rounds
+MOST_LATE_MESSAGES: Final = 4  # per kind and round, because a duplicate may cause messages that are duplicated in turn
+LITTLE_ROOM: Final = 10  # with less room than this, clients only read until the round's first response
+READ_SHARE: Final = 0.3  # the probability of a read when no tactic requires one
+FOLLOW_SHARE: Final = 0.6  # the probability that a response triggers another request; see ``Round.follows``
+STEP_SHARE: Final = 0.2  # the probability that a new step ends a round with ``end="step"``
 
 
 @dataclass(eq=False)
 class Director:
-    """Chooses the actions of a deep storm. Each call of ``actions`` is a new run.
+    """Chooses the actions of a deep storm. Each call of ``actions`` directs a new run.
 
-    Shrinking gives ``rounds`` and ``scale``. Without them, the rounds are drawn from the seed, and the time scale is
-    learned. After a run, ``played``, ``learned`` and ``used`` have its rounds, its time scale, and its kinds of faults.
+    Shrinking supplies ``rounds`` and ``scale``. If they are None, the rounds are drawn from the seed, and the time
+    scale is measured during the run. After a run, ``played`` holds its rounds, ``learned`` its time scale, and ``used``
+    the kinds of fault that it used.
     """
 
     seed: int
-    kinds: Sequence[str]  # of the faults that are allowed
+    kinds: Sequence[str]  # the allowed kinds of fault
     latency: tuple[float, float]
-    seconds: float | None  # how long the faults last; None: for some rounds
+    seconds: float | None  # how long the faults last, or None to let the budget decide
     requests: MakeValue | None
     model: Model | None
-    timestamps: bool  # whether the requests hold the time at which they were made
+    timestamps: bool  # whether requests may contain the time at which they were generated
     rounds: Sequence[Round] | None = None
     scale: float | None = None
-    run_class: type[DirectedRun] | None = None  # a subclass with other tactics
-    rest: float = 0.0  # seconds for which the last fault stays after the last request
-    runs_before: int = 0  # see ``for_next_run``
-    spent_before: float = 0.0  # the share of the budget that these runs have used
-    spent: float = field(default=0.0, init=False)  # the same with the last run
+    run_class: type[DirectedRun] | None = None  # a subclass with different tactics
+    rest: float = 0.0  # how many seconds the last fault persists after the last round
+    runs_before: int = 0  # the number of earlier runs in this storm; see ``for_next_run``
+    spent_before: float = 0.0  # the fraction of the budget that those runs used
+    spent: float = field(default=0.0, init=False)  # the same fraction, including this director's last run
     played: list[Round] = field(default_factory=list, init=False)
     learned: float = field(default=0.0, init=False)
     used: set[str] = field(default_factory=set, init=False)
-    full_since: float | None = field(default=None, init=False)  # since then the run has had no room for a write
+    # The time since which there has been no room for a write, if any.
+    full_since: float | None = field(default=None, init=False)
 
     async def actions(self, cluster: Cluster) -> AsyncGenerator[StormAction, None]:
-        """Yields the actions for ``cluster``. The caller does each at its time, before it asks for the next."""
+        """Yields the actions for ``cluster``. The caller must perform each at its time before requesting the next."""
         run = (self.run_class or DirectedRun)(self, cluster)
         self.played, self.used, self.full_since = [], run.strikes.used, None
         watcher = StepWatcher(cluster, run.on_step)
@@ -93,35 +100,36 @@ class Director:
             watcher.stop()
 
     def for_next_run(self) -> Director | None:
-        """Returns a director with other rounds, or None if the run of this one has left too little of the budget.
+        """Returns a director for another run with new rounds, or None if too little of the budget is left.
 
-        A run ends early if the protocol no longer answers, or if its history gets too hard to check.
+        Budget can be left over because a run ends early if the protocol stops responding, or if its history becomes too
+        hard to check.
         """
         if self.spent + 2 * SHARE_PER_RUN >= 1:
             return None
         return replace(self, runs_before=self.runs_before + 1, spent_before=self.spent + SHARE_PER_RUN)
 
     def stream(self, purpose: str) -> Random:
-        """Returns new random numbers for one purpose in the present run."""
+        """Returns a new random number generator for one purpose in the current run."""
         return Seeds(self.seed).stream(f"{purpose} {self.runs_before}" if self.runs_before else purpose)
 
 
 @dataclass
 class _Progress:
-    """How far one round has come. Times are virtual seconds."""
+    """The progress of one round. Times are in virtual seconds."""
 
     began: float
-    events_before: int  # of the run, when the round began
+    events_before: int  # the run's event count when the round began
     next_poll: float
     deadline: float = 0.0
-    is_timed: bool = False  # it lasts until the deadline, however many answers come
-    has_ended: bool = False  # before the deadline, by a step
-    answers: int = 0  # from outside the victim's side
-    late: Counter[str] = field(default_factory=Counter)  # the messages that were made late, by kind
+    is_timed: bool = False  # whether the round lasts until the deadline, regardless of the number of responses
+    has_ended: bool = False  # whether a step has ended the round before its deadline
+    answers: int = 0  # responses from peers outside the victim's side
+    late: Counter[str] = field(default_factory=Counter)  # how many messages of each kind were delayed or duplicated
 
 
 class DirectedRun:
-    """The state of a ``Director`` in one run."""
+    """The state of a ``Director`` during one run."""
 
     def __init__(self, director: Director, cluster: Cluster) -> None:
         self._director, self._clock, self._world = director, cluster.clock, run_of(cluster).world
@@ -132,22 +140,22 @@ class DirectedRun:
         self.strikes = Strikes(self._hosts, director.kinds, director.latency)
         self.scale = TimeScale(self._latency, director.scale, director.stream("deep scale"))
         self._workload: Workload | None = None
-        self._takers: list[str] = []  # the peers that get requests
+        self._takers: list[str] = []  # the peers that accept client requests
         if director.requests is not None:
             random, history = director.stream("deep requests"), nodes.growing_history()
             self._workload = Workload(director.requests, director.model, random, history, director.timestamps)
             self._takers = nodes.client_peers(None)
 
         self._tactics, self._random, self._round = Round(0), Random(0), _Progress(0.0, 0, 0.0)  # see ``begin``
-        self._planned: list[RawAction] = []  # faults, each with its time
-        self._asked: list[tuple[str, bool]] = []  # requests that are due: the peer, and whether to read
+        self._planned: list[RawAction] = []  # scheduled faults and repairs
+        self._asked: list[tuple[str, bool]] = []  # requests that are due, as (peer, whether to read)
         self._sleep: Wait[None] | None = None
         self._seen: dict[Hashable, float] = {}  # when each sort of step was last seen
         self._late_kinds: dict[str, tuple[float, str]] = {}  # see ``_make_late``
-        self._last = Step(next(iter(self._hosts)), "", [], False)  # the latest progress: its peer is the next victim
-        self._key: Hashable = None if self._workload is None else self._workload.written  # that the majority writes
+        self._last = Step(next(iter(self._hosts)), "", [], False)  # the latest progress; its peer is the next victim
+        self._key: Hashable = None if self._workload is None else self._workload.written  # the majority writes this key
         self._side_keys: dict[str, Hashable] = {}  # the key that each peer on the victim's side writes
-        self._has_clients = bool(self._takers)  # also true once the protocol's own clients have got an answer
+        self._has_clients = bool(self._takers)  # also true once the protocol's own clients have received a response
         self._forwards = False  # whether a peer was seen to forward a request
         self._silent_rounds = 0
         self._actions = self._timer_messages = 0  # for ``share_spent``
@@ -155,10 +163,14 @@ class DirectedRun:
     # -- rounds
 
     def rounds(self) -> Iterator[Round]:
-        """Yields the rounds, for ``seconds`` or else as long as another one is worth its time."""
+        """Yields rounds until ``seconds`` have passed or, without ``seconds``, until the budget is used up.
+
+        A run without ``seconds`` also ends if it is stuck, meaning that it has no room left or has stopped responding.
+        """
         director, is_full = self._director, False
         for tactics in director.rounds or draw_rounds(director.stream("deep")):
-            # Writes that are on their way take room, too. So one round with only reads shows whether it is used up.
+            # Writes that are still in flight also use up room. The run therefore counts as stuck only if there is still
+            # no room one round later.
             was_full, is_full = is_full, self._room() <= 0
             if self._next_time() >= self._last_time:
                 return
@@ -168,36 +180,39 @@ class DirectedRun:
             yield tactics
 
     async def keep_pace(self) -> None:
-        """Rests after some rounds, if they were too quick for a storm with ``seconds``.
+        """In a storm with ``seconds``, pauses every few rounds if the rounds have been too fast.
 
-        No budget ends such a storm. Without failovers a round takes milliseconds, and the requests would pile up.
+        Such a storm has no budget that would end it. A round without a failover takes only milliseconds, so the number
+        of requests would otherwise become very large.
         """
         rounds = len(self._director.played)
         rest = min(rounds / ROUNDS_PER_SECOND, self._last_time) - self._world.now
         if self._director.seconds is not None and rounds % FEWEST_ROUNDS == 0 and rest > 0:
-            self._round.has_ended = True  # so that answers cause no further requests
+            self._round.has_ended = True  # so that responses do not trigger further requests
             await self._clock.advance(rest)
 
     def spent(self) -> float:
-        """Returns the share of the storm's budget that is used."""
+        """Returns the fraction of the storm's budget that has been used."""
         rounds, world = len(self._director.played), self._world
         share = share_spent(rounds, world.now, world.events, self._actions, self._timer_messages)
         return self._director.spent_before + share
 
     def begin(self, tactics: Round, with_faults: bool) -> None:
-        """Plans the faults and the burst with which a round with these ``tactics`` begins."""
+        """Starts a round with the given ``tactics``, by scheduling its faults and its burst of writes."""
         if self.scale.learning:
             self.scale.note_timers(self._hosts.values())
         now, scale = self._next_time(), self.scale.seconds
         self._tactics, self._random = tactics, Random(tactics.seed)
         self._round = _Progress(began=now, events_before=self._world.events, next_poll=now)
-        # Without faults, a protocol that was stuck can go on. If that has not helped, the faults begin again.
+        # After a silent round, only repair the faults, so that a stuck protocol can recover. If that does not help
+        # within ``MOST_SILENT_ROUNDS``, inject faults again.
         if self._silent_rounds % MOST_SILENT_ROUNDS or not with_faults:
             self._planned += [(now, *call) for call in self.strikes.repair()]
         else:
             self._planned += self.strikes.begin(tactics, self._last, self._random, now, scale)
         if tactics.same_victim and len(self.strikes.side) > 1:
-            # No failover is needed, so answers would end the round before the victim has reached its new company.
+            # The majority needs no failover, so it can respond immediately. Delay the first poll, or the round would
+            # end before the victim has contacted the peers that are now on its side.
             self._round.next_poll += scale * self._random.uniform(0, 0.5)
         self._separate_keys()
         if self.strikes.side:
@@ -212,7 +227,7 @@ class DirectedRun:
             self._round.deadline = now + scale * ROUND_SCALES
 
     def round_is_over(self) -> bool:
-        """Whether the present round has ended. If so, notes whether it was silent."""
+        """Whether the current round has ended. If it has, this also records whether the round was silent."""
         now = self._world.now
         if self._next_time() >= self._last_time:
             return True
@@ -227,17 +242,17 @@ class DirectedRun:
         return True
 
     def _waits_to_learn(self) -> bool:
-        """Whether the round goes on after its deadline, since a failover may take longer than it seemed."""
+        """Whether to extend the round past its deadline, because a failover may take longer than estimated so far."""
         if not self.scale.learning or self._round.answers or self._round.is_timed:
             return False
         events = self._world.events - self._round.events_before
         return self._world.now < self._round.began + LEARNING_SECONDS and events < LEARNING_EVENTS
 
     def _separate_keys(self) -> None:
-        """Lets the two sides write different keys.
+        """Chooses the keys so that the two sides write to different ones, if possible.
 
-        A write without an answer may take effect at any time. If the victim's burst had the key that the majority
-        writes, it would explain why the majority's write has vanished.
+        An unanswered write may take effect at any time. If the victim's burst used the same key as the majority, the
+        checker could explain a lost write of the majority as having been overwritten, and would miss the bug.
         """
         self._side_keys = {name: self._side_keys.get(name, self._key) for name in self.strikes.side}
         if self._workload is not None and self.strikes.side:
@@ -247,9 +262,9 @@ class DirectedRun:
     # -- actions
 
     async def next_actions(self) -> Sequence[StormAction]:
-        """Sleeps until something is due, and returns the actions of that moment.
+        """Sleeps until something is due, and returns the actions for that point in time.
 
-        A call that finds nothing to do lets time pass, so every round ends.
+        If there is nothing to do, this advances virtual time, which ensures that every round ends.
         """
         due = min([self._round.next_poll, self._last_time, *[time for time, *_ in self._planned]])
         if self._round.deadline > self._world.now:
@@ -278,10 +293,10 @@ class DirectedRun:
         return math.ceil(self._world.now * 1000 + 0.5) / 1000
 
     def _poll(self, now: float) -> None:
-        """Asks the peers now and then, since only a request shows that one of them serves again."""
+        """Sends periodic requests, because only a request can reveal that a peer is serving clients again."""
         rest = [peer for peer in self._takers if peer not in self.strikes.side] or self._takers
         if self.scale.learning and not self._round.answers:
-            # The wait is measured, so ask all peers, and often at first.
+            # The time until the first response is being measured, so poll all of these peers, frequently at first.
             self._round.next_poll = now + 4 * self._latency + (now - self._round.began) / 2
             self._asked += [(peer, True) for peer in rest]
         else:
@@ -291,11 +306,15 @@ class DirectedRun:
 
     def _ask(self, peer: str) -> None:
         reads = self._round.answers < self._tactics.reads or self._random.random() < READ_SHARE
-        # Before the first answer, a write is likely to stay open.
+        # Before the round's first response, a write is likely to remain unanswered, so read if room is scarce.
         self._asked.append((peer, reads or (not self._round.answers and self._room() < LITTLE_ROOM)))
 
     def _requests(self, asked: list[tuple[str, bool]], now: float) -> Iterator[RawAction]:
-        """Yields writes of the key of each peer's side, and reads of what was written last or is written next."""
+        """Yields a request action for each entry of ``asked``.
+
+        A write uses the key of the peer's side. A read uses either the key that was written last, or the key that the
+        majority writes next.
+        """
         workload, room = self._workload, self._room()
         for peer, reads in asked:
             if workload is None or peer not in self._takers:
@@ -309,7 +328,7 @@ class DirectedRun:
                 yield now, "request", peer, workload.request(now, False, self._side_keys.get(peer, self._key))
 
     def _room(self) -> int:
-        """Returns how many more writes may stay without an answer."""
+        """Returns how many more writes may remain unanswered."""
         if self._workload is None:
             return 1
         self._workload.follow_answers()
@@ -318,9 +337,10 @@ class DirectedRun:
     # -- what the nodes do
 
     def on_step(self, step: Step) -> None:
-        """Plans what the tactics of the round do after this step, and wakes the director for it."""
+        """Schedules the round's reaction to ``step``, and wakes the director if there is something to do."""
         if step.cause == "timer":
-            # Timers with arguments mostly repeat the messages of one request. An ordinary storm has few of these.
+            # Timers with arguments mostly resend the messages of a single request. An ordinary storm has few of those,
+            # so they are excluded from the estimate of its work.
             if not any(timer.arguments or timer.named for timer in self._hosts[step.peer].timers.by_key.values()):
                 self._timer_messages += len(step.sent)
         elif step.cause == "client_request":
@@ -338,7 +358,10 @@ class DirectedRun:
             self._sleep.resolve(None)
 
     def _is_new(self, step: Step) -> bool:
-        """Whether the peer has not done this for a while. So heartbeats are not new, but the first of a leader is."""
+        """Whether the peer has not taken such a step within the time scale.
+
+        For example, a leader's first heartbeat is new, but its later heartbeats are not.
+        """
         _, kind = step.sent[-1]
         sort, now = (step.peer, step.cause, kind, len(step.sent) > 1), self._world.now
         before, self._seen[sort] = self._seen.get(sort, -math.inf), now
@@ -363,7 +386,7 @@ class DirectedRun:
             return
         if self._round.answers >= tactics.reads + tactics.more_answers:
             self._round.has_ended = True
-        elif self._forwards and not side and self._takers:  # a forwarded request can be late, too
+        elif self._forwards and not side and self._takers:  # a forwarded request can also be delayed
             self._ask(self._random.choice(self._takers))
         else:
             self._ask(step.peer)
@@ -380,9 +403,10 @@ class DirectedRun:
             self._last, self._round.has_ended = step, True
 
     def _make_late(self, step: Step) -> None:
-        """Delays or repeats some of the messages of ``step``, by anything from one latency to several failovers.
+        """Delays or duplicates some of the messages of ``step``, so that they arrive late.
 
-        Only some kinds of messages are hit in a storm. If all were, the protocol would make no progress.
+        The delay ranges from one latency to several failovers. Each storm affects only some kinds of message, because
+        the protocol would make no progress if all were affected.
         """
         random = self._random
         for receiver, kind in dict.fromkeys(step.sent):
@@ -399,7 +423,10 @@ class DirectedRun:
                 self.strikes.used |= {"reorder", "duplicate"} if verb == "duplicate_message" else {"reorder"}
 
     def _draw_lateness(self, kind: str) -> tuple[float, str]:
-        """Returns which share of the messages of this kind is hit, and by which verb. A late copy is reordered, too."""
+        """Draws the fraction of this kind's messages that are affected, and the verb that is applied to them.
+
+        A late duplicate is also out of order, so both verbs require the fault kind "reorder".
+        """
         random, allowed = self._director.stream(f"late {kind}"), self.strikes.kinds
         share = random.choice((0, 0.1, 0.3, 0.8)) if "reorder" in allowed else 0
         repeats = "duplicate" in allowed and random.random() < 2 / 3

@@ -1,11 +1,13 @@
-"""Two further tactics of deep storms, for wrong leases and for logs that a short leadership has changed.
+"""Two additional tactics for deep storms, which target lease bugs and logs changed by a short-lived leader.
 
-- **Echo.** The replies that are on their way to the victim come again on each *beat*, a multiple of the time scale. The
-  victim is read after each beat. A leader that takes such a reply for a new one keeps its lease, or commits too much.
-- **Quiet.** In a round with ``end="quiet"`` no client asks the majority, and its new leader is cut off before it has
-  served one. So it leaves a new term on some disks, but no entry of that term.
+- **Echo.** The replies that are in flight to the victim (the peer that is cut off) are delivered again on each *beat*.
+  Beats occur at multiples of the time scale, which is roughly the duration of a failover. After each beat, a client
+  reads from the victim. A leader that mistakes such a duplicate for a new reply keeps its lease for too long, or
+  commits too much.
+- **Quiet.** In a round with ``end="quiet"``, no client sends requests to the majority, and the majority's new leader is
+  cut off before it has served any. That leader leaves a new term on some disks, but no entry from that term.
 
-Both would hinder the tactics of ``rounds.py``, so they have a run of their own.
+Both tactics would interfere with those in ``rounds.py``, so they get a separate run.
 """
 
 from __future__ import annotations
@@ -22,20 +24,23 @@ from groupkit.experiments.storm.deep.rounds import Round
 from groupkit.experiments.storm.deep.steps import Step
 
 ROUNDS: Final = 12
-QUIET_ROUNDS: Final = range(1, ROUNDS - 3)  # those that may be quiet. The later ones read what these have done
+QUIET_ROUNDS: Final = range(1, ROUNDS - 3)  # the rounds that may be quiet; later rounds read the outcome
 QUIET_SHARE: Final = 0.6
 ECHOES: Final = 6  # copies of each reply
 BURST: Final = 12
 
 
 def echo_rounds(random: Random) -> list[Round]:
-    """Returns the rounds of an ``EchoRun``. They silence their victims, since a partition would lose the echoes."""
+    """Returns the rounds of an ``EchoRun``.
+
+    They use the fault "silence" rather than "partition", because a partition would drop the echoes.
+    """
     bridge_share, write_share = random.choice((0, 0.5)), random.choice((0, 0.7))
     rounds: list[Round] = []
     for place in range(ROUNDS):
         usual = Round(random.getrandbits(32), "silence", company=True, burst=BURST, greets=True)
         if rounds and rounds[-1].fault == "bridge":
-            # A rival of the victim has just asked for votes. Its voters restart, and may forget a promise to wait.
+            # A rival of the victim has just requested votes. Restart its voters, which may forget a promise to wait.
             rounds.append(replace(usual, same_victim=True, restart="rest", burst=0, reads=0))
             continue
         if place in QUIET_ROUNDS and random.random() < QUIET_SHARE:
@@ -48,18 +53,18 @@ def echo_rounds(random: Random) -> list[Round]:
 
 
 class EchoRun(DirectedRun):
-    """A run with echoes and quiet rounds. A round ends when a reply is on its way to the next victim."""
+    """A run with echoes and quiet rounds. A round normally ends when a reply is in flight to the next victim."""
 
-    _replies: Sequence[NewestMessage] = ()  # the messages of the step that has ended the last round
+    _replies: Sequence[NewestMessage] = ()  # the messages of the step that ended the previous round
 
     def rounds(self) -> Iterator[Round]:
-        """Yields the given rounds, whatever they cost, while the protocol answers."""
+        """Yields the director's rounds, regardless of the budget, for as long as the protocol keeps responding."""
         for tactics in self._director.rounds or ():
             if self._silent_rounds < MOST_SILENT_ROUNDS:
                 yield tactics
 
     def begin(self, tactics: Round, with_faults: bool) -> None:
-        """Plans the faults and the burst of a round, and the echoes of the replies to its victim."""
+        """Schedules the faults and the burst of writes for a round, and the echoes of the replies to its victim."""
         rival = self._last.peer
         super().begin(tactics, with_faults)
         if tactics.restart:  # a restart would end the rival's candidacy
@@ -73,12 +78,12 @@ class EchoRun(DirectedRun):
         self._replies = ()
 
     def on_step(self, step: Step) -> None:
-        """Repeats the last replies to the victim, and ends the round at a reply to the next one."""
+        """Echoes the last replies to the victim, and ends the round when a reply is sent to the next victim."""
         if self._round.has_ended:
             return
         now, planned = self._world.now, len(self._planned)
         sent = [NewestMessage(step.peer, receiver, kind) for receiver, kind in step.sent]
-        if now <= self._round.began + self._latency:  # they answer what the victim sent before the fault
+        if now <= self._round.began + self._latency:  # these reply to what the victim sent before the fault
             self._echo(sent, round(self._round.began + self._latency + 0.001, 3))
         if now >= self._ends_from and any(receiver == self._last.peer for receiver, _ in step.sent):
             self._replies, self._round.has_ended = sent, True
@@ -113,19 +118,20 @@ class EchoRun(DirectedRun):
             self._round.next_poll = min(after_echoes, self._round.next_poll)
 
     def _ask(self, peer: str) -> None:
-        self._asked.append((peer, self._tactics.reads > 0))  # a round only reads, or only writes
+        self._asked.append((peer, self._tactics.reads > 0))  # each round either only reads or only writes
 
     def _on_answer(self, step: Step) -> None:
         super()._on_answer(step)
         if step.peer not in self.strikes.side:
             self._read_victim()
-        if self._round.has_ended:  # not yet: the victim gets the echoes of one more beat
+        if self._round.has_ended:  # postpone the end, so that the victim receives the echoes of one more beat
             self._round.has_ended = False
             self._ends_from = min(self._ends_from, self._next_beat(self._world.now) + 3 * self._latency)
 
     def _on_new_step(self, step: Step) -> None:
         super()._on_new_step(step)
         if self._tactics.end == "quiet" and step.is_broadcast:
-            self._round.has_ended = self.strikes.is_partial  # behind a bridge, the first call for votes ends it
+            # With a bridge fault, the first vote request ends the round.
+            self._round.has_ended = self.strikes.is_partial
             if step.cause != "timer":
                 self._ends_from = self._world.now + 4 * self._latency

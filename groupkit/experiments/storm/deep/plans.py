@@ -1,4 +1,7 @@
-"""The plan of a deep storm: before its first run it has a director, and afterwards the actions that this has chosen."""
+"""Builds the plans of a deep storm.
+
+Before its first run, the plan has a director but no actions. Afterwards, it has the actions that the director chose.
+"""
 
 from __future__ import annotations
 
@@ -18,17 +21,18 @@ from groupkit.experiments.storm.faults import ALL_KINDS
 from groupkit.experiments.storm.plan import MakeValue, NodePlan, fitting_kinds, inspect_nodes
 from groupkit.sim.world import Seeds
 
-# None is constant. Messages would then arrive at the same time, and rounding errors would decide their order.
+# Each latency is a range rather than a constant. With a constant latency, messages would arrive simultaneously, and
+# rounding errors would determine their order.
 LATENCIES: Final = ((0.005, 0.0051), (0.01, 0.0102), (0.005, 0.0075), (0.01, 0.015))
-ECHO_SHARE: Final = 0.25  # of the seeds add a run with the tactics of ``echoes.py``
-LASTING_SHARE: Final = 0.15  # of the seeds add a run whose last fault stays
-QUICK_SECONDS: Final = 2.0  # faults that end earlier may have met no timer, so every seed adds that run
+ECHO_SHARE: Final = 0.25  # the fraction of seeds that add a run with the tactics of ``echoes.py``
+LASTING_SHARE: Final = 0.15  # the fraction of seeds that add a run whose last fault persists
+QUICK_SECONDS: Final = 2.0  # if the faults end sooner, no timer may have fired, so every seed adds that run
 
 
 def deep_plan(
     usual: NodePlan, kinds: Sequence[str], seconds: float | None, requests: MakeValue | None, clocks: StormClocks
 ) -> NodePlan:
-    """Returns the plan of a deep storm with the nodes and checks of ``usual``, an ordinary plan of the same seed."""
+    """Returns the plan of a deep storm, with the nodes and checks of ``usual``, the ordinary plan for the same seed."""
     with_leader = bool(inspect_nodes(usual.peers, usual.node).electing)
     latency = Seeds(usual.seed).stream("deep latency").choice(LATENCIES)
     model = next((check.model for check in usual.invariants if isinstance(check, Linearizable)), None)
@@ -40,16 +44,18 @@ def deep_plan(
 
 
 def director_of_extra_run(last: Director, length: float) -> Director | None:
-    """Returns a new director for the run after that of ``last``, or None if the seed has no extra run."""
+    """Returns a new director for the extra run that follows the run of ``last``, or None if the seed has none."""
     director = replace(last)
     return director if prepare_extra_run(director, length) else None
 
 
 def prepare_extra_run(director: Director, length: float) -> bool:
-    """Sets ``director`` up for the extra run of its seed, if it has one. ``length`` is that of its first run.
+    """Configures ``director`` for the extra run of its seed, and returns whether the seed has such a run.
 
-    Such a run costs too much for every seed. The one with a lasting fault is for protocols that answer at once and
-    replicate later, as gossip does: their rounds end before a timer does, and a later write repairs a lost one.
+    ``length`` is how long the faults of the first run lasted. An extra run is too expensive to add to every seed.
+
+    The variant with a lasting fault is for protocols that respond immediately and replicate later, such as gossip. With
+    such protocols, ordinary rounds end before any timer fires, and a later write repairs a lost one.
     """
     director.runs_before, director.spent_before = director.runs_before + 1, 0.0
     random = director.stream("deep extra")
@@ -64,7 +70,7 @@ def prepare_extra_run(director: Director, length: float) -> bool:
 
 
 def directed_plan(plan: NodePlan, chosen: Sequence[StormAction], now: float) -> NodePlan:
-    """Returns ``plan`` with the actions that its director has chosen until the virtual time ``now``, and without it."""
+    """Returns ``plan`` with its director replaced by the actions that it chose up to the virtual time ``now``."""
     assert plan.director is not None
     last_time = max([now, *[action.time for action in chosen[-1:]]])
     length = math.ceil(last_time * 1000 + 0.5) / 1000

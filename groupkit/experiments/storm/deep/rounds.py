@@ -1,9 +1,10 @@
-"""The tactics of a deep storm. A ``Round`` says which of them one round uses, and ``draw_rounds`` draws the rounds.
+"""The tactics of a deep storm. A ``Round`` specifies the tactics of one round, and ``draw_rounds`` draws the rounds.
 
-Tactics get in each other's way: a restart ends the leadership that a stale read needs. So each seed first draws how
-often it uses each tactic, and leaves some out altogether. This is known as swarm testing (Groce et al. 2012).
+In each round, one peer (the *victim*) is cut off, and clients then send requests. Tactics can interfere with each
+other. For example, a restart ends the leadership that a stale read depends on. Each seed therefore first draws how
+often it uses each tactic, and omits some tactics entirely. This is known as swarm testing (Groce et al. 2012).
 
-``python -m benchmarks.known_mistakes --without TACTIC`` measures what a tactic is worth.
+To measure how much a tactic helps, run ``python -m benchmarks.known_mistakes --without TACTIC``.
 """
 
 from __future__ import annotations
@@ -15,54 +16,65 @@ from random import Random
 
 @dataclass(frozen=True)
 class Round:
-    """One round of a deep storm: a fault, and the requests that follow it. The defaults turn the tactics off."""
+    """One round of a deep storm: a fault, and the requests that follow it. The defaults disable optional tactics."""
 
-    seed: int  # for the choices within the round
+    seed: int  # seeds the random choices within the round
 
     # -- The fault
 
-    # How the victim is cut off. A "partition" also loses its messages that are on their way. With "silence" only some
-    # of these are lost or late, so that a decision can reach a part of the peers. With "bridge" it still reaches some
-    # peers, which then hear two leaders. Also "crash" and "freeze". "ordinary" is any fault of an ordinary storm, at
-    # any peer. With "none", the last victim is back, and the leader stays for many requests. Only then can a late copy
-    # of a request undo a later one.
+    # How the victim is cut off:
+    #
+    # - "partition": the victim's messages that are still in flight are lost too.
+    # - "silence": only some of those messages are lost or delayed, so a decision can reach a subset of the peers.
+    # - "bridge": the victim can still reach some peers, which then hear from two leaders.
+    # - "crash" or "freeze": the victim is killed or paused.
+    # - "ordinary": any fault of an ordinary storm, at any peer.
+    # - "none": the previous victim is reconnected, and the leader stays in place for many requests. Only then can a
+    #   late duplicate of a request undo a later request.
     fault: str = "partition"
-    # The last victim is cut off again, so it falls behind by several leaderships.
+    # Cut off the previous victim again, so that it falls behind by several leader changes.
     same_victim: bool = False
-    # The victim's side is as large as a minority can be. Then two majorities in a row share few peers.
+    # Put other peers on the victim's side, up to the largest possible minority, so that two consecutive majorities have
+    # few peers in common.
     company: bool = False
-    # Who crashes and is back at once, without what was not on its disk: the victim's "side", the "rest", "all", or the
-    # "witnesses", which are in the majority both before and after the fault.
+    # Which peers crash and restart immediately, losing any state that is not on disk: the victim's "side", the "rest",
+    # "all", or the "witnesses", which are the peers that belong to the majority both before and after the fault.
     restart: str = ""
-    # The rate of the clocks on the victim's side. The others get the inverse, so a lease ends at different times.
+    # The clock rate on the victim's side. The other peers get the inverse rate, so they disagree on when a lease ends.
     drift: float = 1.0
-    # Messages of some kinds come late or twice, up to several failovers after they were sent.
+    # Delay or duplicate some kinds of message, so that they arrive up to several failovers after they were sent.
     late_messages: bool = False
 
     # -- The requests
 
-    # Writes that the victim gets at once. They make its log long, with entries that no majority has.
+    # The number of writes sent to the victim immediately. They fill its log with entries that no majority has.
     burst: int = 0
-    # So many answers are to reads, before clients write again. A new write would hide a lost one.
+    # The number of responses to reads that clients wait for before writing again. A new write would hide a lost one.
     reads: int = 1
-    # Answers to any requests that follow these reads.
+    # The number of further responses, to reads or writes, that the round waits for after those reads.
     more_answers: int = 0
-    # A peer gets a request right after a new kind of broadcast. A new leader may serve it before it is ready.
+    # Send a request to a peer right after it makes a new kind of broadcast. A new leader may serve it too early.
     greets: bool = False
-    # An answer is followed by a request to another peer, often a read at the victim, which may have the old value.
+    # Follow a response with another request, often a read from the victim, which may still have the old value.
     follows: bool = False
 
     # -- The end
 
-    # "answers": after the answers above, at the peer that gave the last one. The others may not know of it yet.
-    # "broadcast": already when a message makes a peer broadcast something new, as the last vote does with a new leader.
-    # "step": already at some new step of any kind. "time": at a random time. "quiet": see ``echoes.py``.
+    # When the round ends:
+    #
+    # - "answers": after the responses counted above. The peer that gave the last response is the next victim, and the
+    #   other peers may not know about that response yet.
+    # - "broadcast": as soon as a message causes a peer to broadcast something new, as a new leader does when it
+    #   receives the deciding vote.
+    # - "step": at a randomly chosen new step of any kind.
+    # - "time": at a random time.
+    # - "quiet": see ``echoes.py``.
     end: str = "answers"
 
 
 def draw_rounds(random: Random) -> Iterator[Round]:
-    """Yields the rounds of one storm, without end."""
-    # The mix of this storm. A share is the probability that a round uses the tactic.
+    """Yields an endless sequence of rounds for one storm."""
+    # First draw this storm's mix of tactics. Each share is the probability that a round uses the tactic.
     usual_fault = random.choice(("partition", "silence"))
     other_fault = random.choice(("bridge", "crash", "freeze", "ordinary", "ordinary", "none", "none"))
     other_fault_share = random.choice((0, 0.3, 0.3, 0.7))

@@ -1,4 +1,4 @@
-"""What a deep storm sees of a run: for each event, which peer has sent which kinds of messages, or has answered."""
+"""Observes a run for a deep storm: reports which peer sent which kinds of message, or responded to a client."""
 
 from __future__ import annotations
 
@@ -12,33 +12,33 @@ if TYPE_CHECKING:
 
 
 class Step(NamedTuple):
-    """An event in which ``peer`` has sent messages or answered a client."""
+    """An event in which ``peer`` sent messages or responded to a client."""
 
     peer: str
-    cause: str  # the kind of the message that has arrived, or "timer"; "" for an action of the storm
+    cause: str  # the kind of the incoming message, "timer", or "" for one of the storm's actions
     sent: list[tuple[str, str]]  # (receiver, kind) of each message
     answered: bool
 
     @property
     def is_broadcast(self) -> bool:
-        """Whether messages went to several peers."""
+        """Whether the messages were sent to more than one peer."""
         return len({receiver for receiver, _ in self.sent}) > 1
 
 
 class StepWatcher:
-    """Calls ``on_step`` after each step of a cluster of nodes, until ``stop``. It does not change the run."""
+    """Calls ``on_step`` after each ``Step`` in a cluster of nodes, until it is stopped. It does not affect the run."""
 
     def __init__(self, cluster: Cluster, on_step: Callable[[Step], None]) -> None:
         self._world, self._nodes, self._recorder = run_of(cluster).world, nodes_of(cluster), cluster.recorder
         self._on_step = on_step
-        self._last_number = 0  # of the newest message that was seen
+        self._last_number = 0  # the number of the newest message seen so far
         self._answers = 0
-        self._arriving: dict[float | None, str] = {}  # the kinds of the messages, by their time of arrival
-        self._new_messages()  # those of ``on_start``
+        self._arriving: dict[float | None, str] = {}  # maps arrival times to message kinds
+        self._new_messages()  # skip the messages that ``on_start`` sent
         self._world.watchers[self] = None
 
     def stop(self) -> None:
-        """Ends the calls of ``on_step``."""
+        """Stops calling ``on_step``."""
         self._world.watchers.pop(self, None)
 
     def end(self, error: BaseException) -> None:
@@ -50,7 +50,7 @@ class StepWatcher:
         if world.serial == self._last_number and answers == self._answers:
             return
         cause = self._arriving.get(world.now, "timer") if world.busy else ""
-        # A client that is a node gets its answer as a message. That counts when it is sent, and not when it arrives.
+        # A client that is itself a node receives its response as a message. Count that when it is sent, not on arrival.
         answered = answers > self._answers and cause != "answer"
         self._answers = answers
         messages = self._new_messages()
@@ -63,7 +63,7 @@ class StepWatcher:
             self._on_step(Step(last_active.id, cause, [], True))
 
     def _new_messages(self) -> list[tuple[str, str, str]]:
-        """Returns (sender, receiver, kind) of the messages since the last call, without the copies that faults made."""
+        """Returns (sender, receiver, kind) for each message sent since the last call, excluding injected duplicates."""
         messages = []
         for number, _, arrival, sender, receiver, message in reversed(self._recorder.sent):
             if number <= self._last_number:

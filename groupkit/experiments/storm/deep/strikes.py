@@ -1,4 +1,7 @@
-"""The faults with which a round of a deep storm begins. They use only the kinds of faults that the storm allows."""
+"""Chooses the faults with which each round of a deep storm begins, using only the kinds that the storm allows.
+
+Most of these faults cut off one peer, the *victim*. ``Round`` describes the ways to do that.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.deep.steps import Step
     from groupkit.nodes.host import NodeHost
 
-# The kinds of faults that each way to cut off a victim needs. Links that lose everything are a partition, too.
+# The kinds of fault that each way of cutting off a victim requires. Links with 100% loss also count as a partition.
 NEEDED_KINDS: Final = {
     "partition": {"partition"},
     "silence": {"partition", "loss"},
@@ -23,14 +26,15 @@ NEEDED_KINDS: Final = {
     "freeze": {"freeze"},
 }
 ORDINARY_FAULTS: Final = {**NODE_FAULTS, **ON_REQUEST}
-ON_REQUEST_SHARE: Final = 0.25  # of the rounds, for kinds such as "slow disk", which a storm has only if they are named
-LOST_SHARE: Final = 0.7  # of the last messages of a silenced victim
+ON_REQUEST_SHARE: Final = 0.25  # the fraction of rounds for kinds in ``ON_REQUEST``, such as "slow disk", if allowed
+LOST_SHARE: Final = 0.7  # the fraction of a silenced victim's last messages that are dropped or delayed
 
 
 class Strikes:
-    """Chooses the faults of the rounds of one run.
+    """Chooses the faults for the rounds of one run.
 
-    ``side`` has the peers that are cut off, the victim first. ``used`` has the kinds of faults so far.
+    ``side`` lists the peers that are currently cut off, starting with the victim. ``used`` holds the kinds of fault
+    that have been used so far.
     """
 
     def __init__(self, hosts: dict[str, NodeHost], kinds: Sequence[str], latency: tuple[float, float]) -> None:
@@ -40,18 +44,19 @@ class Strikes:
         self.used: set[str] = set()
         self.side: list[str] = []
         self.is_partial = False  # whether the victim still reaches some peers
-        self._repairs: list[Call] = []  # they end the faults of the present round
+        self._repairs: list[Call] = []  # the calls that end the current round's faults
 
     def repair(self) -> list[Call]:
-        """Returns the calls that end the faults of the last round."""
+        """Returns the calls that end the previous round's faults, and forgets those faults."""
         repairs, self._repairs, self.side = self._repairs, [], []
         self.is_partial = False
         return repairs
 
     def begin(self, tactics: Round, last: Step, random: Random, now: float, scale: float) -> list[RawAction]:
-        """Returns the actions that end the last round's faults, and begin those of a round with these ``tactics``.
+        """Returns the actions that end the previous round's faults and start those of a round with ``tactics``.
 
-        ``last`` is the step that has ended the last round, and ``scale`` the protocol's time scale in seconds.
+        ``last`` is the latest step that showed progress, and its peer is normally the victim. ``scale`` is the
+        protocol's time scale (roughly the duration of a failover) in seconds.
         """
         former = self.side
         calls = self.repair()
@@ -63,18 +68,22 @@ class Strikes:
         self.side = [victim]
         if tactics.company and fault in ("partition", "silence"):
             self.side += self._company(victim, [*former, last.peer], random)
-        if fault == "partition" and ("heal",) in calls:  # a partition takes the place of the last one
+        if fault == "partition" and ("heal",) in calls:  # a new partition replaces the previous one
             calls.remove(("heal",))
         calls += self._cut_off(fault, random)
         if fault == "silence" and victim == last.peer:
             calls += self._last_messages(last, tactics, random, scale)
         calls += self._restarts(tactics.restart, former, fault)
-        if drifts := self._drifts(tactics.drift):  # they take the place of the last ones
+        if drifts := self._drifts(tactics.drift):  # the new clock rates replace the previous ones
             calls = [call for call in calls if call[0] != "drift"] + drifts
         return [(now, *call) for call in calls]
 
     def _allowed_fault(self, wanted: str, random: Random) -> str:
-        """Returns a key of ``NEEDED_KINDS``: ``wanted``, if the kinds allow it. Or another way of ``_ordinary``."""
+        """Returns the fault to use, which is normally ``wanted`` if the allowed kinds permit it.
+
+        The result is either a key of ``NEEDED_KINDS``, or one of "ordinary", "none" and "on request", which
+        ``_ordinary`` handles.
+        """
         if set(self.kinds) & set(ON_REQUEST) and random.random() < ON_REQUEST_SHARE:
             return "on request"
         possible = [fault for fault, needed in NEEDED_KINDS.items() if needed <= set(self.kinds)]
@@ -83,7 +92,7 @@ class Strikes:
         return "partition" if "partition" in possible else random.choice([*possible, "ordinary"])
 
     def _ordinary(self, fault: str, random: Random, now: float, scale: float) -> list[RawAction]:
-        """Returns a fault of an ordinary storm with its repairs. It lasts for up to three failovers."""
+        """Returns the actions of an ordinary storm's fault, including its repairs. It spans up to three failovers."""
         kinds = [kind for kind in self.kinds if fault == "ordinary" or kind in ON_REQUEST]
         if not kinds or fault == "none":
             return []
@@ -95,9 +104,11 @@ class Strikes:
     def _company(self, victim: str, spared: list[str], random: Random) -> list[str]:
         """Returns the peers that are cut off together with the victim.
 
-        Majorities are counted among peers with the same job: those of one group that take requests, or that take none.
-        The ``spared`` are wanted in the new majority: the last minority, which has missed the latest writes, and the
-        peer that serves now.
+        Majorities are counted separately for each set of peers with the same job. Two peers have the same job if they
+        belong to the same group and either both or neither accept client requests.
+
+        The peers in ``spared`` are never chosen, because they should be in the new majority. They are the previous
+        minority, which has missed the latest writes, and the peer that is currently serving clients.
         """
         jobs: dict[object, list[str]] = {}
         for name, host in self._hosts.items():
@@ -134,7 +145,7 @@ class Strikes:
         return calls
 
     def _last_messages(self, last: Step, tactics: Round, random: Random, scale: float) -> list[Call]:
-        """Returns calls that lose some of the messages which the victim has just sent, or delay them by failovers."""
+        """Returns calls that drop some of the victim's latest messages, or delay them by up to five failovers."""
         calls: list[Call] = []
         for receiver, kind in dict.fromkeys(last.sent):
             if receiver in self.side or random.random() >= LOST_SHARE:
@@ -155,7 +166,7 @@ class Strikes:
         names = {"side": self.side, "rest": self._rest(), "all": list(self._hosts), "witnesses": witnesses}[who]
         calls: list[Call] = []
         for name in names:
-            if name not in self.side or fault not in ("crash", "freeze"):  # a restart would end these
+            if name not in self.side or fault not in ("crash", "freeze"):  # a restart would end a crash or a freeze
                 self.used.add(kind)
                 calls += [("kill", name), ("restart", name)]
         return calls

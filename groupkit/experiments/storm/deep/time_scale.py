@@ -1,7 +1,8 @@
-"""Learns the time scale of a protocol during a deep storm: about how long a failover takes.
+"""Estimates the *time scale* of a protocol during a deep storm, which is roughly how long a failover takes.
 
-Timers alone can mislead: a node may count ten ticks of 0.1 s before it suspects the leader. So the first rounds wait
-long, and measure the time from the fault to the next answer. Until then, and without answers, the timers have to do.
+Timers alone can be misleading. For example, a node may count ten ticks of 0.1 s before it suspects that the leader has
+failed. The first rounds therefore wait longer, and measure the time from the fault to the next response. Until these
+measurements are complete, or if there are no responses, the estimate also relies on the timers.
 """
 
 from __future__ import annotations
@@ -13,15 +14,16 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from groupkit.nodes.host import NodeHost
 
-MEASURED_WAITS: Final = 3  # the one at the start, and two failovers
-LEAST_LATENCIES: Final = 10  # the time scale of a protocol that needs no failover
-# A timer that is longer than a failover may be a lease, or only a client's timeout. So it counts in some of the storms.
+MEASURED_WAITS: Final = 3  # the wait for the first response, and two failovers
+LEAST_LATENCIES: Final = 10  # the minimum time scale, in latencies, for a protocol that needs no failover
+# A timer that is longer than a failover could be a lease, or merely a client's timeout. Such timers therefore count
+# towards the time scale in only this fraction of storms.
 TIMERS_SHARE: Final = 1 / 3
-MAX_TIMER_SECONDS: Final = 10.0  # a longer timer is taken for housekeeping
+MAX_TIMER_SECONDS: Final = 10.0  # longer timers are assumed to be for housekeeping, and are ignored
 
 
 class TimeScale:
-    """The time scale of one run, in ``seconds``. With ``known`` it is given, and nothing is learned."""
+    """The time scale of one run, available as ``seconds``. If ``known`` is given, it is used without measuring."""
 
     def __init__(self, latency: float, known: float | None, random: Random) -> None:
         self._keeps_timers = random.random() < TIMERS_SHARE
@@ -40,7 +42,7 @@ class TimeScale:
         self._update()
 
     def note_wait(self, seconds: float | None) -> None:
-        """Takes the time from the start of a round to its first answer; None if there was no answer."""
+        """Records the time from the start of a round to its first response. Pass None if there was no response."""
         if seconds is not None:
             self._waits.append(seconds)
         self._update()

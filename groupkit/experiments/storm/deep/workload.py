@@ -1,7 +1,7 @@
-"""The requests of a deep storm: picks reads and writes of certain keys among those that the user's function makes.
+"""Selects the requests of a deep storm: reads and writes of specific keys, from those that the user generates.
 
-The model of a ``Linearizable`` says which requests read, and what their keys are. Without one, the requests are sent as
-they come.
+The model of a ``Linearizable`` invariant determines which requests are reads, and which key each request uses. Without
+such a model, requests are sent in the order in which the user's function generates them.
 """
 
 from __future__ import annotations
@@ -19,21 +19,22 @@ if TYPE_CHECKING:
     from groupkit.cluster.client_history import NodeHistory
     from groupkit.experiments.storm.plan import MakeValue
 
-SAMPLE_SIZE: Final = 30  # requests that are drawn to find the keys
+SAMPLE_SIZE: Final = 30  # how many requests are generated to discover the keys
 MOST_KEYS: Final = 3
-MOST_STATES: Final = 5  # in which a request must change nothing to count as a read, for a model without ``is_read``
-MOST_DRAWS: Final = 20  # for one request; then another one has to do
-# A write without an answer may take effect at any later time, or never. With a user's model, each such write can double
-# the orders that the check has to try. The ready-made models of registers and stores rule most of these out.
+MOST_STATES: Final = 5  # if the model has no ``is_read``, a read is a request that changes none of this many states
+MOST_DRAWS: Final = 20  # attempts to generate a matching request before another one is used instead
+# The limits on unanswered writes per key. An unanswered write may take effect at any later time, or never. With a
+# user's model, each one can double the number of orderings that the checker has to try. The built-in models of
+# registers and stores provide hints that rule out most of those orderings.
 MOST_OPEN_WRITES: Final = 7
 MOST_OPEN_WRITES_WITH_HINTS: Final = 150
 
 
 class Workload:
-    """Makes the requests of one run, and follows their answers in ``history``.
+    """Generates the requests of one run, and tracks their responses in ``history``.
 
-    ``keys`` are the most frequent keys, and ``written`` is the key of the last acknowledged write. With ``timestamps``
-    a request holds the time at which it was made, so none is kept for later.
+    ``keys`` holds the most frequent keys, and ``written`` is the key of the last acknowledged write. If ``timestamps``
+    is true, a request may contain the time at which it was generated, so unused requests are not saved for later.
     """
 
     def __init__(
@@ -41,11 +42,11 @@ class Workload:
     ) -> None:
         self._make, self._model, self._random, self._history = make, model, random, history
         self._timestamps = timestamps
-        self._unused: dict[tuple[bool, Hashable], list[Any]] = defaultdict(list)  # by (whether it reads, key)
-        self._open: Counter[Hashable] = Counter()  # the writes without an answer, by key
+        self._unused: dict[tuple[bool, Hashable], list[Any]] = defaultdict(list)  # keyed by (is a read, key)
+        self._open: Counter[Hashable] = Counter()  # the number of unanswered writes for each key
         self._most_open = MOST_OPEN_WRITES_WITH_HINTS if model and hints_of(model) else MOST_OPEN_WRITES
         self.keys: list[Hashable] = [None]
-        self.can_read = False  # whether some requests are known to change nothing
+        self.can_read = False  # whether some requests are known to be reads
         self._states: list[Any] = []
         if model is not None:
             sample = [make(random, 0.0) for _ in range(SAMPLE_SIZE)]
@@ -56,7 +57,11 @@ class Workload:
         self.written = self.keys[0]
 
     def request(self, time: float, reads: bool, key: Hashable) -> Any:
-        """Returns a request for this virtual time: a read or a write of ``key``, if the user's function makes one."""
+        """Returns a request to send at the virtual ``time``.
+
+        If the user's function generates one, this is a read of ``key`` when ``reads`` is true, and a write to ``key``
+        otherwise. If it does not, the result is another of the generated requests.
+        """
         if self._model is None:
             return self._make(self._random, time)
         if self._timestamps:
@@ -70,7 +75,7 @@ class Workload:
         return max(same_kind or self._unused.values(), key=len).pop(0)
 
     def follow_answers(self) -> None:
-        """Brings ``written`` and ``room`` up to date."""
+        """Updates ``written`` and ``room`` from the latest changes in the history."""
         if self._model is None:
             return
         removed, added = self._history.changes()
@@ -84,13 +89,13 @@ class Workload:
 
     @property
     def room(self) -> int:
-        """How many more writes may stay without an answer before the history gets too hard to check."""
+        """How many more writes may remain unanswered before the history becomes too hard to check."""
         if self._model is None:
             return MOST_OPEN_WRITES_WITH_HINTS
         return self._most_open - max(self._open.values(), default=0)
 
     def _keep(self, value: Any) -> tuple[bool, Hashable]:
-        """Keeps a request for later. Returns whether it reads, and its key."""
+        """Saves a request for later use. Returns whether it is a read, and its key."""
         sort = self._sort_of(value)
         self._unused[sort].append(value)
         return sort
@@ -98,7 +103,7 @@ class Workload:
     def _sort_of(self, value: Any) -> tuple[bool, Hashable]:
         model: Any = self._model
         key = hashable_key(model.key(value)) if getattr(model, "key", None) else None
-        with suppress(Exception):  # a model may fail without the real output; then the request counts as a write
+        with suppress(Exception):  # a model may raise without the real output; the request then counts as a write
             if hasattr(model, "is_read"):
                 return bool(model.is_read(value, None)), key
             return all(frozen(model.step(state, value, None)[1]) == frozen(state) for state in self._states), key
@@ -106,7 +111,10 @@ class Workload:
 
 
 def _some_states(model: Model, requests: list[Any]) -> list[Any]:
-    """Returns the first states through which these requests lead. A "dequeue" looks like a read in the very first."""
+    """Returns the first few distinct states that the model passes through when it applies ``requests``.
+
+    The initial state alone is not enough to recognise reads. For example, a "dequeue" does not change an empty queue.
+    """
     state = start_of(model)
     states = {frozen(state): state}
     for value in requests:
