@@ -1,19 +1,24 @@
-"""Deep storms for state machines, ``storm(machine=..., deep=True)``: many more commands, without a cluster.
+"""Deep storms of a state machine, ``storm(machine=..., deep=True)``, which apply many commands without a cluster.
 
-A storm has a few dozen commands, too few to reach most states. So a deep one goes on with two new machines of the
-user's class. Both get the same commands. The *original* only applies them. Its *twin* is also *disturbed*, as a real
-server is: it restarts, or lags and catches up from a snapshot. A client must not be able to tell the two apart.
+An ordinary storm sends only a few dozen commands, which is too few to reach most states. A deep storm therefore
+continues with two new instances of the user's class, and sends both the same commands. The *original* simply applies
+them. Its *twin* is also *disturbed* in the ways that a real server is: for example, it restarts, or it lags behind and
+catches up from a snapshot. A client must not be able to tell the two machines apart.
 
-A *result* is what ``apply`` returns, and an *answer* is what ``query`` returns. The verdict rests on these and on
-snapshots, never on attributes or source code. So a cache, a metric or a logger is right unless a client can see it.
+In this package, a *result* is what ``apply`` returns, and an *answer* is what ``query`` returns. The verdict is based
+on results, answers and snapshots, never on attributes or source code. A cache, a metric or a logger is therefore
+acceptable as long as it does not affect any of these.
 
 Start with ``trials.py`` and ``check.py``.
 
-- ``trials.py``: a *trial* is a list of steps for the two machines. This file draws them.
+- ``trials.py``: draws the *trials*. A trial is a list of steps for the two machines.
 - ``workload.py``: gets the commands and queries from the user's functions.
-- ``pair.py``: plays a trial once, and returns the differences. ``answers.py`` says which answers count as equal.
-- ``other_processes.py``: the same in two processes with different hash seeds.
-- ``verdict.py``: which difference is a failure, and what has caused it. Ordinary storms ask it for causes, too.
-- ``check.py``: plays all trials of a storm, and shrinks the one that fails.
-- ``texts.py``: the words for a failure and for a pass. ``cell.py``: the code that repeats a failure.
+- ``pair.py``: runs a trial once, and returns the differences.
+- ``answers.py``: decides which answers count as equal.
+- ``other_processes.py``: runs a trial in two processes with different hash seeds.
+- ``verdict.py``: decides whether a difference is a failure, and finds its cause. Ordinary storms also use it to find
+  causes.
+- ``check.py``: runs all trials of a storm, and shrinks the first one that fails.
+- ``texts.py``: the messages that describe a failure or a pass.
+- ``cell.py``: generates the code that reproduces a failure.
 """

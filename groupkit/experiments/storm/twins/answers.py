@@ -1,7 +1,7 @@
-"""Decides whether two answers to a query are equal, apart from their order.
+"""Decides whether two answers to a query are equal, ignoring order.
 
-A right machine may answer with ``list(self.names)``, and a restart may change the order of that set. The same holds for
-a text that is joined from the set, and for the last digits of a sum of floats.
+A correct state machine may answer with ``list(self.names)``, where ``names`` is a set whose order can change after a
+restart. That order can also affect a string that is joined from the set, and the last digits of a sum of floats.
 """
 
 from __future__ import annotations
@@ -15,17 +15,19 @@ from typing import Any, Final
 from groupkit.plain.objects import attributes, readable_repr
 from groupkit.raft.fingerprints import same
 
-MAX_DEPTH: Final = 8  # Deeper parts must be exactly equal. This ends the walk through an answer that contains itself.
+# Deeper parts must be exactly equal. This limit stops the recursion for a self-referencing answer.
+MAX_DEPTH: Final = 8
 RELATIVE_ROUNDING: Final = 1e-13
 ABSOLUTE_ROUNDING: Final = 1e-9
 
 
 def equal_answers(one: Any, other: Any, tolerance: float = 0.0, depth: int = 0, *, in_order: bool = False) -> bool:
-    """Whether two values differ at most in order. Floats may differ by rounding, and by ``tolerance``.
+    """Whether two values are equal apart from their order. Floats may differ by rounding errors plus ``tolerance``.
 
-    With ``in_order``, the order of each text and sequence counts, at any depth. That of a set or a dict never does.
+    With ``in_order``, the order within strings and sequences matters, at any depth. The order of a set or a dict never
+    matters.
     """
-    with suppress(Exception):  # The ``==`` of an array gives no truth value.
+    with suppress(Exception):  # Comparing arrays with ``==`` does not produce a single truth value.
         if one == other:
             return True
     if depth == MAX_DEPTH:
@@ -47,7 +49,7 @@ def equal_answers(one: Any, other: Any, tolerance: float = 0.0, depth: int = 0, 
         return not in_order and sorted(one) == sorted(other)
     if both(Mapping):
         if one.keys() != other.keys():
-            return same(one, other)  # The keys may be objects without an ``==``.
+            return same(one, other)  # The keys may be objects that do not define ``==``.
         return all(equal_parts(one[key], other[key]) for key in one)
     if in_order and both(list, tuple, deque):
         return len(one) == len(other) and all(map(equal_parts, one, other))
@@ -56,7 +58,7 @@ def equal_answers(one: Any, other: Any, tolerance: float = 0.0, depth: int = 0, 
 
     if type(one) is not type(other):
         return False
-    if hasattr(type(one), "tolist"):  # An array has its items in no attribute.
+    if hasattr(type(one), "tolist"):  # An array does not store its items in an attribute.
         return equal_parts(one.tolist(), other.tolist())
     if same(one, other):
         return True
@@ -64,14 +66,14 @@ def equal_answers(one: Any, other: Any, tolerance: float = 0.0, depth: int = 0, 
 
 
 def _equal_items(ours: Collection[Any], theirs: Collection[Any], tolerance: float, depth: int) -> bool:
-    """Whether each of our items has a partner of its own among theirs."""
+    """Whether the items of the two collections can be matched one to one."""
     if len(ours) != len(theirs):
         return False
 
     if all(equal_answers(item, partner, tolerance, depth) for item, partner in zip(ours, theirs)):
         return True
 
-    # Sorting only saves time: the partner is then mostly the first item that is tried.
+    # Sorting is only an optimisation: the matching item is then usually the first one tried.
     unmatched = sorted(theirs, key=readable_repr)
     for item in sorted(ours, key=readable_repr):
         for place, candidate in enumerate(unmatched):

@@ -1,6 +1,7 @@
-"""The cell that repeats a difference between twins of a state machine, and ``compare_twins``, which it calls.
+"""Generates the notebook cell that reproduces a difference between the twins of a state machine.
 
-Users keep printed cells, so ``compare_twins`` must stay importable from here, with its arguments.
+The cell calls ``compare_twins``. Users save such cells, so that function must remain importable from this module, and
+must keep its parameters.
 """
 
 from __future__ import annotations
@@ -21,9 +22,10 @@ from groupkit.internal.printing import silence
 def compare_twins(
     machine: MakeMachine, steps: Iterable[tuple[Any, ...]], *, clock_skew: float = 0.0, hash_seeds: tuple[int, ...] = ()
 ) -> str:
-    """Does the ``steps`` of a failed deep storm with two new machines. Returns how they differ, or "" if they do not.
+    """Runs the ``steps`` of a failed deep storm on two new machines, the original and its twin.
 
-    The twin's clock is ``clock_skew`` seconds ahead. With two ``hash_seeds``, the machines run in new processes.
+    Returns a description of how they differ, or "" if they do not. The twin's clock is ``clock_skew`` seconds ahead of
+    the original's. If you pass two ``hash_seeds``, each machine runs in a new process with one of them.
     """
     trial = Trial(tuple(Step(*step) for step in steps), clock_skew, hash_seeds)
     verbs = ["apply", "query"] if hash_seeds else list(MEANINGS)
@@ -38,7 +40,7 @@ def compare_twins(
         if difference is not None:
             finding = Finding(trial.up_to(difference.place), difference)
     else:
-        with silence(logs=True):  # The search for the cause plays the steps dozens of times.
+        with silence(logs=True):  # The search for the cause runs the steps dozens of times.
             finding = find_failure(machine, trial)
 
     if finding is None:
@@ -47,7 +49,7 @@ def compare_twins(
 
 
 def twins_code(machine: MakeMachine, trial: Trial) -> Code:
-    """Returns the code that plays ``trial``. A comment explains each verb where it first appears."""
+    """Returns the code that runs ``trial``, with a comment that explains each verb where it first appears."""
     lines = ["steps = ["]
     unexplained = dict(MEANINGS)
     for step in trial.steps:

@@ -1,4 +1,7 @@
-"""Plays all trials of a deep storm on twins of a state machine, and shrinks the first one that fails."""
+"""Runs all trials of a deep storm on twins of a state machine, and shrinks the first trial that fails.
+
+See the package docstring for the terms *twin* and *trial*.
+"""
 
 from __future__ import annotations
 
@@ -22,11 +25,11 @@ from groupkit.runtime.notebook.interrupts import Interrupts, catch_interrupts
 from groupkit.sim.world import Seeds
 
 SEEDS_PER_HASH_TRIAL: Final = 10  # New processes take as long as several storms, so only some seeds start them.
-MAX_SHRINKING_STEPS: Final = 100_000  # Of all tries together. Unlike a time limit, it is the same on each computer.
+MAX_SHRINKING_STEPS: Final = 100_000  # The total for all attempts. Unlike a time limit, it is the same on any computer.
 
 
 def check_twins(storm: Storm, make: MakeMachine, workload: Workload, *, shrink: bool) -> Storm:
-    """Returns ``storm`` with the failure of the twins, or else with what they have compared."""
+    """Runs the trials. Returns ``storm`` with the first failure or, if all pass, with what was compared."""
     answers = 0
     gaps = set(workload.gaps)
     random_queries: set[str] = set()
@@ -61,8 +64,11 @@ def check_twins(storm: Storm, make: MakeMachine, workload: Workload, *, shrink: 
 def _check_hash_seeds(
     storm: Storm, make: MakeMachine, workload: Workload, random_queries: set[str], *, shrink: bool
 ) -> Storm:
-    """Returns ``storm``, with a failure if machines differ between two processes. Raises ``NotCompared``."""
-    # A small set often has the same order under two hash seeds, so each storm takes other ones.
+    """Returns ``storm``, with a failure added if the machines differ between two processes.
+
+    Raises ``NotCompared`` if the machine cannot run in a new process.
+    """
+    # A small set often has the same order under two given hash seeds, so each storm uses a different pair.
     first_seed = (storm.plan.seed + 1) % MAX_HASH_SEED
     trial = hash_seed_trial(workload.turns, (first_seed, first_seed + 1)).without_queries(random_queries)
 
@@ -78,11 +84,11 @@ def _check_hash_seeds(
 
 
 def _explain(storm: Storm, make: MakeMachine, finding: Finding, *, shrink: bool) -> Storm:
-    """Returns ``storm`` with a failure that was found in this process, and with its cause."""
+    """Returns ``storm`` with a failure that was found in this process, shrunk if requested, and with its cause."""
     if shrink:
         smaller, note = _shrink(finding, partial(_similar_difference, make, finding))
 
-        # Shrinking has played each trial only once, so the smaller one may have failed by chance.
+        # Shrinking ran each trial only once, so the smaller trial may have failed by chance.
         confirmed = find_failure(make, smaller.trial)
         if confirmed is not None:
             return _failed(storm, make, confirmed, note)
@@ -101,7 +107,10 @@ def _failed(storm: Storm, make: MakeMachine, finding: Finding, note: str) -> Sto
 
 
 def _shrink(finding: Finding, difference_in: Callable[[Trial], Difference | None]) -> tuple[Finding, str]:
-    """Removes ever shorter runs of steps while the trial still fails. Returns the finding, and a note or ""."""
+    """Removes chunks of steps, in decreasing sizes, as long as the trial still fails.
+
+    Returns the smallest finding, and a note for the report, which is "" unless the user interrupted the shrinking.
+    """
     with catch_interrupts() as interrupts:
         shrinker = _Shrinker(finding, difference_in, interrupts)
         try:
@@ -113,7 +122,7 @@ def _shrink(finding: Finding, difference_in: Callable[[Trial], Difference | None
 
 
 class _Shrinker:
-    """Keeps in ``best`` the shortest trial for which ``difference_in`` has found a difference."""
+    """Shrinks a failing trial. ``best`` holds the shortest one in which ``difference_in`` has found a difference."""
 
     def __init__(
         self, finding: Finding, difference_in: Callable[[Trial], Difference | None], interrupts: Interrupts
@@ -128,7 +137,7 @@ class _Shrinker:
         return self.best.trial.steps
 
     def shrink(self) -> None:
-        # Most failures need no step of these kinds, except for the last step.
+        # Most failures do not need steps of these kinds, except possibly as the last step.
         for verb in ("clock", "election", "query", "snapshot"):
             kept = [step for step in self._steps[:-1] if step.verb != verb]
             self._try((*kept, self._steps[-1]))
@@ -141,7 +150,7 @@ class _Shrinker:
                 return
 
     def _remove_runs(self, length: int) -> None:
-        """Tries to remove each run of ``length`` steps before the last step, from the end to the start."""
+        """Tries removing each chunk of ``length`` consecutive steps, working backwards. The last step is kept."""
         end = len(self._steps) - 1
         while end > 0 and self._budget > 0:
             start = max(0, end - length)
@@ -154,19 +163,22 @@ class _Shrinker:
         trial = replace(self.best.trial, steps=steps)
         try:
             difference = self._difference_in(trial)
-        except NotCompared:  # A command needs one that was removed, so it raises an error in both processes.
+        except NotCompared:  # A command depends on one that was removed, so it raises an error in both processes.
             return
         if difference is not None:
             self.best = Finding(trial.up_to(difference.place), difference)
 
 
 def _similar_difference(make: MakeMachine, finding: Finding, trial: Trial) -> Difference | None:
-    """Plays ``trial``, and returns a difference like that of ``finding``, so that shrinking stays with one mistake."""
+    """Runs ``trial``, and returns a difference that resembles that of ``finding``, or None.
+
+    Ignoring other differences keeps shrinking focused on a single bug.
+    """
     wanted = finding.difference
     for difference in Pair(make, trial).play().differences:
         if difference.kind is not wanted.kind or type(difference.error) is not type(wanted.error):
             continue
-        # The answer to another query may be random.
+        # Accept a differing answer only for the same query, because the answer to another query may be random.
         if difference.kind is not Kind.ANSWER or trial.steps[difference.place] is finding.trial.steps[-1]:
             return difference
     return None

@@ -1,13 +1,14 @@
 """Compares the results and answers of a state machine in two new processes with different hash seeds.
 
-Real servers are different processes, so ``hash("a")`` and the order of a set of texts differ between them.
+Real servers run in separate processes, so ``hash("a")`` and the order of a set of strings differ between them.
 
-A query may return any member of a set, or read the real clock. So different answers count only if the snapshots differ,
-too, and in more than their order. Different snapshots alone do not count: a client cannot see the layout of a table.
+A correct query may return an arbitrary member of a set, or read the real clock. Different answers therefore count as a
+failure only if the snapshots also differ, and in more than just their order. Different snapshots alone do not count,
+because a client cannot see internal details such as the layout of a table.
 
-A new process lacks the user's patches, so its results are compared only with those of the other new process. The second
-one compares them, and sends back only words. To unpickle a result here would overwrite the methods of its class, if a
-notebook has defined that.
+The user's patches are not active in a new process, so its results are compared only with those of the other new
+process. The second process makes the comparison, and sends back only a textual description. Results are not unpickled
+in the parent process, because that would overwrite the methods of any of their classes that were defined in a notebook.
 """
 
 from __future__ import annotations
@@ -33,32 +34,33 @@ from groupkit.plain import short_repr
 from groupkit.raft.fingerprints import same
 from groupkit.runtime.event_loop import pyodide
 
-# This environment variable is set in the new processes. They import the machine's module, which may run a deep storm at
-# its top level. That storm must not start processes again.
+# This environment variable is set in the new processes. They import the machine's module, which may itself run a deep
+# storm at import time. That storm must not start further processes.
 IN_TWIN_PROCESS: Final = "GROUPKIT_IN_TWIN_PROCESS"
 
 
 class NotCompared(GroupkitError):
-    """The machine cannot run in a new process. The text says why."""
+    """The machine cannot run in a new process. The message explains why."""
 
 
 class _Result(NamedTuple):
     text: str
-    pickled: bytes | None  # None if the call has raised an error.
+    pickled: bytes | None  # None if the call raised an error.
 
 
 class _Report(NamedTuple):
-    """What one process has found."""
+    """The outcome of running a trial in one process."""
 
-    results: list[_Result]  # One for each step, up to the first error of ``apply``.
-    snapshot: bytes | None  # The pickled state at the end. None if the trial has no queries.
+    results: list[_Result]  # One for each step, up to the first error in ``apply``.
+    snapshot: bytes | None  # The pickled final state. None if the trial has no queries, or if ``apply`` raised.
 
 
 @contextmanager
 def two_processes(make: MakeMachine, hash_seeds: Sequence[int]) -> Iterator[Callable[[Trial], Difference | None]]:
-    """Yields a function that returns the first difference of a trial whose steps are "apply" or "query".
+    """Starts two processes, and yields a function that returns the first difference in a trial, or None.
 
-    The processes serve all its calls, and end with the block. Raises ``NotCompared``, and so does the function.
+    The trial may contain only "apply" and "query" steps. All calls of the function use the same two processes, which
+    end when the ``with`` block exits. Both this context manager and the function can raise ``NotCompared``.
     """
     if pyodide.IN_BROWSER or IN_TWIN_PROCESS in os.environ:
         raise NotCompared("no process can be started here")
@@ -87,9 +89,9 @@ def _call_in(process: Executor, function: Callable[[], Any]) -> Any:
 
 
 def _call_with_modules(process: Executor, function: Callable[[], Any]) -> Any:
-    """Calls ``function`` in ``process``. If that cannot import a module, sends the code that is needed from it.
+    """Calls ``function`` in ``process``. If the process cannot import a module, retries with it pickled by value.
 
-    pytest, for example, may load a test file under a name that no ``import`` finds.
+    This is needed because pytest, for example, may load a test file under a name that ``import`` cannot find.
     """
     import cloudpickle
 
@@ -106,12 +108,12 @@ def _call_with_modules(process: Executor, function: Callable[[], Any]) -> Any:
 
 
 def _pickled(function: Callable[[], Any]) -> bytes:
-    """Returns ``function`` as a pickle. A class from a notebook cannot be imported, so the pickle holds all of it."""
+    """Pickles ``function``. A class from a notebook cannot be imported, so the pickle includes its full definition."""
     import cloudpickle
 
     try:
         return bytes(cloudpickle.dumps(function))
-    except Exception as error:  # such as for the lock inside a ``cached_property`` of Python 3.11
+    except Exception as error:  # caused, for example, by the lock inside a ``cached_property`` in Python 3.11
         raise NotCompared(
             f"the machine cannot run in a new process: {short_repr(error)}. If its class is defined in a notebook or "
             "in the main script, move the class into a file of its own, and import it"
@@ -128,7 +130,7 @@ def _call(pickled: bytes) -> Any:
             return pickle.loads(pickled)()
     except (NotCompared, ModuleNotFoundError):
         raise
-    except (Exception, SystemExit) as error:  # The import of the user's module may call ``sys.exit``.
+    except (Exception, SystemExit) as error:  # Importing the user's module may call ``sys.exit``.
         raise NotCompared(f"a new process gave {short_repr(error)}") from None
 
 

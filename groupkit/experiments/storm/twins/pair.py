@@ -1,10 +1,11 @@
-"""Plays a trial once on two new state machines, the *original* and its *twin*, and returns where they differ.
+"""Runs a trial (a list of steps) once on two new state machines, the *original* and its *twin*, and compares them.
 
-The machines see a simulated ``time`` and ``random``, so a trial can be repeated. As on real servers, they get different
-random numbers, and the twin does its work a little later. But both answer a query at the same time: a right machine may
-hide the rows that have expired by its own clock.
+The machines see simulated ``time`` and ``random`` modules, so a trial is repeatable. As on real servers, they get
+different random numbers, and the twin does its work slightly later than the original. However, both answer a query at
+the same time, because a correct machine may hide records that have expired according to its own clock.
 
-A play goes on after answers that differ, since a query may be random on purpose. Any other difference ends it.
+The run continues if the answers to a query differ, because a query may be deliberately random. Any other difference
+ends the run.
 """
 
 from __future__ import annotations
@@ -32,44 +33,47 @@ from groupkit.runtime.apps.virtual_time import Clocks
 from groupkit.sim.world import World
 
 MakeMachine = Callable[[], StateMachine]
-DEFAULT_CLOCK: Final = (1_800_000_000.25, 1000.25)  # For a trial without the step "clock".
+DEFAULT_CLOCK: Final = (1_800_000_000.25, 1000.25)  # Used if a trial has no "clock" step.
 STEP_SECONDS: Final = 0.002
 TWIN_DELAY_SECONDS: Final = STEP_SECONDS / 2  # Less than a step, so that the twin's clock never goes back.
 
 
 class Kind(Enum):
-    """What has gone wrong at a step."""
+    """What went wrong at a step."""
 
-    RESULT = auto()  # The results differ, or only the twin's ``apply`` has raised an error.
+    RESULT = auto()  # The results differ, or only the twin's ``apply`` raised an error.
     ANSWER = auto()
     SNAPSHOT = auto()
-    APPLY_ERROR = auto()  # The original's ``apply`` has raised an error.
-    SNAPSHOT_ERROR = auto()  # ``snapshot`` or ``restore`` has raised one.
+    APPLY_ERROR = auto()  # The original's ``apply`` raised an error.
+    SNAPSHOT_ERROR = auto()  # ``snapshot`` or ``restore`` raised an error.
 
 
 @dataclass(frozen=True)
 class Difference:
-    """What the two machines did at the step with the index ``place``, in words such as "returns 3"."""
+    """A difference between the two machines at the step with index ``place``.
+
+    ``original`` and ``twin`` describe what each machine did, such as "returns 3".
+    """
 
     kind: Kind
     place: int
     original: str
     twin: str = ""
     error: BaseException | None = None
-    only_order: bool = False  # The two results have the same items.
-    closer_look: str = ""  # A sentence with the place of the difference, if ``original`` and ``twin`` hide it.
+    only_order: bool = False  # The two results have the same items, in a different order.
+    closer_look: str = ""  # Says where the values differ, if ``original`` and ``twin`` do not show that.
 
 
 @dataclass
 class Played:
-    """What one play of a trial has shown."""
+    """The outcome of running a trial once."""
 
-    fatal: Difference | None = None  # The difference that has ended it.
-    answers: dict[int, Difference] = field(default_factory=dict)  # The answers that differ, by place.
+    fatal: Difference | None = None  # The difference that ended the run.
+    answers: dict[int, Difference] = field(default_factory=dict)  # The answers that differ, keyed by step index.
     equal_answers: int = 0
-    reordered_answers: int = 0  # Those of the equal answers that are or hold sequences in different orders.
-    failed_queries: int = 0  # Both machines have raised the same kind of error.
-    attributes: set[str] = field(default_factory=set)  # The names that the original had when the twin was disturbed.
+    reordered_answers: int = 0  # How many of the equal answers were equal only if order is ignored.
+    failed_queries: int = 0  # How many queries raised the same type of error on both machines.
+    attributes: set[str] = field(default_factory=set)  # The original's attribute names when the twin was disturbed.
 
     @property
     def differences(self) -> list[Difference]:
@@ -81,7 +85,7 @@ class Played:
 
 @dataclass(slots=True)
 class Outcome:
-    """What a call of ``apply`` or ``query`` has returned or raised."""
+    """What a call of ``apply`` or ``query`` returned or raised."""
 
     value: Any = None
     error: Exception | None = None
@@ -93,7 +97,10 @@ class Outcome:
 
 
 def closer_look(ours: Any, theirs: Any, name: str, shown: Callable[[Any], str] = value_text) -> str:
-    """Returns a sentence on where two values, called ``name``, differ; or "" if the texts from ``shown`` show that."""
+    """Returns a sentence that says where two values differ, referring to them as ``name``.
+
+    Returns "" if formatting the values with ``shown`` already makes the difference visible.
+    """
     texts = shown(ours), shown(theirs)
     is_cut = any(text.endswith("…") for text in texts)
     if not (is_cut or looks_unclear(*texts)):
@@ -105,7 +112,7 @@ def closer_look(ours: Any, theirs: Any, name: str, shown: Callable[[Any], str] =
 
 
 def apply_command(machine: StateMachine, command: Any, index: int, term: int = 1) -> Outcome:
-    """Applies a copy of ``command``, as the entry with this index and term."""
+    """Applies a copy of ``command`` as the log entry with the given index and term."""
     context = Context()
     context._index, context._term = index, term
     try:
@@ -115,7 +122,7 @@ def apply_command(machine: StateMachine, command: Any, index: int, term: int = 1
 
 
 def answer_query(machine: StateMachine, query: Any) -> Outcome:
-    """Answers a copy of ``query``."""
+    """Runs a copy of ``query`` on ``machine``."""
     try:
         return Outcome(machine.query(_own_copy(query)))
     except Exception as error:
@@ -123,18 +130,22 @@ def answer_query(machine: StateMachine, query: Any) -> Outcome:
 
 
 def _own_copy(value: Any) -> Any:
-    """Returns a copy that a machine may change. With ``deepcopy``, copies would take half of the time of a play."""
+    """Returns a copy of ``value`` that a machine may modify.
+
+    This uses pickle, because ``deepcopy`` would account for half of a trial's running time.
+    """
     try:
         return pickle.loads(pickle.dumps(value))
-    except Exception:  # Its class is a local one, for example.
+    except Exception:  # For example, instances of a local class cannot be pickled.
         return copied(value)
 
 
 class Pair:
-    """The two machines of one play. Call ``play`` once.
+    """The two machines for one run of a trial. Call ``play`` only once.
 
-    The keywords serve the search for a cause. Each ``attempt`` has other random numbers. Without ``disturb``, the twin
-    is treated as the original is. After each disturbance, it gets copies of the original's ``repaired`` attributes.
+    The keyword arguments are used to search for the cause of a difference. Each value of ``attempt`` gives different
+    random numbers. With ``disturb=False``, the twin is not restarted, does not miss commands, and gets no extra
+    queries. ``repaired`` lists attributes that are copied from the original to the twin after each disturbance.
     """
 
     def __init__(
@@ -155,8 +166,8 @@ class Pair:
         self._twin = Replica(self._clock.call(make, delay=self._delay), make)
 
     def play(self) -> Played:
-        """Does the steps of the trial, up to the first difference that is not one of answers."""
-        # The outer call patches ``time`` and ``random`` once, which makes the thousands of inner ones cheap.
+        """Performs the steps of the trial, stopping at the first difference other than a differing answer."""
+        # This outer call patches ``time`` and ``random`` once, which makes the thousands of nested calls cheap.
         self._clock.call(self._do_steps)
         return self._played
 
@@ -217,8 +228,8 @@ class Pair:
         return Difference(Kind.RESULT, place, str(ours), str(theirs), only_order=only_order, closer_look=closer)
 
     def _compare_answers(self, query: Any, place: int) -> None:
-        # Each reading moves the clock a little, and a machine with an empty cache may read it more often. An answer
-        # such as the time to live of a row may differ by that much.
+        # Each reading advances the clock slightly, and a machine with an empty cache may read the clock more often. An
+        # answer such as a record's time to live may differ by that amount.
         ours = self._clock.call(answer_query, self._original.machine, query)
         tolerance = self._clock.seconds_spent
         theirs = self._clock.call(answer_query, self._twin.machine, query)
@@ -251,7 +262,10 @@ class Pair:
         self._repair()
 
     def _catch_up(self) -> None:
-        """Calls ``restore`` on the running twin, as real Raft libraries do. groupkit's peers make a new machine."""
+        """Calls ``restore`` on the running twin, as real Raft libraries do.
+
+        groupkit's own peers create a new machine instead.
+        """
         self._clock.tick()
         snapshot = self._clock.call(self._original.snapshot)
         self._clock.call(lambda: self._twin.restore(snapshot, self._index, renew=False), delay=self._delay)
@@ -263,21 +277,22 @@ class Pair:
         state = state_of(original)
         self._played.attributes.update(state)
 
-        memo = {id(original): twin}  # With one memo, attributes that share an object also share its copy.
+        memo = {id(original): twin}  # With a common memo, attributes that share an object also share its copy.
         for name in self._repaired:
-            with suppress(Exception):  # It is not set yet, or cannot be copied, as a lock. Then it is never blamed.
+            # An attribute that is not set yet or cannot be copied (such as a lock) is never reported as the cause.
+            with suppress(Exception):
                 set_state(twin, {name: deepcopy(state[name], memo)})
 
 
 class _Clock:
-    """The simulated ``time`` and ``random`` of a pair. A call does not change the time that the next call sees."""
+    """The simulated ``time`` and ``random`` of a ``Pair``. A call does not affect the time that later calls see."""
 
     def __init__(self, trial: Trial, random: Random) -> None:
         self._clocks = Clocks(World(0))
         self._functions = TimeAndRandom(self._clocks, "twins", lambda: self._clocks.world.now, random)
-        self._elapsed = 0.0  # Since the last ``set``.
+        self._elapsed = 0.0  # Seconds since the last ``set``.
 
-        # The machines are made a second before the first step.
+        # The machines are created one second before the first step.
         time, monotonic = next((step.value for step in trial.steps if step.verb == "clock"), DEFAULT_CLOCK)
         self.set(time - 1, monotonic - 1)
 
@@ -289,12 +304,12 @@ class _Clock:
         self._elapsed += STEP_SECONDS
 
     def call(self, function: Callable[..., Any], *arguments: Any, delay: float = 0.0) -> Any:
-        """Returns the result of ``function``, which sees the present time plus ``delay``."""
+        """Calls ``function`` with the clock at the current time plus ``delay``, and returns its result."""
         self._clocks.world.now = self._elapsed + delay
         self._clocks.ahead.clear()
         return self._functions.call(function, *arguments, watched=False)
 
     @property
     def seconds_spent(self) -> float:
-        """How far the last call has moved its clock by reading it."""
+        """How far the last call advanced its clock by reading it."""
         return sum(self._clocks.ahead.values())

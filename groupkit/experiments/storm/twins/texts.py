@@ -1,4 +1,4 @@
-"""The words of a deep storm over a state machine: how its twins have differed, or what they have compared."""
+"""The messages of a deep storm of a state machine: how the twins differed, or what was compared if they did not."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ EQUAL_SNAPSHOTS: Final = (
     "snapshots. For example, sort each set, and save the rows of a database instead of its file."
 )
 
-# For each disturbance: when the twin differs, and what the user should do.
+# For each kind of disturbance: a phrase that says when the twin differed, and advice for the user.
 CIRCUMSTANCES: Final = {
     "restart": "after a restart",
     "miss": "after it has lagged, and caught up from a snapshot",
@@ -33,7 +33,7 @@ ADVICE: Final = {
 
 
 def failure_text(make: MakeMachine, finding: Finding) -> str:
-    """Returns a line that says what has happened, and lines with the cause and the way out."""
+    """Describes a failure. The first line says what happened, and later lines give the cause and suggest a fix."""
     trial, difference = finding.trial, finding.difference
     name = getattr(without_partial(make), "__name__", "machine")
 
@@ -56,7 +56,7 @@ def failure_text(make: MakeMachine, finding: Finding) -> str:
 
 
 def _twins_differ(happened: str, finding: Finding) -> str:
-    """Returns ``happened``, which says how the twins differ, with the circumstances and with lines of advice."""
+    """Extends ``happened``, which describes how the twins differ, with the circumstances and with lines of advice."""
     trial, difference = finding.trial, finding.difference
     if trial.hash_seeds:
         return (
@@ -82,7 +82,7 @@ def _twins_differ(happened: str, finding: Finding) -> str:
 
 
 def attributes_text(names: Sequence[str]) -> str:
-    """Returns attributes of a machine as its code writes them: "self.rows and self.index"."""
+    """Formats attribute names as they appear in the machine's code, such as "self.rows and self.index"."""
     return " and ".join("the items of self" if name == ITEMS else f"self.{name}" for name in names)
 
 
@@ -97,13 +97,13 @@ def _last_call(finding: Finding) -> str:
 
 @dataclass(frozen=True, kw_only=True)
 class Coverage:
-    """What the twins of one or more deep storms have compared, and what they have not."""
+    """What was and was not compared between the twins of one or more deep storms."""
 
     commands: int = 0
     answers: int = 0
-    gaps: frozenset[str] = frozenset()  # What was left out in this process, in words.
+    gaps: frozenset[str] = frozenset()  # Descriptions of what was not compared in this process.
     hash_seeds: bool = False  # Whether results were compared between processes.
-    hash_obstacle: str = ""  # Why that was tried in vain.
+    hash_obstacle: str = ""  # Why that comparison could not be made, if it was attempted.
 
     def __add__(self, other: Coverage) -> Coverage:
         return Coverage(

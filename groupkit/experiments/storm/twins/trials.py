@@ -1,6 +1,6 @@
-"""The trials of a deep storm: lists of steps for a state machine, the *original*, and for its *twin*.
+"""Draws the *trials* of a deep storm, which are lists of steps for a state machine (the *original*) and its *twin*.
 
-Any part of a list of steps is a valid trial again, so shrinking may remove whichever steps it likes.
+Any subsequence of a trial's steps is also a valid trial, so shrinking is free to remove any steps.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Any, Final, Literal, NamedTuple
 
 from groupkit.plain import stable_repr
 
-# Users keep printed cells, so these verbs keep their names and their meanings.
+# Users save exported cells that contain these verbs, so do not change their names or meanings.
 Verb = Literal["apply", "query", "snapshot", "clock", "election", "restart", "miss", "read"]
 MEANINGS: Final[dict[Verb, str]] = {
     "apply": "both machines apply this command",
@@ -28,10 +28,10 @@ DISTURBANCES: Final = ("restart", "miss", "read")
 
 # A server may apply its log long after the others. With this skew, each field of the date and the time differs.
 CLOCK_SKEW_SECONDS: Final = 34_585_873.7
-DISTURBANCE_PROBABILITY: Final = 0.4  # After each command.
+DISTURBANCE_PROBABILITY: Final = 0.4  # The probability of a disturbance after each command.
 LAG_LENGTHS: Final = (1, 1, 1, 2, 2, 3, 5, 8, 20)  # How many commands a twin may miss in a row.
 COMMANDS_PER_TERM: Final = 30
-COMMANDS_PER_SNAPSHOT: Final = 25  # How often the snapshots of undisturbed twins are compared.
+COMMANDS_PER_SNAPSHOT: Final = 25  # How many commands pass between snapshot comparisons of undisturbed twins.
 
 
 class Step(NamedTuple):
@@ -42,36 +42,39 @@ class Step(NamedTuple):
 
 
 class Turn(NamedTuple):
-    """One command of the clients, and the queries that follow it."""
+    """One client command, and the queries that follow it."""
 
-    clock: tuple[float, float]  # What ``time.time()`` and ``time.monotonic()`` show.
+    clock: tuple[float, float]  # The values of ``time.time()`` and ``time.monotonic()``.
     command: Any
     queries: tuple[Any, ...]
 
 
 @dataclass(frozen=True)
 class Trial:
-    """What happens to two new machines."""
+    """A list of steps to perform on two new machines, and the conditions under which they run."""
 
     steps: tuple[Step, ...]
-    clock_skew: float = 0.0  # The seconds by which the twin's clock is ahead.
+    clock_skew: float = 0.0  # How many seconds the twin's clock is ahead of the original's.
     hash_seeds: tuple[int, ...] = ()  # If there are two, each machine runs in a new process with one of them.
 
     @property
     def disturbance(self) -> Verb | None:
-        """What happens only to the twin. A drawn trial has at most one kind, so that a failure has a clear cause."""
+        """The verb of the first step that affects only the twin, or None.
+
+        A drawn trial has at most one kind of disturbance, so that a failure has a clear cause.
+        """
         return next((step.verb for step in self.steps if step.verb in DISTURBANCES), None)
 
     def up_to(self, place: int) -> Trial:
-        """Returns the trial that ends with the step at ``place``."""
+        """Returns a copy of the trial that ends with the step at index ``place``."""
         return replace(self, steps=self.steps[: place + 1])
 
     def queries_at(self, places: Iterable[int]) -> set[str]:
-        """Returns the queries of these steps as texts, since a query need not be hashable."""
+        """Returns the queries at the given step indexes as strings, because a query may not be hashable."""
         return {stable_repr(self.steps[place].value) for place in places}
 
     def without_queries(self, texts: Collection[str]) -> Trial:
-        """Returns the trial that does not compare the answers to these queries, which come from ``queries_at``."""
+        """Returns the trial without the "query" steps for ``texts``, which are strings from ``queries_at``."""
         if not texts:
             return self
         kept = [step for step in self.steps if step.verb != "query" or stable_repr(step.value) not in texts]
@@ -79,14 +82,14 @@ class Trial:
 
 
 def draw_trials(turns: Sequence[Turn], random: Random) -> Iterator[Trial]:
-    """Yields the trials that run in this process, those with the simplest causes first."""
+    """Yields the trials that run in this process, starting with those whose failures have the simplest causes."""
     has_queries = any(turn.queries for turn in turns)
 
-    # A query can hide a mistake, for example by rebuilding an index that ``apply`` needs. So some trials have none.
+    # A query can hide a bug, for example by rebuilding an index that ``apply`` needs. Some trials therefore have none.
     writes = [turn._replace(queries=()) for turn in turns]
     yield Trial(tuple(_undisturbed(writes)), clock_skew=CLOCK_SKEW_SECONDS)
     yield Trial(tuple(_with_restarts(writes, random)))
-    # Many machines return nothing from ``apply``, and queries may miss a part of the state. The snapshot has it all.
+    # Many machines return nothing from ``apply``, and queries may not cover the whole state, so compare snapshots too.
     lags_with_snapshots = Trial(tuple(_with_lags(writes, random, compare_snapshots=True)))
 
     if has_queries:
@@ -94,7 +97,7 @@ def draw_trials(turns: Sequence[Turn], random: Random) -> Iterator[Trial]:
         yield Trial(tuple(_with_restarts(turns, random)))
         yield Trial(tuple(_with_lags(turns, random, compare_snapshots=False)))
 
-    yield lags_with_snapshots  # It comes last, since a wrong answer makes a clearer report.
+    yield lags_with_snapshots  # This comes last, because a wrong answer makes for a clearer report.
 
 
 def hash_seed_trial(turns: Sequence[Turn], hash_seeds: tuple[int, int]) -> Trial:
@@ -106,7 +109,10 @@ def hash_seed_trial(turns: Sequence[Turn], hash_seeds: tuple[int, int]) -> Trial
 
 
 def restart_after_each(commands: Sequence[Any], queries: Sequence[Any] = ()) -> Trial:
-    """Returns the trial in which the twin restarts after each command. It compares answers, or else snapshots."""
+    """Returns a trial in which the twin restarts after each command.
+
+    The trial compares the answers to ``queries`` or, if there are no queries, the snapshots.
+    """
     steps = []
     for command in commands:
         steps.append(Step("apply", command))
@@ -134,14 +140,15 @@ def _with_restarts(turns: Sequence[Turn], random: Random) -> Iterator[Step]:
 
 
 def _with_lags(turns: Sequence[Turn], random: Random, *, compare_snapshots: bool) -> Iterator[Step]:
-    lag = range(2, 3)  # The numbers of the commands that the twin misses next, or has missed last.
+    lag = range(2, 3)  # The numbers of the commands that the twin will miss next, or missed most recently.
     asked_before: tuple[Any, ...] = ()
 
     for number, turn in enumerate(turns, 1):
         if number in lag:
             yield from _command_steps("miss", turn, number)
             if number == lag[-1]:
-                # The twin may still have the earlier answers in a cache, which its next command would clear.
+                # The twin may still have cached the earlier answers, so repeat those queries before its next command
+                # clears the cache.
                 for query in (*asked_before, *turn.queries):
                     yield Step("query", query)
             continue

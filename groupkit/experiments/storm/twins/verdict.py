@@ -1,11 +1,12 @@
 """Decides whether a difference between a state machine and its twin is a failure, and finds its cause.
 
-Both questions are answered by playing the trial again, with one thing changed:
+Both questions are answered by running the trial again with one thing changed:
 
-- In a *control*, the twin is not disturbed. What differs there is not the fault of a restart or of a snapshot. For a
-  result, it means that ``apply`` is not deterministic. A query may be random, so its answer is then not compared.
-- In a *repair*, the twin gets copies of some attributes of the original after each disturbance. The fewest attributes
-  that end the difference are its cause.
+- In a *control* run, the twin is not disturbed, so any difference cannot be due to a restart or a snapshot. If a result
+  differs, ``apply`` is not deterministic. If an answer differs, the query may be deliberately random, and its answers
+  are not compared.
+- In a *repair* run, some of the original's attributes are copied to the twin after each disturbance. A minimal set of
+  attributes that makes the difference disappear is reported as the cause.
 """
 
 from __future__ import annotations
@@ -16,8 +17,8 @@ from typing import Final
 from groupkit.experiments.storm.twins.pair import Difference, Kind, MakeMachine, Pair, Played
 from groupkit.experiments.storm.twins.trials import Trial
 
-# In one attempt, a random answer differs in the trial and agrees in the control with a probability of at most 1/4.
-# So it is taken for a failure less than once in a billion times.
+# In one attempt, the probability that a random answer differs in the trial but agrees in the control is at most 1/4.
+# With 15 attempts, such an answer is mistaken for a failure less than once in a billion times.
 ATTEMPTS: Final = 15
 
 
@@ -27,12 +28,12 @@ class Finding:
 
     trial: Trial
     difference: Difference
-    by_disturbance: bool = False  # It shows whenever the twin is disturbed, and never otherwise.
-    attributes: tuple[str, ...] = ()  # Those from which it comes, if they are known.
+    by_disturbance: bool = False  # The difference appears whenever the twin is disturbed, and never otherwise.
+    attributes: tuple[str, ...] = ()  # The attributes that cause the difference, if they are known.
 
 
 def find_failure(make: MakeMachine, trial: Trial) -> Finding | None:
-    """Plays ``trial``, and returns its failure with the cause, or None."""
+    """Runs ``trial``, and returns its failure together with the cause, or None if it passes."""
     difference = certain_difference(make, trial, Pair(make, trial).play())
     if difference is None:
         return None
@@ -40,7 +41,10 @@ def find_failure(make: MakeMachine, trial: Trial) -> Finding | None:
 
 
 def certain_difference(make: MakeMachine, trial: Trial, played: Played) -> Difference | None:
-    """Returns the difference in ``played`` that fails the trial, or None if only answers differ, and by chance."""
+    """Returns the difference in ``played`` that fails the trial, or None if there is none.
+
+    Answers that differ only by chance do not fail the trial.
+    """
     if played.fatal is not None:
         return played.fatal
 
@@ -51,7 +55,7 @@ def certain_difference(make: MakeMachine, trial: Trial, played: Played) -> Diffe
         if _needs_disturbance(make, trial, first):
             return first
 
-        # Hundreds of answers may be random. One attempt of the whole trial rules out most of them together.
+        # Hundreds of answers may be random. A single rerun of the whole trial eliminates most of them in one go.
         attempt += 1
         control = Pair(make, trial, attempt=attempt, disturb=False).play()
         random_queries = trial.queries_at(control.answers)
@@ -63,7 +67,10 @@ def certain_difference(make: MakeMachine, trial: Trial, played: Played) -> Diffe
 
 
 def with_cause(make: MakeMachine, finding: Finding) -> Finding:
-    """Returns ``finding`` with ``by_disturbance`` and ``attributes``. Its difference must be a certain one."""
+    """Returns ``finding`` with ``by_disturbance`` and ``attributes`` filled in.
+
+    Its difference must be one that ``certain_difference`` has confirmed.
+    """
     trial, difference = finding.trial, finding.difference
     if difference.kind is not Kind.ANSWER and not _needs_disturbance(make, trial, difference):
         return finding
@@ -71,7 +78,7 @@ def with_cause(make: MakeMachine, finding: Finding) -> Finding:
 
 
 def _needs_disturbance(make: MakeMachine, trial: Trial, difference: Difference) -> bool:
-    """Whether ``difference`` shows in each attempt of the trial, and in no control."""
+    """Whether ``difference`` appears in every attempt of the trial, and in none of the control runs."""
     trial = trial.up_to(difference.place)
     if trial.disturbance is None:
         return False
@@ -85,7 +92,7 @@ def _needs_disturbance(make: MakeMachine, trial: Trial, difference: Difference) 
 
 
 def _attributes_to_repair(make: MakeMachine, trial: Trial, difference: Difference) -> tuple[str, ...]:
-    """Returns attributes whose repair ends ``difference``, each of which is needed; or none if no repair helps."""
+    """Returns a minimal set of attributes whose repair removes ``difference``, or () if no repair helps."""
     needed = sorted(Pair(make, trial).play().attributes)
     for name in needed:
         if not _shows(Pair(make, trial, repaired=[name]), difference):
@@ -101,6 +108,6 @@ def _attributes_to_repair(make: MakeMachine, trial: Trial, difference: Differenc
 
 
 def _shows(pair: Pair, difference: Difference) -> bool:
-    """Plays a trial that ends at the step of ``difference``. Returns whether it differs there, or fails earlier."""
+    """Runs a trial that ends at the step of ``difference``. Returns whether it differs there, or fails earlier."""
     played = pair.play()
     return played.fatal is not None or difference.place in played.answers

@@ -1,7 +1,7 @@
 """Gets the commands and queries for the twins of a deep storm from the user's functions.
 
-The twins begin with the commands of the ordinary storm, since later ones may build on them: a list of commands may
-first open an account, and then pay into it.
+The twins start with the commands of the ordinary storm, because later commands may depend on them. For example, the
+user's function may first open an account, and then pay into it.
 """
 
 from __future__ import annotations
@@ -20,8 +20,8 @@ from groupkit.raft.machine import StateMachine, check_command
 from groupkit.sim.world import Seeds
 
 MORE_COMMANDS: Final = 200
-RECENT_QUERIES: Final = 5  # After each command, one of so many is asked again.
-PAUSE_SECONDS: Final = (0.05, 1.0)  # The range of the virtual time between two of these commands.
+RECENT_QUERIES: Final = 5  # After each command, one of this many most recent queries is repeated.
+PAUSE_SECONDS: Final = (0.05, 1.0)  # The minimum and maximum virtual time between two commands.
 WITHOUT_FUNCTION: Final = {
     "commands": "other commands than those of the apps, since commands= was not given",
     "queries": "answers, since queries= was not given",
@@ -30,14 +30,14 @@ WITHOUT_FUNCTION: Final = {
 
 @dataclass(frozen=True)
 class Workload:
-    """What the clients send to the twins. ``gaps`` says in words why it is less than usual."""
+    """What the clients send to the twins. ``gaps`` describes anything that had to be omitted, and why."""
 
     turns: list[Turn]
     gaps: list[str]
 
 
 def draw_workload(call: StormCall, plan: Plan, clocks: StormClocks, sent: Sequence[Any]) -> Workload:
-    """Returns the commands that were ``sent`` in the run of ``plan`` and further ones, each with a few queries."""
+    """Returns the commands ``sent`` in the run of ``plan``, followed by new ones, each with up to two queries."""
     random = Seeds(plan.seed).stream("twins' clients")
     times = []
     now = plan.length
@@ -58,7 +58,7 @@ def draw_workload(call: StormCall, plan: Plan, clocks: StormClocks, sent: Sequen
             continue
         new_queries = queries[place : place + 1]
 
-        # Only a query that is asked again can show a stale cache.
+        # Only a repeated query can reveal a stale cache.
         repeated = []
         if earlier_queries:
             repeated = [random.choice(earlier_queries[-RECENT_QUERIES:])]
@@ -71,7 +71,10 @@ def draw_workload(call: StormCall, plan: Plan, clocks: StormClocks, sent: Sequen
 
 
 def _draw_values(name: str, make: MakeValue | None, random: Random, times: Sequence[float]) -> tuple[list[Any], str]:
-    """Calls the argument ``name`` of ``storm`` at each time. Returns the values, and why some are missing, or ""."""
+    """Generates a value with ``make`` for each of ``times``. ``name`` is the corresponding argument of ``storm``.
+
+    Returns the values, and a text that explains why some are missing, or "" if none are.
+    """
     if make is None:
         return [], WITHOUT_FUNCTION[name]
 
@@ -80,7 +83,7 @@ def _draw_values(name: str, make: MakeValue | None, random: Random, times: Seque
         for time in times:
             values.append(copied(make(random, time)))
     except Exception as error:
-        # The function may read from a list or a generator that has ended. That is no mistake of the machine.
+        # The function may read from a list or a generator that is exhausted. That is not a bug in the machine.
         return values, f"further {name}, since {name}= raised {short_repr(error)}"
     return values, ""
 
