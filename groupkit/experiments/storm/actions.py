@@ -1,6 +1,6 @@
-"""``StormAction``: one entry in the plan of a storm, such as a fault or the request of a client.
+"""``StormAction``: one entry in the plan of a storm, such as a fault or a client request.
 
-A *storm* is a run with random faults from a seed. Its *plan* lists the actions with their times before the run begins.
+A *storm* is a run with random faults that are generated from a seed. Its *plan* lists the actions with their times.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ if TYPE_CHECKING:
 CLIENT_VERBS: Final = ("submit", "query", "request")
 
 Call = tuple[Any, ...]  # (verb, *arguments); ``cluster/actions.py`` lists the verbs
-RawAction = tuple[Any, ...]  # (time, verb, *arguments) as a plain tuple; ``as_actions`` makes it a ``StormAction``
+RawAction = tuple[Any, ...]  # (time, verb, *arguments) as a plain tuple; ``as_actions`` converts it to ``StormAction``
 
 
 class NewestMessage(NamedTuple):
-    """In an action such as "delay_message": the newest message of this ``kind`` on its way from ``src`` to ``dst``.
+    """Refers to the newest message of a ``kind`` in flight from ``src`` to ``dst``, in actions like "delay_message".
 
-    The number of a message would not do, since it changes when shrinking leaves out an earlier action.
+    Actions cannot use the message's number, because that changes when shrinking removes an earlier action.
     """
 
     src: str
@@ -35,9 +35,10 @@ class NewestMessage(NamedTuple):
 
 
 class StormAction(tuple[Any, ...]):
-    """One action of a storm: the tuple ``(time, verb, *arguments)``, such as ``(2.5, "kill", "a")``.
+    """A fault or client request in a storm: the tuple ``(time, verb, *arguments)``, such as ``(2.5, "kill", "a")``.
 
-    It compares, prints and pickles as that plain tuple, since programs read ``plan.actions``.
+    You can find a storm's actions in ``result.plan.actions``. An action compares, prints and pickles like a plain
+    tuple, so code that treats it as one keeps working.
     """
 
     __slots__ = ()
@@ -66,17 +67,17 @@ class StormAction(tuple[Any, ...]):
 
     @property
     def peer(self) -> Any:
-        """The peer that the action concerns. Only for verbs whose first argument is a peer."""
+        """The peer that the action applies to. Meaningful only for verbs whose first argument is a peer."""
         return self.arguments[0]
 
     @property
     def is_client_call(self) -> bool:
-        """Whether a client sends a command, a query or a request, as opposed to a fault or a change of members."""
+        """Whether this is a client's command, query or request, rather than a fault or a membership change."""
         return self.verb in CLIENT_VERBS
 
     @property
     def sent_values(self) -> tuple[Any, ...]:
-        """The commands, the query or the request that a client sends; empty for other actions."""
+        """A tuple of the commands, the query or the request that a client sends. It is empty for other actions."""
         match self.call:
             case ("submit", _, _, commands):
                 return tuple(commands)
@@ -89,7 +90,7 @@ class StormAction(tuple[Any, ...]):
 
 
 def do_action(cluster: Cluster, action: StormAction) -> Any:
-    """Does the action now, and returns the result of its call."""
+    """Performs the action immediately, ignoring its time, and returns the result of the call."""
     match action.call:
         case (verb, NewestMessage() as message, *more):
             number = newest_in_flight(run_of(cluster).world, *message)
@@ -98,7 +99,7 @@ def do_action(cluster: Cluster, action: StormAction) -> Any:
 
 
 def action_as_python(action: StormAction) -> str:
-    """Returns the line of Python that does the action with the cluster ``c``."""
+    """Returns the line of Python code that performs the action on a cluster named ``c``."""
     match action.call:
         case (verb, NewestMessage() as message, *more):
             numbers = f"[m.number for m in c.in_flight() if (m.src, m.dst, m.kind) == {tuple(message)!r}]"
@@ -107,17 +108,20 @@ def action_as_python(action: StormAction) -> str:
 
 
 def as_actions(actions: Iterable[RawAction]) -> tuple[StormAction, ...]:
-    """Returns plain tuples as ``StormAction`` objects, in the same order."""
+    """Converts plain tuples to ``StormAction`` objects, preserving their order."""
     return tuple(map(StormAction, actions))
 
 
 def in_time_order(actions: Iterable[RawAction]) -> tuple[StormAction, ...]:
-    """Returns the actions sorted by time. Those at the same time keep their order, on which a seed's run depends."""
+    """Returns the actions sorted by time.
+
+    The sort is stable, because the run that a seed produces depends on the order of simultaneous actions.
+    """
     return tuple(sorted(as_actions(actions), key=lambda action: action.time))
 
 
 def named_peers(action: StormAction) -> set[str]:
-    """Returns the peers that an action names. The set may have other texts too, such as the setting of a link."""
+    """Returns the peers that an action mentions. The set may also contain other strings, such as a link setting."""
     if action.is_client_call:
         return {action.peer}
     groups = [argument if isinstance(argument, tuple) else (argument,) for argument in action.arguments]
@@ -125,12 +129,12 @@ def named_peers(action: StormAction) -> set[str]:
 
 
 def repairs_of(action: StormAction, usual_latency: tuple[float, float]) -> list[Call]:
-    """Returns the calls that end the fault of ``action``; none if it is no fault that lasts."""
+    """Returns the calls that end the fault that ``action`` starts, or an empty list if it starts no lasting fault."""
     match action.call:
         case ("link", a, b, setting, _):
             return [("link", a, b, setting, usual_latency if setting == "latency" else 0.0)]
         case (verb, peer, *_) if verb in DESCRIPTIONS:  # a fault verb
-            # ``LEADER`` stands for the peer that leads when an action runs. By the time of the repair that may be
-            # another peer, so the repair goes to all peers.
+            # ``LEADER`` refers to whichever peer is the leader when the action runs. That may be a different peer by
+            # the time of the repair, so the repair is applied to all peers.
             return undo(verb, EVERYBODY if peer is LEADER else peer)
     return []

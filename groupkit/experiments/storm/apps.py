@@ -1,14 +1,16 @@
-"""Apps in storms, ``storm(setup=)``: starts them, checks the end, and finds out whether the run can be repeated.
+"""Supports ``storm(setup=...)``: starts the apps, runs the final check, and tests whether the run is repeatable.
 
-A *storm* is a test that plays a *plan* of random faults. Its result, ``Storm``, is true if it has passed. An *app* is
-the user's coroutine that runs on a peer. The user's ``setup(cluster)`` starts the apps, and may return a check.
+A *storm* is a test that runs a *plan* of random faults. Its result, a ``Storm``, is true if it passed. An *app* is a
+user's coroutine that runs on a peer. The user's ``setup(cluster)`` starts the apps, and may return a final check.
 
-``runs.py`` makes an ``Apps`` before the faults, and awaits ``finish`` after them. The apps go on for some seconds. Then
-the check runs, *unread* exceptions (of tasks whose result no app has retrieved) are reported, and all apps are stopped.
-A failure has a ``culprit``, with the source lines that show it again in an exported cell, where the cluster is ``c``.
+``runs.py`` creates an ``Apps`` object before the faults, and awaits its ``finish`` method after them. ``finish`` lets
+the apps run for a few more seconds, calls the final check, reports *unread* exceptions (from tasks whose result no app
+has retrieved), and stops all apps. Each failure has a ``culprit``, which holds the source lines that reproduce it in an
+exported cell. In those lines, the cluster is named ``c``.
 
-Apps are ordinary Python, so they can use things that the seed does not decide. ``play_watched`` looks for these, and
-plays the plan a second time if the run may differ. A storm that does not repeat is not shrunk to fewer faults.
+Apps are ordinary Python code, so they can depend on things that the seed does not control. ``play_watched`` looks for
+such dependencies, and runs the plan a second time if the outcome might differ. A storm that is not repeatable is not
+shrunk.
 """
 
 from __future__ import annotations
@@ -50,13 +52,13 @@ DIFFERS: Final = (
     "random.Random(cluster.seed) or inside an app from the module random, read no real clock, and do not depend on "
     "the order of a set, such as those of asyncio.wait and as_completed"
 )
-RANDOM_WORDS: Final = ("rand", "secrets", "uuid")  # in a name: the code may draw real random numbers
+RANDOM_WORDS: Final = ("rand", "secrets", "uuid")  # code that uses a name containing one of these may be random
 LONGEST_CHECK: Final = 600  # virtual seconds
-MAX_IDLE_ITERATIONS: Final = 1000  # of the event loop; then a check that awaits nothing of the cluster counts as stuck
+MAX_IDLE_ITERATIONS: Final = 1000  # event loop iterations after which a check that is not awaiting the cluster is stuck
 
 
 class CheckFailed(GroupkitError):
-    """The function that ``setup`` returned does not hold, or an app has never read an exception."""
+    """The final check that ``setup`` returned has failed, or an app never retrieved an exception from its task."""
 
     def __init__(self, text: str, culprit: UserCodeFailure) -> None:
         super().__init__(text)
@@ -64,13 +66,17 @@ class CheckFailed(GroupkitError):
 
 
 class WrongSetup(TypeError, GroupkitError):
-    """A mistake in ``setup`` or its check that keeps the storm from judging the run. The apps have not failed."""
+    """A bug in ``setup`` or its final check that prevents the storm from reaching a verdict.
+
+    This does not mean that the apps have failed.
+    """
 
 
 class Apps:
-    """The apps of one run. The constructor calls ``setup(cluster)``, unless that is None.
+    """The apps of one run. The constructor calls ``setup(cluster)``, unless ``setup`` is None.
 
-    ``check`` is what ``setup`` returned, and ``checked`` its name. ``doubt`` says why nothing can fail, or is "".
+    ``check`` is the final check that ``setup`` returned, if any, and ``checked`` is its name. ``doubt`` is a warning
+    that ``setup`` started no app or that the check cannot fail, or "".
     """
 
     def __init__(self, cluster: Cluster, setup: Callable[[Cluster], Any] | None) -> None:
@@ -84,7 +90,7 @@ class Apps:
                 "setup has started a task outside its apps, whose timers and failures a storm does not follow: put "
                 "its code into an app, or give it to the storm in invariants=[...]"
             )
-        # ``lambda cluster: cluster.on_leader(job)`` returns an app, which is no check. Nor is a client.
+        # ``lambda cluster: cluster.on_leader(job)`` returns an app. Neither an app nor a client is a final check.
         apps = returned if isinstance(returned, list | tuple) and returned else [returned]
         self.check = None if all(isinstance(app, App | Client | None) for app in apps) else returned
         if self.check is not None:
@@ -93,7 +99,10 @@ class Apps:
         self.doubt = NO_APP if setup is not None and not (cluster.apps or cluster.clients) else ""
 
     async def finish(self) -> None:
-        """Lets the apps go on without faults, checks the end, and stops what ``setup`` began, so that peers settle."""
+        """Lets the apps run on without faults, calls the final check, and stops the activity that ``setup`` started.
+
+        Stopping the apps, clients and random faults allows the peers to settle.
+        """
         if self._setup is None or self._cluster.violations:
             return
         await self._cluster.clock.advance(APP_SECONDS_AFTER_FAULTS)
@@ -114,13 +123,14 @@ class Apps:
             raise error
 
     async def _check_unread(self) -> None:
-        """Raises ``CheckFailed`` for an exception of a task that its app does not read, even with more time."""
+        """Raises ``CheckFailed`` if an app does not retrieve the exception of a task, even when given more time."""
         earlier = {raised for app in self._cluster.apps.values() for raised in unread_errors(app)}
         if not earlier:
             return
         await self._cluster.clock.advance(APP_SECONDS_AFTER_FAULTS)
         for name, app in self._cluster.apps.items():
-            # An exception from the extra seconds may yet be read. It counts only if it is like a failed ``assert``.
+            # An exception raised during the extra time may still be retrieved later. It counts only if it is a failed
+            # ``assert`` or similar (see ``is_excusable``).
             if any(raised in earlier or not is_excusable(raised.error) for raised in unread_errors(app)):
                 try:
                     app.stop(strict=True)
@@ -130,7 +140,7 @@ class Apps:
                     raise CheckFailed(str(failure), culprit) from failure
 
     async def _check_end(self, check: Callable[[], Any]) -> None:
-        """Calls the check of ``setup``. Raises ``CheckFailed`` if it raises an exception or returns False."""
+        """Calls the final check. Raises ``CheckFailed`` if the check raises an exception or returns False."""
         failed, call = f"{self.checked} does not hold at the end", "check_end()"
         try:
             # If the cluster was ``given`` a ``VirtualTime``, ``time.time()`` is simulated in the check, too.
@@ -140,7 +150,7 @@ class Apps:
                 result = await self._await_check(result)
         except (WrongSetup, AppFailed, asyncio.CancelledError, KeyboardInterrupt):
             raise
-        except BaseException as raised:  # pytest.fail raises no Exception
+        except BaseException as raised:  # the error from pytest.fail is not a subclass of Exception
             error = first_error(raised)
             asserted = isinstance(error, AssertionError)
             why = str(error).partition("\n")[0] if asserted else f"it raised {short_repr(error)}"
@@ -158,17 +168,17 @@ class Apps:
             raise CheckFailed(failed, UserCodeFailure("check", "", line=line))
 
     async def _await_check(self, result: Awaitable[Any]) -> Any:
-        """Returns the result of an async check. As in a cell, time passes only while it awaits the cluster."""
+        """Returns the result of an async check. As in a notebook cell, time passes only while it awaits the cluster."""
 
         async def awaited() -> Any:
             try:
                 return await result
-            except SystemExit as error:  # asyncio would end the real process
+            except SystemExit as error:  # asyncio would otherwise exit the real process
                 raise BaseExceptionGroup("the check has called sys.exit()", [error]) from None
 
         check = asyncio.create_task(awaited())
         pump = run_of(self._cluster).pump  # advances the simulation while one of the cluster's futures is awaited
-        idle = 0  # iterations of the event loop in a row in which no such future was awaited
+        idle = 0  # consecutive event loop iterations in which no such future was awaited
         pump.world.alarm(pump.world.now + LONGEST_CHECK, partial(pump.call, check.cancel))
         while not check.done() and idle < MAX_IDLE_ITERATIONS:
             idle += 1
@@ -180,7 +190,8 @@ class Apps:
             raise WrongSetup(
                 f"{self.checked} has not ended in {LONGEST_CHECK} virtual seconds: give its waits a timeout="
             )
-        if check.cancel():  # True if the task is still pending, so the loop has ended at ``MAX_IDLE_ITERATIONS``
+        # True if the task is still pending, which means that the loop reached ``MAX_IDLE_ITERATIONS``
+        if check.cancel():
             raise WrongSetup(
                 f"{self.checked} waits for something other than the cluster, so virtual time stands still: await "
                 "cluster.clock.sleep(seconds), and then assert what must be true"
@@ -189,10 +200,11 @@ class Apps:
 
 
 def _call_setup(cluster: Cluster, setup: Callable[[Cluster], Any]) -> Any:
-    """Returns ``setup(cluster)``. Usually ``setup`` sees the real ``time`` module.
+    """Calls ``setup(cluster)`` and returns its result. ``setup`` normally sees the real ``time`` module.
 
-    ``clocks.given`` is the cluster's ``VirtualTime``, if any. With ``VirtualTime(time=1000)``, the clocks of apps begin
-    at 1000. Then ``setup`` gets the simulated module too, so that a deadline like ``time.time() + 60`` fits the apps.
+    ``clocks.given`` is the cluster's ``VirtualTime``, if it has one. With ``VirtualTime(time=1000)``, the apps' clocks
+    start at 1000. In that case, ``setup`` also gets the simulated module, so that a deadline such as ``time.time() +
+    60`` is consistent with the apps' clocks.
     """
     clocks = run_of(cluster).pump.clocks
     if clocks.given is None or clocks.given.time is None:
@@ -201,14 +213,15 @@ def _call_setup(cluster: Cluster, setup: Callable[[Cluster], Any]) -> Any:
 
 
 def failure_of(part: Literal["app", "check"], error: BaseException, line: str = "") -> UserCodeFailure:
-    """Returns the ``UserCodeFailure`` of an exception. A smaller storm has the same failure if its culprit is equal."""
+    """Returns the ``UserCodeFailure`` for an exception. Shrinking compares these to recognise the same failure."""
     return UserCodeFailure(part, type(error).__name__, line=line, where=trace_of_error(error).where)
 
 
 def play_watched(plan: Any, play: Callable[[Any], Storm], clocks: StormClocks) -> Storm:
-    """Returns ``play(plan)``, and finds out whether a storm with apps can be repeated.
+    """Returns ``play(plan)``, and checks whether a storm with apps is repeatable.
 
-    The result's ``doubt`` names what may make one run differ from the next, and ``repeats`` is False if they do differ.
+    The result's ``doubt`` describes anything that could make one run differ from the next. Its ``repeats`` is False if
+    a second run did differ.
     """
     setup = plan.setup
     if setup is None:
@@ -223,12 +236,12 @@ def play_watched(plan: Any, play: Callable[[Any], Storm], clocks: StormClocks) -
     names_random = any(word in name.lower() for name in _names_used(outside) for word in RANDOM_WORDS)
     may_draw = names_random or bool(clocks.calls.draws) or random.getstate() != random_before
     repeats = True
-    if may_draw or not result:  # a second run takes as long as the first, so most storms that held have none
-        # The state of the global ``random`` is compared too, and is not reset in between. So a run that draws from it
-        # without seeding it does not repeat.
+    if may_draw or not result:  # a second run doubles the cost, so most storms that passed skip it
+        # The state of the global ``random`` module is compared too, and is not reset between the runs. A run that draws
+        # from it without seeding it therefore counts as not repeatable.
         first_course = _course_of(result), random.getstate()
         with silence(logs=True):
-            # The first run has found out whether later runs need a ``VirtualTime``: that is its plan's ``app_time``.
+            # The first run determined whether later runs need a ``VirtualTime``, and stored that in ``app_time``.
             second_course = _course_of(play(replace(plan, app_time=result.plan.app_time))), random.getstate()
             repeats = first_course == second_course
     if not repeats:
@@ -243,9 +256,9 @@ def _names_used(outside: Outside) -> Iterator[str]:
 
 
 def _course_of(storm: Storm) -> object:
-    """Returns a value that is equal for runs in which the same calls happened at the same times.
+    """Returns a value that is equal for two runs if the same calls happened at the same times.
 
-    It leaves out their arguments, which may differ without any effect, as random ids of requests do.
+    The arguments of the calls are ignored, because they can differ without affecting the run, as random request IDs do.
     """
     assert storm.cluster is not None
     run = run_of(storm.cluster)

@@ -1,4 +1,4 @@
-"""``StormCall``: the arguments of one call of ``storm``, the test with random faults, and what follows from them."""
+"""``StormCall``: the arguments of one call of ``storm`` (a test with random faults), and values derived from them."""
 
 from __future__ import annotations
 
@@ -28,7 +28,10 @@ CODE_ARGUMENTS: Final = ("machine", "commands", "queries", "requests", "settled"
 
 @dataclass(frozen=True, kw_only=True)
 class StormCall:
-    """One field for each argument of ``storm``, which documents them. Work only with the result of ``checked``."""
+    """The arguments of ``storm``, one field each. See ``storm`` for their meaning.
+
+    Call ``checked`` on a new instance, and use only the instance that it returns.
+    """
 
     seed: int
     machine: Any
@@ -49,10 +52,11 @@ class StormCall:
     hash_seed: int | None
 
     def checked(self) -> StormCall:
-        """Returns this call with its iterators read into lists, so that it can be pickled and repeated.
+        """Validates the arguments, and returns a copy in which iterators have been converted to lists.
 
-        Raises ``TypeError`` or ``ValueError`` for a wrong argument. Those that describe the cluster, such as ``peers``
-        and ``quorum``, are checked when the plan is drawn.
+        The lists allow the call to be pickled and repeated. Raises ``TypeError`` or ``ValueError`` for an invalid
+        argument. Arguments that describe the cluster, such as ``peers`` and ``quorum``, are validated later, when the
+        plan is drawn.
         """
         if self.seconds is not None and checked_seconds(self.seconds, "seconds") > MAX_SECONDS:
             raise ValueError(f"seconds must be at most {MAX_SECONDS}, got {self.seconds!r}; run several seeds instead")
@@ -70,27 +74,27 @@ class StormCall:
 
     @property
     def has_user_protocol(self) -> bool:
-        """Whether the storm tests the user's own nodes, and not groupkit's Raft."""
+        """Whether the storm tests the user's own nodes rather than the built-in Raft."""
         return self.node is not None or isinstance(self.peers, Mapping)
 
     @property
     def uses_default_invariants(self) -> bool:
-        """Whether ``invariants`` was left out. An empty list is different: it turns the defaults off."""
+        """Whether ``invariants`` was omitted. Passing an empty list is different: it disables the defaults."""
         return self.invariants == ()
 
     @property
     def user_code(self) -> list[Any]:
-        """The user's state machine, functions and invariants, with None for each argument that was left out."""
+        """The user's state machine, functions and invariants, with None for each omitted argument."""
         return [*self._code_arguments().values(), *self.invariants]
 
     @property
     def named_kinds(self) -> list[str]:
-        """The kinds of faults that the user has asked for by name, and so expects to happen."""
+        """The kinds of fault that the user listed by name, and therefore expects to occur."""
         return [kind for kind in self.faults or () if kind != TCP]
 
     @property
     def allowed_kinds(self) -> list[str]:
-        """The kinds of faults to draw from. Their order must stay, or each seed would give another storm."""
+        """The kinds of fault to draw from. Do not change their order, or existing seeds would give different storms."""
         kinds = checked_kinds(self.faults, self.has_user_protocol)
         has_usual_kinds = self.faults is None or TCP in self.faults
         if self.setup is not None and has_usual_kinds:
@@ -98,13 +102,13 @@ class StormCall:
         return kinds
 
     def keywords(self) -> dict[str, Any]:
-        """Returns the keyword arguments with which the same seed gives the same plan."""
+        """Returns the keyword arguments that, together with the seed, reproduce the same plan."""
         return {name: value for name, value in vars(self).items() if name not in ("seed", "shrink", "hash_seed")}
 
     def format_options(self) -> str:
-        """Returns the part of ``Storm.replay_line`` that a plan cannot write itself, such as ", machine=Bank".
+        """Returns the arguments in ``Storm.replay_line`` that a plan cannot format itself, such as ", machine=Bank".
 
-        Call it before the user's code runs, which may change the objects that are written here.
+        Call this before the user's code runs, because that code may modify the objects that are formatted here.
         """
         options = self._code_arguments()
         overrides_defaults = self.has_user_protocol and not self.uses_default_invariants
@@ -118,7 +122,7 @@ class StormCall:
         return {name: getattr(self, name) for name in CODE_ARGUMENTS}
 
     def _check_combination(self) -> None:
-        """Raises ``TypeError`` for arguments that do not belong together, or that should be functions and are not."""
+        """Raises ``TypeError`` if arguments cannot be combined, or if one that must be a function is not."""
         # ``check_arguments`` expects None for each argument that has its default.
         given = self.keywords()
         if self.quorum == "members":
@@ -128,7 +132,7 @@ class StormCall:
         check_arguments(given, self.has_user_protocol)
 
     def _checked_faults(self) -> list[str] | None:
-        """Returns the named faults in a fixed order, so that a storm does not depend on how the user lists them."""
+        """Returns the listed faults in a fixed order, so that the user's ordering does not affect the storm."""
         given: Iterable[str] | None = self.faults
         if given is None:
             return None

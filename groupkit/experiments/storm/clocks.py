@@ -1,14 +1,16 @@
-"""The time that the user's functions see in a storm, and the warnings for those that read the real one.
+"""Controls the time that the user's functions see in a storm, and warns if they read the real clock.
 
-A storm is a run with random faults. It first draws a *plan* of faults and calls from its seed, and then plays that.
+A storm is a run with random faults. It first draws a *plan* of faults and client requests from its seed, and then runs
+that plan.
 
-The user's functions ``commands``, ``queries`` and ``requests`` make the values of the calls while the plan is drawn.
-Each sees the virtual time at which its value will be sent. If one of them reads the clock, the values may hold
-*timestamps*. Then the clocks of the run begin at the same date and time as those of the drawing.
+The user's functions ``commands``, ``queries`` and ``requests`` generate the clients' values while the plan is being
+drawn. Each call sees the virtual time at which its value will be sent. If one of these functions reads the clock, the
+values may contain timestamps. In that case, the run's clocks start at the same date and time as the clocks that were
+used for drawing the plan.
 
-``query``, invariants, ``settled`` and the final check see virtual time only if the plan has a ``VirtualTime`` as its
-``app_time``. The first run always has one, and the plan keeps it only if it was needed. So most exported scripts do not
-mention it, and the many runs that shrink a failing plan are faster.
+A machine's ``query``, the invariants, ``settled`` and the final check see virtual time only if the plan's ``app_time``
+is a ``VirtualTime``. The first run of user code always has one, but the plan keeps it only if it was needed. As a
+result, most exported scripts do not mention it, and the many runs that shrink a failing plan are faster.
 """
 
 from __future__ import annotations
@@ -29,22 +31,23 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.plan import MakeValue
     from groupkit.experiments.storm.play import Storm
 
-# Seconds between the making of a command and its sending. Readings take time, and no timestamp may lie in the future.
+# A value is generated this many seconds before it is sent. Each reading advances the clock slightly, and this margin
+# prevents timestamps that lie in the future.
 SECONDS_BEFORE_SENDING: Final = 0.001
 
 
 class StormClocks:
-    """The clocks of one storm. ``given`` are the user's classes and functions, or None for those that were left out."""
+    """The clocks of one storm. ``given`` holds the user's classes and functions, with None for omitted arguments."""
 
     def __init__(self, seed: int, given: Iterable[Any]) -> None:
         self.subjects = [subject for subject in under_test(given) if package_of(subject) != "groupkit"]
         self.calls = RealCalls(self.subjects)
-        self._drawing = Clocks(world := World(seed))  # the clocks that are seen while the plan is drawn
+        self._drawing = Clocks(world := World(seed))  # the clocks that are used while the plan is drawn
         self._drawing.begin()
         self._clients = TimeAndRandom(self._drawing, "clients", lambda: world.now, world.seeds.stream("clients"))
 
     def timed(self, function: Callable[[Random], Any] | None) -> MakeValue | None:
-        """Returns a function of a generator and a virtual time, which calls ``function`` at that time."""
+        """Wraps ``function(random)`` as a function of ``(random, time)`` that calls it at that virtual time."""
         if function is None:
             return None
 
@@ -56,18 +59,18 @@ class StormClocks:
         return at_time
 
     def readings_at(self, time: float) -> tuple[float, float]:
-        """Returns what the clients' ``time.time()`` and ``time.monotonic()`` show at this virtual time."""
+        """Returns the values of ``time.time()`` and ``time.monotonic()`` that clients see at this virtual time."""
         return self._drawing.start["time"] + time, self._drawing.start["monotonic"] + time
 
     @property
     def timestamps(self) -> bool:
-        """Whether a client has read the clock."""
-        return bool(self._drawing.ahead)  # each reading moves a clock ahead a little
+        """Whether the user's functions read the clock while generating values, which may then contain timestamps."""
+        return bool(self._drawing.ahead)  # each reading advances a clock slightly
 
     def play(self, plan: Any, play: Callable[[Any], Storm]) -> Storm:
-        """Returns ``play(plan)``, with a warning in its ``doubt`` for each real clock that the user's code has read.
+        """Returns ``play(plan)``, with a warning in its ``doubt`` for each real clock that the user's code read.
 
-        The plan of the result has an ``app_time`` only if later runs need it.
+        The result's plan has an ``app_time`` only if later runs need one.
         """
         if not self.subjects:
             return play(plan)
@@ -75,8 +78,8 @@ class StormClocks:
         with self.calls.watching():
             result = play(plan)
         assert result.cluster is not None
-        # The plan keeps ``app_time`` in two cases. A query, invariant or check has used time or randomness. Or it has
-        # timestamps and ``setup``: that starts apps (users' coroutines), which may compare them with their own clock.
+        # The plan keeps ``app_time`` in two cases: if a query, invariant or check used time or randomness, or if the
+        # values have timestamps and there are apps, which may compare the timestamps with their own clock.
         if not (run_of(result.cluster).pump.clocks.used_outside_apps or (self.timestamps and plan.setup is not None)):
             result = replace(result, plan=replace(result.plan, app_time=None))
         return replace(result, doubt="\n".join(filter(None, [result.doubt, *self.calls.warnings()])))

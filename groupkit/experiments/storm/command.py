@@ -1,8 +1,9 @@
-"""``groupkit storm``: many storms over a class in a file, on all cores, for continuous integration.
+"""The command ``groupkit storm``, which runs many storms on a class in a file, for continuous integration.
 
-Each worker process loads the user's file itself, and runs storms without shrinking them. Then one more worker runs the
-first seed that failed again, shrinks it, and writes its report. All workers have the same ``PYTHONHASHSEED``, by
-default 0, so the same command gives the same result. A pass counts only if something was checked.
+A storm is a test with random faults. The storms are spread over all cores. Each worker process loads the user's file
+itself, and runs storms without shrinking them. If any seed fails, one more worker reruns the first such seed, shrinks
+it, and writes its report. All workers use the same ``PYTHONHASHSEED`` (0 by default), so that the same command gives
+the same result. The command succeeds only if the storms actually checked something.
 """
 
 from __future__ import annotations
@@ -46,37 +47,38 @@ from groupkit.nodes.node import Node
 from groupkit.raft.machine import NoOp, StateMachine
 from groupkit.runtime.notebook.interrupts import catch_interrupts
 
-FUNCTIONS: Final = ("requests", "settled", "commands", "queries", "setup", "invariants")  # of ``storm``, from the file
+# The arguments of ``storm`` that are taken from the user's file.
+FUNCTIONS: Final = ("requests", "settled", "commands", "queries", "setup", "invariants")
 READY_MADE: Final = (Counter, KeyValue, NoOp, Register)
-MAX_FAILURES_SHOWN: Final = 20  # failed storms in the table
+MAX_FAILURES_SHOWN: Final = 20  # the maximum number of failed storms in the table
 HELD, FAILED, WRONG_USE = 0, 1, 2  # exit statuses
 
 
 class StormTask(NamedTuple):
-    """What the command line asks for. It has only names, so it can be sent to a worker process."""
+    """What the command line asks for. It refers to the user's code only by name, so it can be sent to a worker."""
 
-    path: str  # of the user's file
+    path: str  # the path of the user's file
     subject: str  # the name of the class to run
-    names: dict[str, str]  # what the user named for each of ``FUNCTIONS``; without a name, the file may define it
+    names: dict[str, str]  # the names given on the command line for ``FUNCTIONS``; the rest are looked up in the file
     options: dict[str, Any]  # peers, seconds, faults, and deep if it is set
 
 
 class SeedResult(NamedTuple):
-    """The part of a ``Storm`` that a worker process sends back, with its time and its counts."""
+    """The parts of a ``Storm`` that a worker process sends back, along with its duration and activity counts."""
 
     seed: int
-    harm: str  # what went wrong; "" if the storm held
-    seconds: float  # of wall time
+    harm: str  # what went wrong, or "" if the storm passed
+    seconds: float  # wall-clock time
     reached: Reached
-    note: str  # what the storm has left out, or ""
-    doubt: str  # why a pass proves little, with one reason in each line; or ""
-    invariants: tuple[str, ...]  # their names, also those of the default ones
+    note: str  # what the storm skipped, or ""
+    doubt: str  # why a pass may not mean much, one reason per line, or ""
+    invariants: tuple[str, ...]  # the names of the invariants, including the default ones
     check: str  # the name of the final check that ``setup`` returned, or ""
-    twins: Coverage | None = None  # what a deep storm over a state machine has compared
+    twins: Coverage | None = None  # what a deep storm of a state machine compared
 
 
 class Failure(NamedTuple):
-    """The first storm that failed, after it was shrunk. All texts are "" if none has failed."""
+    """The first storm that failed, after shrinking. All fields are "" if no storm failed."""
 
     harm: str = ""
     script: str = ""
@@ -84,7 +86,10 @@ class Failure(NamedTuple):
 
 
 class CheckSummary(NamedTuple):
-    """What all storms together have checked. With ``errors`` they do not pass. The fields are keys of the JSON file."""
+    """What the storms checked in total. The command does not succeed if there are ``errors``.
+
+    The field names are used as keys in the JSON output.
+    """
 
     invariants: list[str]
     answered: int
@@ -94,7 +99,10 @@ class CheckSummary(NamedTuple):
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Runs the command. Returns 0 if all storms held, 1 if one failed, 2 for a wrong call or if nothing was checked."""
+    """Runs the command, and returns its exit status.
+
+    The status is 0 if all storms passed, 1 if any failed, and 2 for a usage error or if nothing was checked.
+    """
     parser = _parser()
     given = parser.parse_args(arguments)
     path, _, subject = given.file.rpartition(".py:")
@@ -116,7 +124,7 @@ def main(arguments: Sequence[str]) -> int:
         checked = _summary(task, results)
         failed_seed = next((result.seed for result in results if result.harm), None)
         failure = Failure() if failed_seed is None else _shrink_in_worker(task, failed_seed)
-    except (Exception, SystemExit) as error:  # of an argument, or of the user's functions
+    except (Exception, SystemExit) as error:  # caused by an argument or by the user's functions
         print(f"groupkit storm: {error_text(error)}", file=sys.stderr)
         return WRONG_USE
     print(_table(task, results, checked, failure, time.monotonic() - begun), flush=True)
@@ -192,13 +200,13 @@ def _run_one(task: StormTask, seed: int) -> SeedResult:
 
 
 def _shrink_in_worker(task: StormTask, seed: int) -> Failure:
-    """Returns the failure of a seed. The first Ctrl-C ends only the shrinking, in the worker."""
+    """Reruns and shrinks a failing seed in a worker. The first Ctrl-C stops only the shrinking."""
     with own_processes(1, _shrink_one, own_hash_seed() or 0) as pool, catch_interrupts():
         return pool.submit(_shrink_one, task, seed).result()
 
 
 def _shrink_one(task: StormTask, seed: int) -> Failure:
-    with silence(logs=True):  # another worker has printed and logged this run
+    with silence(logs=True):  # another worker has already printed and logged this run
         result = _storm(task, seed, shrink=True)
     if result:
         return Failure(report=f"storm {seed} held when it ran again: it depends on something other than its seed")
@@ -208,7 +216,7 @@ def _shrink_one(task: StormTask, seed: int) -> Failure:
 
 
 def _command(task: StormTask, seed: int) -> str:
-    """Returns the command that runs the storm of this one seed."""
+    """Returns the shell command that runs the storm for this seed only."""
     words = ["groupkit", "storm", f"{short_path(task.path)}:{task.subject}", "--seeds", f"{seed}-{seed}"]
     for name, value in {**task.names, **task.options}.items():
         if value is True:
@@ -224,13 +232,13 @@ def _storm(task: StormTask, seed: int, *, shrink: bool) -> Any:
 
 
 def _arguments(task: StormTask) -> dict[str, Any]:
-    """Returns the arguments of ``storm`` that the command line names or the file defines."""
+    """Returns the arguments for ``storm``, as specified on the command line or defined in the file."""
     module, subject = load_file(task.path), _class_to_run(task)
     defined = _names_in(module)
     with_nodes = issubclass(subject, Node)
     given: dict[str, Any] = {"node" if with_nodes else "machine": subject, **task.options}
     for name in ("requests", "settled") if with_nodes else ("commands",):
-        given[name] = defined.get(name)  # also if it is None: ``_misnamed`` then looks for a similar name
+        given[name] = defined.get(name)  # even if it is None, so that ``_misnamed`` looks for a similar name
     for name in ("setup",) if with_nodes else ("queries", "setup"):
         if _defines(module, name):
             given[name] = getattr(module, name)
@@ -245,12 +253,15 @@ def _arguments(task: StormTask) -> dict[str, Any]:
 
 
 def _names_in(module: ModuleType) -> dict[str, Any]:
-    """Returns the names of the file without the modules that it imports, such as ``invariants`` or ``requests``."""
+    """Returns the file's global names, excluding imported modules.
+
+    An imported module might be called ``invariants`` or ``requests``, and must not be mistaken for that argument.
+    """
     return {name: value for name, value in vars(module).items() if not isinstance(value, ModuleType)}
 
 
 def _defines(module: ModuleType, name: str) -> bool:
-    """Whether the file defines ``name`` as a function of one argument. It may use the name for something else."""
+    """Whether the file defines ``name`` as a function of one argument, rather than using it for something else."""
     with suppress(TypeError):
         check_function(getattr(module, name, None), name, None)
         return True
@@ -258,17 +269,18 @@ def _defines(module: ModuleType, name: str) -> bool:
 
 
 def _class_to_run(task: StormTask) -> type:
-    """Returns the class that the command line names, or else the last protocol or state machine that the file defines.
+    """Returns the class named on the command line, or else the last protocol or state machine defined in the file.
 
-    A file with ``setup``, which starts *apps* (the user's coroutines on the peers), need not define a class. Then the
-    result is the one class that the file imports, or else ``KeyValue``.
+    A file with a ``setup`` function, which starts *apps* (the user's coroutines on the peers), need not define a class.
+    In that case, the result is the single class that the file imports, or ``KeyValue`` if it imports none.
     """
     module, file = load_file(task.path), os.path.basename(task.path)
     classes = [cls for cls in vars(module).values() if isinstance(cls, type) and issubclass(cls, Node | StateMachine)]
     defined = [cls.__name__ for cls in classes if cls.__module__ == module.__name__]
     name = task.subject or (defined[-1] if defined else "")
     named = [cls for cls in classes if cls.__name__ == name]
-    # ``main`` stores the result's name in ``task.subject``. So later calls may ask for a KeyValue that the file lacks.
+    # ``main`` stores the result's name in ``task.subject``, so later calls may ask for KeyValue even though the file
+    # does not mention it.
     if not named and task.subject in ("", "KeyValue") and ("setup" in task.names or _defines(module, "setup")):
         imported = [cls for cls in classes if cls not in (Node, Adapter, StateMachine)]
         if {*READY_MADE} <= {*imported}:  # from groupkit import *
@@ -296,28 +308,30 @@ def _value_in_file(module: ModuleType, name: str) -> Any:
 
 
 def _summary(task: StormTask, results: Sequence[SeedResult]) -> CheckSummary:
-    """Returns what the storms have checked, with errors and warnings where that is too little."""
+    """Summarises what the storms checked, with errors and warnings if they checked too little."""
     given, defined = _arguments(task), _names_in(load_file(task.path))
     checks, with_nodes, with_apps = given.get("invariants", []), "node" in given, "setup" in given
     invariants = results[0].invariants
     answered, asked, *_ = total([result.reached for result in results])
     errors = list(_misnamed({"invariants": checks, **given}, defined))
     warnings = sorted({result.note for result in results if result.note})
-    warnings += cannot_fail(checks, _class_to_run(task))  # a guess, so no error
+    warnings += cannot_fail(checks, _class_to_run(task))  # this is a heuristic, so it is only a warning
     if not invariants and not with_apps:
-        # Only a warning if something else is checked (a machine's replicas, or ``settled``), or with invariants = [].
+        # This is only a warning if something else is checked (a machine's replicas or ``settled``), or if the file
+        # explicitly sets invariants = [].
         on_purpose = not with_nodes or given["settled"] or "invariants" in defined
         text = "no invariant was checked: write invariants = [...] in the file, or name them with --invariants"
         (warnings if on_purpose else errors).append(text)
-    needs_answers = needs_history(checks)  # an invariant over the clients' history checks nothing without answers
+    needs_answers = needs_history(checks)  # an invariant on the clients' history checks nothing without responses
     takes_requests = with_nodes and not with_apps and hasattr(given["node"], "on_client_request")
     if with_nodes and not answered and (needs_answers or takes_requests):
         way_out = "call self.answer(request, value) in the node" if asked else "define requests(random) in the file"
         (errors if needs_answers else warnings).append(f"no request was answered: {way_out}")
     else:
         for doubt in sorted({line for result in results for line in result.doubt.splitlines()}):
-            # A ``setup`` that starts no app has tested nothing. For a protocol without apps, doubts such as "this storm
-            # had no faults" are errors too, except that its clients never read. All other doubts are warnings.
+            # A ``setup`` that starts no app has tested nothing, so that is an error. For a protocol without apps,
+            # doubts such as "this storm had no faults" are also errors, except for the doubt that clients never read.
+            # All other doubts are warnings.
             is_error = doubt == NO_APP or (with_nodes and not with_apps and doubt != ONLY_WRITES)
             (errors if is_error else warnings).append(doubt)
     app_checks = sorted({result.check for result in results if result.check})
@@ -325,7 +339,10 @@ def _summary(task: StormTask, results: Sequence[SeedResult]) -> CheckSummary:
 
 
 def _misnamed(given: dict[str, Any], defined: dict[str, Any]) -> Iterator[str]:
-    """Yields an error for each name in the file that is nearly one of ``FUNCTIONS``, such as ``invariant``."""
+    """Yields an error for each name in the file that looks like a misspelling of one of ``FUNCTIONS``.
+
+    An example is ``invariant`` instead of ``invariants``.
+    """
     missing = [name for name in FUNCTIONS if name in given and not given[name] and name not in defined]
     for wanted in missing:
         for name, value in defined.items():
@@ -337,7 +354,7 @@ def _misnamed(given: dict[str, Any], defined: dict[str, Any]) -> Iterator[str]:
 def _table(
     task: StormTask, results: Sequence[SeedResult], checked: CheckSummary, failure: Failure, seconds: float
 ) -> str:
-    """Returns what the command prints: the seeds that failed, and the report of the first one."""
+    """Returns the command's output: a summary, any seeds that failed, and the report of the first failure."""
     subject = f"{task.subject} ({os.path.basename(task.path)})"
     failed = [result for result in results if result.harm]
     counts = checked_text(checked.invariants, total([result.reached for result in results]))
@@ -351,7 +368,7 @@ def _table(
         if coverages:
             counts += "\n" + without_secrets(str(sum(coverages, Coverage())))
         return f"All {len(results)} storms over {subject} held, in {seconds:.1f} s.\n{counts}"
-    # The shrunk run may fail at another time or peer. Show its text, so that the first row agrees with the report.
+    # The shrunk run may fail at a different time or peer. Use its text so that the first row matches the report.
     failed[0] = failed[0]._replace(harm=failure.harm or failed[0].harm)
     lines = [
         " seed  what broke",
@@ -402,5 +419,5 @@ def _as_junit(task: StormTask, results: Sequence[SeedResult], checked: CheckSumm
 
 
 def _for_xml(text: str) -> str:
-    """Returns ``text`` with a replacement for each character that XML cannot hold."""
+    """Replaces each character in ``text`` that is not allowed in XML."""
     return re.sub(r"[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]", "�", text)

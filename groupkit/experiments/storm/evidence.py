@@ -1,6 +1,6 @@
-"""Collects what the report of a failed storm shows: the last events, the user's failing code, and the peers' states.
+"""Collects the details for the report of a failed storm: the last events, the failing code, and the peers' states.
 
-All of it is plain text and numbers, so that the report can be printed after the cluster is gone.
+Everything is stored as plain text and numbers, so that the report can be printed after the cluster is gone.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from groupkit.timeline.sentences import reason_text
 class Evidence:
     """What is known about the failure of one run."""
 
-    text: str  # The failure in words, with the writes that disks have lost.
+    text: str  # A description of the failure, including any writes that disks lost.
     time: float  # The virtual time of the failure.
     events: tuple[str, ...]  # The faults and the last events, as sentences.
     trace: Trace  # Where the user's code failed.
@@ -39,7 +39,7 @@ def collect_evidence(played: RaftRun | NodeRun, failure: Failure) -> Evidence:
     rows = event_rows(changing_rows(cluster.recorder.rows, played.plan.latency))
     time = cluster.clock.now
 
-    # A run may go on after the error of a state machine, but the later events do not explain that error.
+    # A run may continue after a state machine raises an error, but later events do not help to explain the error.
     if failure.stopped_peer:
         rows = _until_machine_error(rows)
         time = rows[-1][TIME]
@@ -56,7 +56,7 @@ def collect_evidence(played: RaftRun | NodeRun, failure: Failure) -> Evidence:
 
 
 def _until_machine_error(rows: list[Any]) -> list[Any]:
-    """Returns the recorded rows up to the first in which a peer stops because its state machine has raised an error."""
+    """Returns the recorded rows up to and including the first in which a peer stops because of its state machine."""
     for place, row in enumerate(rows):
         match row:
             case (_, "fault", _, "kill", (("machine_raised", _),)):
@@ -65,7 +65,7 @@ def _until_machine_error(rows: list[Any]) -> list[Any]:
 
 
 def _with_lost_writes(cluster: Cluster, text: str) -> str:
-    """Returns ``text`` with the writes that disks have lost, if any. The text of a violation already names them."""
+    """Adds any writes that disks lost to ``text``. The description of a violation already includes them."""
     if cluster.violations:
         return text
     reason = with_cause(run_of(cluster).world, ("invariant", without_secrets(text)))
@@ -73,7 +73,7 @@ def _with_lost_writes(cluster: Cluster, text: str) -> str:
 
 
 def _events(played: RaftRun | NodeRun, failure: Failure, rows: list[Any]) -> tuple[str, ...]:
-    """Returns the sentences of the last ``rows``. For a user's protocol they include the last messages."""
+    """Describes the last ``rows`` as sentences. For a user-defined protocol, the last messages are included."""
     in_final_checks = failure.culprit is not None and failure.culprit.at_end and not failure.stopped_peer
     if isinstance(played, NodeRun):
         return last_events(rows, at_end=in_final_checks, others=last_arrivals(played.cluster))
@@ -81,7 +81,7 @@ def _events(played: RaftRun | NodeRun, failure: Failure, rows: list[Any]) -> tup
 
 
 def _trace(played: RaftRun | NodeRun, failure: Failure) -> Trace:
-    """Returns the traceback of a failure, or else the source of the function that has returned False."""
+    """Returns the traceback of a failure or, if a check returned False instead, the source of that check."""
     function, error = _failed_check(played, failure)
     if error is not None:
         user_code = [*subjects_of(played.plan), *played.plan.invariants]
@@ -94,7 +94,7 @@ def _trace(played: RaftRun | NodeRun, failure: Failure) -> Trace:
 def _failed_check(
     played: RaftRun | NodeRun, failure: Failure
 ) -> tuple[Callable[..., Any] | None, BaseException | None]:
-    """Returns the user's invariant, ``settled`` or final check that has failed, and the exception. Each may be None."""
+    """Returns the invariant, ``settled`` function or final check that failed, and the exception. Either may be None."""
     changes = run_of(played.cluster).changes
     if played.cluster.violations and changes is not None:
         broken = changes.monitor.first_broken
@@ -109,7 +109,7 @@ def _failed_check(
 
 
 def _states(played: RaftRun | NodeRun) -> tuple[str, ...]:
-    """Returns the states of the peers, unless they hold only the keys that the storm itself has written."""
+    """Returns the peers' states, unless they contain only keys that the storm itself wrote."""
     plan = played.plan
     if isinstance(plan, Plan) and plan.machine is KeyValue and plan.setup is None:
         return ()

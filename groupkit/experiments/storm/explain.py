@@ -1,4 +1,4 @@
-"""The last step of a storm that has failed: it gets its possible causes, and the smallest plan that still fails."""
+"""The last step of a failed storm: adds the possible causes to the result, and shrinks the plan if appropriate."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ if TYPE_CHECKING:
 
 
 def explain_failure(failed: Storm, *, shrink: bool, director: Director | None = None) -> Storm:
-    """Returns ``failed`` with its doubts in its text, and with ``shrink`` its smallest plan.
+    """Returns ``failed`` with its warnings appended to ``harm`` and, if ``shrink`` is true, with its smallest plan.
 
-    ``director`` has chosen the actions, if the storm is a deep one.
+    For a deep storm, ``director`` is the director that chose the actions.
     """
-    # A doubt, such as that an app reads the real clock, may be the cause of the failure.
+    # A warning may point to the cause of the failure, for example that an app reads the real clock.
     if failed.doubt:
         failed = replace(failed, harm=f"{failed.harm}\n{failed.doubt}")
 
-    # Shrinking needs a failure that is certain, and that shows again in each run of the same plan.
+    # Shrinking requires a definite failure that recurs in every run of the same plan.
     if not shrink or failed.unknown or not failed.repeats:
         return failed
 
@@ -33,15 +33,18 @@ def explain_failure(failed: Storm, *, shrink: bool, director: Director | None = 
 
 
 def with_shrunk(storm: Storm, shrunk: Storm) -> Storm:
-    """Returns ``storm`` with ``shrunk``, the run of its smallest plan. That is ``storm`` if none was smaller."""
+    """Returns ``storm`` with the details of ``shrunk``, the run of its smallest plan.
+
+    ``shrunk`` is ``storm`` itself if no smaller plan was found.
+    """
     if shrunk is storm:
         return replace(storm, smallest=storm.plan)
 
-    # After a failure in the final checks, the events are mostly a list of faults, and the shorter list says more.
+    # After a failure in the final checks, the events are mostly a list of faults, and the shorter list is more useful.
     if shrunk.at_end:
         storm = replace(storm, events=shrunk.events)
 
-    # The cell repeats the smallest plan, so the fields that choose its last lines must come from that run.
+    # The exported code reproduces the smallest plan, so the fields that select its last lines must come from that run.
     return replace(
         storm,
         smallest=shrunk.plan,

@@ -1,15 +1,17 @@
-"""Finds the ``PYTHONHASHSEED`` with which a new process repeats a failed storm.
+"""Finds a ``PYTHONHASHSEED`` with which a new process reproduces a failed storm.
 
-Python hashes texts with a secret that is drawn for each process, so the order of a set of texts differs between
-processes. A process cannot change its secret, and no ``PYTHONHASHSEED`` gives one that was drawn. So if the user's code
-has sets, the storm is run again in new processes with the hash seeds 0, 1, 2 and so on, until it fails in one.
+By default, Python hashes strings with a random secret that differs in each process, so the iteration order of a set of
+strings also differs. A process cannot change its secret, and a randomly chosen secret cannot be recreated with
+``PYTHONHASHSEED``. If the user's code uses sets, the storm is therefore rerun in new processes with the hash seeds 0,
+1, 2 and so on, until it fails in one of them or ``MAX_HASH_SEEDS`` have been tried.
 
-That is never done for a cluster with an ``Adapter``. A new process lacks the patches of the user's script, notebook or
-test, so the wrapped library might use its real transport there.
+This search is skipped for a cluster with an ``Adapter``. Patches made by the user's script, notebook or test are not
+active in a new process, so the wrapped library might use its real transport there.
 
-A *storm* is a test with random faults. Its result, ``Storm``, is true if the test has passed (*held*). A failed one may
-have been shrunk: ``smallest`` is the shortest failing list of faults that was found, and ``shown`` the run of that.
-``Storm.hashing`` calls ``hash_seed_of`` for the report and the script. ``storm(hash_seed=)`` calls ``in_new_process``.
+A *storm* is a test with random faults. Its result, a ``Storm``, is true if the test passed. If a failed storm was
+shrunk, ``smallest`` is the shortest failing plan that was found, and ``shown`` is the run of that plan.
+``Storm.hashing`` calls ``hash_seed_of`` for the report and the script, and ``storm(hash_seed=...)`` calls
+``in_new_process``.
 """
 
 from __future__ import annotations
@@ -40,34 +42,34 @@ from groupkit.runtime.event_loop import pyodide
 if TYPE_CHECKING:
     from groupkit.experiments.storm.play import Storm
 
-AT_ONCE: Final = 3  # hash seeds that are tried together
-MAX_HASH_SEEDS: Final = 12  # hash seeds that are tried
-PROCESS_TIMEOUT: Final = 300  # seconds of wall time that a new process may take
+AT_ONCE: Final = 3  # how many hash seeds are tried in parallel
+MAX_HASH_SEEDS: Final = 12  # how many hash seeds are tried at most
+PROCESS_TIMEOUT: Final = 300  # wall-clock seconds that a new process may take
 _SEED_AT_IMPORT: Final = os.environ.get("PYTHONHASHSEED", "")  # a later change has no effect on this process
-# True in a child process. If that imports a module which prints a failed storm, it must not start children itself.
+# True in a child process. If the child imports a module that prints a failed storm, it must not start more children.
 _is_new_process = False
 
 
 class HashSeed(NamedTuple):
-    """The hash seed that repeats a failure, or None. ``note`` says what else the new processes have shown."""
+    """The hash seed that reproduces a failure, or None. ``note`` describes what else the new processes revealed."""
 
     seed: int | None = None
     note: str = ""
-    decides: bool = False  # the outcome of the storm depends on the hash seed
+    decides: bool = False  # whether the outcome of the storm depends on the hash seed
 
 
 def own_hash_seed() -> int | None:
-    """Returns the ``PYTHONHASHSEED`` of this process, or None if its secret was drawn."""
+    """Returns the ``PYTHONHASHSEED`` of this process, or None if its hash secret was chosen at random."""
     given = "" if sys.flags.ignore_environment else _SEED_AT_IMPORT
     if not given.isdecimal():
         return None
-    # Only the seed 0 turns randomization off. If the flag disagrees, Python has not used the variable at its start.
+    # Only the seed 0 disables randomisation. If the flag disagrees, Python did not use the variable at startup.
     agrees_with_flag = bool(int(given)) == sys.flags.hash_randomization
     return int(given) if agrees_with_flag else None
 
 
 def start(call: Callable[[], Any], hash_seed: int, stack: ExitStack) -> Future[bytes]:
-    """Starts ``call()`` in a new process, which ends with ``stack``. The future has the pickled result."""
+    """Starts ``call()`` in a new process, which ends when ``stack`` closes. Returns a future of the pickled result."""
     import cloudpickle
 
     pickled = cloudpickle.dumps(call)
@@ -75,7 +77,7 @@ def start(call: Callable[[], Any], hash_seed: int, stack: ExitStack) -> Future[b
 
 
 def in_new_process(call: Callable[[], Storm], hash_seed: int) -> Storm:
-    """Returns the result of ``call()`` from a new process with this hash seed."""
+    """Runs ``call()`` in a new process with the given hash seed, and returns its result."""
     if pyodide.IN_BROWSER:
         raise RuntimeError("hash_seed needs a new process, which a browser cannot start: leave it out")
     with ExitStack() as stack:
@@ -94,9 +96,9 @@ def _call(pickled: bytes) -> bytes:
 
 @signals_end_it()
 def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
-    """Returns the hash seed for a storm that has failed. ``again`` is a partial of ``storm`` with its arguments."""
-    given = again.keywords.get("hash_seed")  # if the storm has run in another process
-    # ``repeats`` is False if a second run in this process went another way. No hash seed can repeat such a storm.
+    """Finds the hash seed for a failed storm. ``again`` is a ``partial`` of ``storm`` with the original arguments."""
+    given = again.keywords.get("hash_seed")  # set if the storm ran in another process
+    # ``repeats`` is False if a second run in this process behaved differently. No hash seed can reproduce such a storm.
     if _is_new_process or pyodide.IN_BROWSER or not failed.repeats or not _has_sets(again.keywords):
         return HashSeed(given)
     own = own_hash_seed() if given is None else given
@@ -106,16 +108,16 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
         return unchecked
     if failed.note == INTERRUPTED:  # the user does not want to wait
         return unchecked
-    outcomes: dict[int, tuple[str, ...]] = {}  # by hash seed: the ``_failure_text`` of the whole and the shrunk run
+    outcomes: dict[int, tuple[str, ...]] = {}  # per hash seed, the ``_failure_text`` of the full and the shrunk run
     try:
         for first in range(0, MAX_HASH_SEEDS, AT_ONCE):
             with ExitStack() as stack:
                 call = partial(_outcome, again, None if failed.shown is None else failed.smallest)
                 runs = {seed: start(call, seed, stack) for seed in range(first, first + AT_ONCE)}
                 outcomes |= {seed: pickle.loads(run.result(PROCESS_TIMEOUT)) for seed, run in runs.items()}
-            # A hash seed repeats the failure only if the whole run and the shrunk run both fail: neither text is "".
+            # A hash seed reproduces the failure only if both the full and the shrunk run fail, so neither text is "".
             reproduced = any(all(failures) for failures in outcomes.values())
-            if reproduced or own is not None:  # our own seed fails already, so one batch is enough to compare with
+            if reproduced or own is not None:  # if our own seed is known, one batch is enough for comparison
                 break
     except KeyboardInterrupt:
         return unchecked
@@ -139,19 +141,19 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
 
 
 def _outcome(again: Callable[[], Storm], smallest: Any) -> tuple[str, ...]:
-    """Returns the ``_failure_text`` of a whole storm, and of its ``smallest`` plan if it has one."""
+    """Returns the ``_failure_text`` of the full storm, and that of the ``smallest`` plan if there is one."""
     first = again()
     runs = [first] if smallest is None else [first, replace(first, smallest=smallest).shrunk()]
     return tuple(map(_failure_text, runs))
 
 
 def _failure_text(storm: Storm) -> str:
-    """Returns when and where the storm has failed, or "" if it has passed."""
+    """Returns when and where the storm failed, or "" if it passed."""
     return "" if storm else f"{storm.time:.6f} {storm.trace.where}"
 
 
 def _has_sets(arguments: Mapping[str, Any]) -> bool:
-    """Whether the user's functions, or those that they use, make or name a set, or call ``hash``."""
+    """Whether the user's functions, or the functions that they use, create or refer to a set, or call ``hash``."""
     given = [*filter(callable, under_test([arguments, *arguments["invariants"]]))]
     partials = [value for value in arguments.values() if isinstance(value, partial)]  # they may hold sets
     return any(isinstance(value, set | frozenset) or _makes_set(value) for value in used_by([*given, *partials]))
@@ -162,7 +164,7 @@ def _makes_set(function: Any) -> bool:
         return False
     if any(isinstance(function.__globals__.get(name), frozenset) for name in globals_read(function.__code__)):
         return True
-    with suppress(OSError, SyntaxError):  # its source is not known, or is a part of a line
+    with suppress(OSError, SyntaxError):  # the source is unavailable, or is only part of a statement
         return any(map(_is_set, ast.walk(ast.parse(textwrap.dedent(inspect.getsource(function))))))
     return not {"set", "frozenset", "hash"}.isdisjoint(function.__code__.co_names)
 

@@ -1,7 +1,8 @@
-"""Adds a text to a storm that held: which of the named kinds of faults could not happen.
+"""Explains in a storm's result why some of the kinds of fault that the user listed could not occur.
 
-If none of them could, the storm had no faults, and gets a ``doubt``, which becomes a warning. Otherwise it gets a
-``note``, which ``print`` shows. A kind that this seed has only not drawn is not mentioned: other seeds draw it.
+If none of the listed kinds could occur, the storm had no faults. The explanation then goes into ``doubt``, which is
+issued as a warning. Otherwise, it goes into the ``note`` of a storm that passed, which ``print`` shows. A kind that
+this seed merely did not draw is not mentioned, because other seeds will draw it.
 """
 
 from __future__ import annotations
@@ -24,12 +25,16 @@ if TYPE_CHECKING:
 
 
 def with_note(result: Storm, text: str) -> Storm:
-    """Returns ``result`` with a further line in its ``note``, if it held."""
+    """Returns ``result`` with ``text`` added to its ``note`` if it passed. A failed result is returned unchanged."""
     return replace(result, note="\n".join(filter(None, [result.note, text]))) if result else result
 
 
 def with_left_out(result: Storm, named: Sequence[str], reasons: Mapping[str, str], may_warn: bool = True) -> Storm:
-    """Returns ``result`` with a text about the ``named`` kinds that have one of these ``reasons`` not to happen."""
+    """Returns ``result`` with an explanation for each kind in ``named`` that could not occur.
+
+    ``reasons`` maps each impossible kind to the reason. If ``may_warn`` is false, the explanation is only a note, even
+    if the storm had no faults.
+    """
     kinds_by_reason: dict[str, list[str]] = {}
     for kind in named:
         if kind in reasons:
@@ -46,13 +51,13 @@ def with_left_out(result: Storm, named: Sequence[str], reasons: Mapping[str, str
 
 
 def too_few_peers(count: int) -> dict[str, str]:
-    """Returns the reason for each kind that needs more than ``count`` peers."""
+    """Maps each kind of fault that needs more than ``count`` peers to the reason why it cannot occur."""
     fewest = dict.fromkeys(NODE_FAULTS, 2) | FEWEST_PEERS | FEWEST_PEERS_TO_CUT
     return {kind: f"cannot be used with fewer than {least} peers" for kind, least in fewest.items() if count < least}
 
 
 def has_missed_the_leader(cluster: Cluster, aimed: Sequence[str]) -> bool:
-    """Whether the ``aimed`` kinds of faults have hit no leader, and there is none even now, after the faults."""
+    """Whether the faults in ``aimed`` never found a leader to hit, and there is still no leader after the faults."""
     verbs = ["isolate" if kind == ISOLATED_LEADER else "freeze" for kind in aimed]
     for row in cluster.recorder.rows:
         match row:

@@ -1,8 +1,10 @@
-"""The fault kind "members" of storms: peers join and leave, the voters change, and the leadership is handed over.
+"""The fault kind "members": peers join and leave, the set of voters changes, and leadership is transferred.
 
-Everything is drawn before the run, so the plan cannot know which changes will succeed. It assumes that all do. A
-change that turns out to be impossible is skipped when the storm runs. A *storm* is a test with random faults, and
-``wait(20, 60)`` is a random pause of 20 to 60 times the longest latency.
+The actions of a storm (a test with random faults) are drawn before the run, so there is no way to know which changes
+will succeed. This module assumes that all of them do. A change that turns out to be impossible is skipped when the
+storm runs.
+
+In the code below, ``wait(20, 60)`` is a random pause of 20 to 60 times the longest latency.
 """
 
 from __future__ import annotations
@@ -17,17 +19,18 @@ from groupkit.experiments.storm.faults import ActionSequence, Span
 from groupkit.timeline.verbs import undo
 
 NEW_PEERS: Final = ("new1", "new2", "new3", "new4")  # the names of the peers that join, in this order
-LEADER_FAULTS: Final[dict[Call, Call]] = {  # each fault of the leader, and the call that ends it
+LEADER_FAULTS: Final[dict[Call, Call]] = {  # maps each fault on the leader to the call that ends it
     (verb, LEADER): undo(verb, EVERYBODY)[0] for verb in ("isolate", "kill", "freeze")
 }
 
 
 class _MemberChanges(ActionSequence):
-    """Draws changes of the members, one after another.
+    """Draws a sequence of membership changes.
 
-    ``_voters`` and ``_non_voters`` are the members as they would be if all changes so far succeeded.
-    The inherited methods add actions at the time ``now``: ``call`` adds any action, ``elect(peer)`` lets the peer start
-    elections, and ``append(peer)`` lets its client write a value.
+    ``_voters`` and ``_non_voters`` track the membership as it would be if all changes so far succeeded.
+
+    The inherited methods add actions at the time ``now``. ``call`` adds an arbitrary action, ``elect(peer)`` makes the
+    peer start elections, and ``append(peer)`` makes its client write a value.
     """
 
     def __init__(self, random: Random, span: Span, voters: list[str], new: list[str]) -> None:
@@ -36,7 +39,10 @@ class _MemberChanges(ActionSequence):
         self._not_joined, self._voters, self._non_voters = list(new), list(voters), list[str]()
 
     def change_voters(self) -> None:
-        """Draws changes of the voters and the leader until the span ends. Half of the time a scenario comes first."""
+        """Draws voter changes and leadership transfers until the span ends.
+
+        In half of all cases, they are preceded by one of three scripted scenarios.
+        """
         changes = (
             self._add,
             self._add,
@@ -55,7 +61,7 @@ class _MemberChanges(ActionSequence):
             self.now = round(self.now + self._random.expovariate(1.0) * pause, 3)
 
     def join_and_leave(self) -> None:
-        """Draws peers that join and leave until the span ends. This is for bonded quorum, which has no named voters."""
+        """Draws peers joining and leaving until the span ends. Used with bonded quorum, which has no fixed voters."""
         peers = list(self._voters)
         while self.now < self._span.end:
             self.now = round(self.now + self._random.uniform(0.0, 0.3) * self._span.end, 3)
@@ -68,26 +74,26 @@ class _MemberChanges(ActionSequence):
     def ask(
         self, client: str, *, add: Sequence[str] = (), remove: Sequence[str] = (), leader: str | None = None
     ) -> None:
-        """Lets a client of the peer ``client`` ask for other voters, or for another leader."""
+        """Makes a client of the peer ``client`` request a change of voters or a leadership transfer."""
         self.call("administer", client, tuple(add), tuple(remove), leader)
 
     def _client(self) -> str:
-        """Returns the member whose client asks next."""
+        """Picks the member whose client sends the next request."""
         return self._random.choice([*self._voters, *self._non_voters])
 
     def _join(self) -> str:
-        """Lets the next new peer join. Returns its name."""
+        """Adds the next new peer to the cluster, and returns its name."""
         self.call("add_peer", peer := self._not_joined.pop(0))
         return peer
 
     def _candidates(self, count: int) -> list[str]:
-        """Returns up to ``count`` members that could get a vote. New peers join if there are too few."""
+        """Returns up to ``count`` non-voters that could become voters. New peers join if there are too few."""
         while self._not_joined and len(self._non_voters) < count:
             self._non_voters.append(self._join())
         return self._random.sample(self._non_voters, min(count, len(self._non_voters)))
 
     def _change(self, add: Sequence[str], remove: Sequence[str], *, at_once: bool = False) -> None:
-        """Asks for other voters: in one request if ``at_once``, else in one for each peer."""
+        """Requests a change of voters, as a single request if ``at_once`` is true, or else as one request per peer."""
         client = self._client()
         if at_once:
             self.ask(client, add=add, remove=remove)
@@ -102,7 +108,7 @@ class _MemberChanges(ActionSequence):
             self._disturb([client, *add, *remove, *self._voters])
 
     def _disturb(self, peers: Sequence[str]) -> None:
-        """Lets one of ``peers``, or the leader, fail for some time while a change is under way."""
+        """Injects a temporary fault at one of ``peers``, or at the leader, while a change is in progress."""
         longest = self._random.choice((8 * self._latency, 8 * self._latency, 1.2 * self._span.timeout))
         start = round(self.now + self._random.uniform(0.0, longest), 4)
         end = round(start + self._random.expovariate(0.5) * self._span.timeout, 4)
@@ -133,7 +139,7 @@ class _MemberChanges(ActionSequence):
             self._change(add, remove, at_once=True)
 
     def _replace(self) -> None:
-        """A member crashes, and another peer gets its vote."""
+        """A voter crashes, and another peer replaces it as a voter."""
         old = self._random.choice(self._voters)
         add = self._candidates(1)
         if add:
@@ -149,11 +155,12 @@ class _MemberChanges(ActionSequence):
             self._disturb([target])
 
     def _two_leaders(self) -> None:
-        """Two leaders remove each other. This aims at the bug in section 4.1 of Raft's dissertation, found in 2015.
+        """Two leaders remove each other. This targets the bug found in 2015 in section 4.1 of the Raft dissertation.
 
-        Take the voters a, b, c and d. The isolated leader a removes b, and the next leader b removes a. Now {b, c} is a
-        majority of b's voters, and {a, d} one of a's. Both sides could commit, unless a leader must commit an entry of
-        its own term before a change. Such disjoint majorities need an even number of voters.
+        Suppose that the voters are a, b, c and d. The isolated leader a removes b, and the next leader b removes a. Now
+        {b, c} is a majority of b's voters, and {a, d} is a majority of a's voters. Both sides could commit, unless a
+        leader is required to commit an entry of its own term before it changes the voters. Such disjoint majorities
+        need an even number of voters.
         """
         if len(self._voters) < 4:
             return
@@ -179,7 +186,7 @@ class _MemberChanges(ActionSequence):
         self.call("heal")
 
     def _many_clients(self) -> None:
-        """The clients of all followers ask at once to remove one voter each. Then the leader is isolated."""
+        """The clients of all followers simultaneously ask to remove one voter each. The leader is then isolated."""
         first, *rest = self._random.sample(self._voters, len(self._voters))
         if rest:
             self.elect(first)
@@ -191,7 +198,7 @@ class _MemberChanges(ActionSequence):
             self._cut_off(first, rest)
 
     def _leader_alone(self) -> None:
-        """A leader removes all other voters at once, and is isolated."""
+        """A leader removes all other voters in a single request, and is then isolated."""
         first, *rest = self._random.sample(self._voters, len(self._voters))
         if rest:
             self.elect(first)
@@ -205,7 +212,7 @@ class _MemberChanges(ActionSequence):
         """Isolates the leader, and lets both sides write before the network heals."""
         self.call("isolate", leader)
         self.append(leader)
-        for peer in others[:3]:  # not each of them has a log with which it can win
+        for peer in others[:3]:  # try several, because not every peer's log is recent enough to win
             self.elect(peer)
             self.append(peer)
             self.wait(4, 12)
@@ -213,7 +220,7 @@ class _MemberChanges(ActionSequence):
 
 
 def member_changes(random: Random, names: list[str], new: list[str], span: Span, quorum: str) -> list[RawAction]:
-    """Returns random changes of the members ``names``, in which the peers ``new`` may join."""
+    """Returns random membership changes for a group that starts with ``names``. The peers in ``new`` may join."""
     changes = _MemberChanges(random, span, names, new)
     if quorum == "bonded":
         changes.join_and_leave()
@@ -223,7 +230,7 @@ def member_changes(random: Random, names: list[str], new: list[str], span: Span,
 
 
 def possible_actions(actions: Iterable[RawAction]) -> tuple[StormAction, ...]:
-    """Returns the actions sorted by time, without those that name a peer which has not joined yet or has left."""
+    """Returns the actions sorted by time, omitting those that refer to a peer that has not joined yet or has left."""
     absent, possible = set(NEW_PEERS), []
     for action in in_time_order(actions):
         if action.verb == "add_peer":

@@ -1,8 +1,8 @@
-"""The classes and functions that can be imported from ``groupkit.experiments.storm`` because 0.13.0 had them there.
+"""Keeps the classes and functions that version 0.13.0 had in ``groupkit.experiments.storm`` importable from there.
 
-A printed cell imports each name from the outermost package that has it, and users keep such cells. For example, the
-cell of replicas that differ imports ``compare_replicas``. Old pickles look for ``Plan`` and ``NodePlan`` there, too.
-Add nothing to this list. ``tests/releases/test_stored_storms.py`` checks that nothing is removed.
+An exported cell imports each name from the outermost package that provides it, and users save such cells. For example,
+the cell for differing replicas imports ``compare_replicas``. Old pickles also look for ``Plan`` and ``NodePlan`` in
+that package. Do not add to this list. ``tests/releases/test_stored_storms.py`` checks that nothing is removed.
 """
 
 # ruff: noqa: F401

@@ -1,4 +1,4 @@
-"""Translates the actions in storms that earlier versions pickled into today's actions."""
+"""Converts the actions of storms that were pickled by earlier versions to the current format."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from groupkit.machines import KeyValue
 
 
 def from_old_verbs(acts: Iterable[tuple[Any, ...]], latency: tuple[float, float]) -> list[RawAction]:
-    """Translates the actions of version 0.1.0, which had verbs of its own for clients and the leader."""
+    """Converts the actions of version 0.1.0, which used special verbs for clients and for the leader."""
     return [(time, *_call_of_old_verb(verb, arguments, latency)) for time, verb, arguments in acts]
 
 
@@ -39,9 +39,9 @@ def _flood(count: int) -> tuple[KeyValue.Put, ...]:
 
 
 def from_python_lines(actions: Iterable[RawAction]) -> list[RawAction]:
-    """Translates the actions of the version after 0.1.0, which had a line such as ``c.kill('a')`` in place of the verb.
+    """Converts the actions of the version after 0.1.0, which stored a line such as ``c.kill('a')`` instead of a verb.
 
-    Actions of later versions stay as they are.
+    Actions from later versions are returned unchanged.
     """
     return [
         action if action.verb.isidentifier() else (action.time, *_call_of_line(*action.call))
@@ -50,9 +50,9 @@ def from_python_lines(actions: Iterable[RawAction]) -> list[RawAction]:
 
 
 def _call_of_line(line: str, value: Any = None) -> Call:
-    """Parses one line. A variable in it stands for ``value``, which a client sent."""
+    """Parses one line of code into a ``Call``. A variable in the line refers to ``value``, which a client sent."""
     statement: Any = ast.parse(line).body[0]
-    if type(statement).__name__ == "If":  # a fault of the leader, if there is one
+    if type(statement).__name__ == "If":  # a fault on the leader, guarded by a check that there is one
         return statement.body[0].value.func.attr, LEADER
     if type(statement).__name__ == "With":  # ``with suppress(...):`` around a call
         statement = statement.body[0]
@@ -81,7 +81,7 @@ def _call_of_line(line: str, value: Any = None) -> Call:
 
 
 def _argument(node: Any) -> Any:
-    """Returns the value of an argument: a literal, a command of ``KeyValue``, or a flood of such commands."""
+    """Evaluates an argument, which is a literal, a ``KeyValue`` command, or a list comprehension of such commands."""
     if type(node).__name__ == "ListComp":
         return _flood(ast.literal_eval(node.generators[0].iter.args[0]))
     if type(node).__name__ == "Call":

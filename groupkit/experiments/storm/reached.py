@@ -1,6 +1,7 @@
-"""What a storm has reached: answered requests, faults that hit, messages, and changes of the leader.
+"""Counts the activity in a storm: answered requests, faults that took effect, messages, and leader changes.
 
-A storm that held proves little if these counts are low. So ``print(result)`` and ``groupkit storm`` show them.
+If these counts are low, a storm that passed has not tested much. ``print(result)`` and ``groupkit storm`` therefore
+show them.
 """
 
 from __future__ import annotations
@@ -19,21 +20,21 @@ if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
     from groupkit.experiments.storm.plan import NodePlan, Plan
 
-# Rows of the kind "fault" that record none.
+# Verbs that are recorded in rows of the kind "fault", but are not counted as faults.
 NO_FAULTS: Final = frozenset(
     {"restart", "thaw", "heal", "mend_disk", "undrop", "end_cut", "end_random_faults", "add_peer", "lose_writes"}
 )
 
 
 class Reached(NamedTuple):
-    """The counts of one storm, or of several. ``leader_changes`` is None if no peer was seen to lead."""
+    """The activity counts of one or more storms. ``leader_changes`` is None if no leader was ever seen."""
 
     answered: int
     asked: int
     faults: int
     leader_changes: int | None
     messages: int = 0
-    early_messages: int = 0  # those that were sent before the faults ended
+    early_messages: int = 0  # the messages that were sent before the faults ended
 
     def __str__(self) -> str:
         changes = self.leader_changes
@@ -47,7 +48,7 @@ class Reached(NamedTuple):
 def reached_by(cluster: Cluster, plan: Plan | NodePlan) -> Reached:
     """Returns the counts of a run of ``plan``."""
     recorder, latency = cluster.recorder, plan.latency
-    # A fault that changes nothing has no row. One that sets several links or clocks at once counts once.
+    # A fault that changes nothing has no row. A fault that sets several links or clocks simultaneously counts once.
     faults = set()
     for row in changing_rows(recorder.rows, latency):
         match row:
@@ -68,7 +69,7 @@ def total(counts: Sequence[Reached]) -> Reached:
 
 
 def checked_text(invariants: Sequence[str], reached: Reached) -> str:
-    """Returns a line that says which invariants storms have checked, and what they have reached."""
+    """Returns a line that lists the invariants that were checked, followed by the activity counts."""
     return f"Invariants checked: {', '.join(invariants) or 'none'}. {reached}"
 
 

@@ -1,8 +1,9 @@
-"""Checks that a user's state machine is deterministic, and that its snapshots hold all of its state.
+"""Checks that a user's state machine is deterministic, and that its snapshots contain all of its state.
 
-A storm (a test with random faults) compares the snapshots of its peers. That does not show results that differ, or
-state outside of snapshots. So after a run that has passed, ``storm`` has the commands applied again here, to new
-machines without a cluster. A ``harm`` fails the storm, and a ``warning`` does not.
+During a storm (a test with random faults), the peers' snapshots are compared. That comparison cannot detect differing
+results, or state that is missing from the snapshots. After a run has passed, ``storm`` therefore uses this module to
+apply the commands again, to new machines without a cluster. In the resulting ``Comparison``, a ``harm`` fails the
+storm, whereas a ``warning`` does not.
 """
 
 from __future__ import annotations
@@ -26,15 +27,17 @@ from groupkit.raft.machine_prints import machines_equal
 class Comparison(NamedTuple):
     """The result of ``compare_replicas``."""
 
-    harm: str = ""  # how the replicas differed; "" if they did not
-    commands: tuple[Any, ...] = ()  # after which they differed
-    warning: str = ""  # what may be a mistake
+    harm: str = ""  # how the replicas differed, or "" if they did not
+    commands: tuple[Any, ...] = ()  # the commands after which they differed
+    warning: str = ""  # describes a possible bug
 
 
 def compare_replicas(make: Callable[[], StateMachine], commands: Sequence[Any], *, guess: bool = True) -> Comparison:
-    """Applies the commands to three new machines, and compares them. The third restarts from its snapshot each time.
+    """Applies the commands to three new machines, and compares their results and states.
 
-    With ``guess``, it warns if the code of ``query`` seems to read an attribute that a restart resets.
+    The first two machines must return the same results. The third is restarted from its snapshot after each command,
+    and must match the first in both results and state. With ``guess``, the comparison also warns if the code of
+    ``query`` appears to read an attribute that a restart resets.
     """
     running, second, restarted = Replica(make(), make), make(), Replica(make(), make)
     first = running.machine
@@ -66,7 +69,7 @@ def compare_replicas(make: Callable[[], StateMachine], commands: Sequence[Any], 
 
 
 def _why_restarted_differs(make: Callable[[], StateMachine], commands: Sequence[Any]) -> str:
-    """Returns the end of the sentence about a restarted machine that differs after these commands."""
+    """Returns the end of the sentence that explains why the restarted machine differs after ``commands``."""
     text = "after a restart: snapshot() and restore() must keep all state"
     with suppress(Exception):  # The search for the cause must not change the verdict.
         finding = find_failure(make, restart_after_each(commands))
@@ -78,7 +81,7 @@ def _why_restarted_differs(make: Callable[[], StateMachine], commands: Sequence[
 
 
 def machine_mistake(make: Callable[[], StateMachine], commands: Sequence[Any], queries: Sequence[Any]) -> str:
-    """Returns lines on what new machines get wrong with the commands and queries of a failed run, or ""."""
+    """Replays the commands and queries of a failed run on new machines. Describes the bug found, or returns ""."""
     finding = None
     with suppress(Exception):  # The run may have failed because no further machine can be made.
         finding = find_failure(make, restart_after_each(commands))
@@ -98,7 +101,7 @@ def machine_mistake(make: Callable[[], StateMachine], commands: Sequence[Any], q
 
 
 def equal_after(machines: Sequence[StateMachine], command: Any) -> bool:
-    """Applies ``command`` to each of these ``machines``, and returns whether their snapshots are equal then."""
+    """Applies ``command`` to each machine, and returns whether their snapshots are then equal. False on an error."""
     with suppress(Exception):
         for machine in machines:
             _apply(machine, command, 1)
@@ -108,7 +111,7 @@ def equal_after(machines: Sequence[StateMachine], command: Any) -> bool:
 
 
 def answer_alike(machines: Sequence[StateMachine], query: Any) -> bool:
-    """Whether these ``machines`` give the same answer to ``query``. True if it raises an error."""
+    """Whether all ``machines`` give the same answer to ``query``. Also true if the query raises an error."""
     with suppress(Exception):
         first, *others = [machine.query(deepcopy(query)) for machine in machines]
         return all(same(first, other) for other in others)
@@ -122,7 +125,10 @@ def _apply(machine: StateMachine, command: Any, index: int) -> Any:
 
 
 def _difference(replica: Replica, result: Any, other: Replica, other_result: Any) -> tuple[str, str]:
-    """Returns how two replicas differ in a result or in their state, and the ``_closer_line``; "" if they do not."""
+    """Describes how two replicas differ in a result or in their state.
+
+    Returns the description and the matching ``_closer_line``. Both are "" if the replicas do not differ.
+    """
     if not same(result, other_result):
         text = f"returns {short_repr(result)}, but {short_repr(other_result)}"
         return text, _closer_line(result, other_result, "result")
@@ -135,7 +141,7 @@ def _difference(replica: Replica, result: Any, other: Replica, other_result: Any
 
 
 def _closer_line(ours: Any, theirs: Any, name: str) -> str:
-    """Returns a further line with the place at which two values differ, or "" if their ``short_repr`` shows it."""
+    """Returns an extra line that says where two values differ, or "" if their ``short_repr`` already shows that."""
     sentence = closer_look(ours, theirs, name, shown=short_repr)
     return sentence and f"\n{sentence}"
 
@@ -149,18 +155,19 @@ def _lost_attributes(running: StateMachine, restarted: StateMachine, new: StateM
 
 
 def _read_by_query(machine: StateMachine) -> set[str]:
-    """Returns the names that the machine's ``query`` reads. A name that it also sets is a cache, and is left out."""
-    with suppress(AttributeError):  # it is no function
+    """Returns the names that the machine's ``query`` reads, except those it also sets, which are taken to be caches."""
+    with suppress(AttributeError):  # ``query`` is not a plain function
         code = type(machine).query.__code__
         return {*attributes_read(code), *globals_read(code)} - {*attributes_set(code)}
     return set()
 
 
 def shared_state(changed: str, machine: StateMachine, make: Callable[[], StateMachine]) -> str:
-    """Returns a warning if ``changed``, a class attribute or global variable, is state and not a cache or a log.
+    """Returns a warning if the run changed a class attribute or global that holds state, rather than a cache or log.
 
-    ``changed`` names what the run has changed: "Bank.accounts", "accounts", or "" for nothing. It counts as state if
-    ``query`` reads it. A class attribute also counts if ``machine``, after the run, has the same snapshot as a new one.
+    ``changed`` is the name of what changed, such as "Bank.accounts" or "accounts", or "" if nothing did. It counts as
+    state if ``query`` reads it. A class attribute also counts as state if the snapshot of ``machine`` after the run
+    equals that of a new machine.
     """
     owner, _, name = changed.rpartition(".")
     if name in _read_by_query(machine) or (owner and fingerprint(machine.snapshot()) == fingerprint(make().snapshot())):

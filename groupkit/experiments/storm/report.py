@@ -1,8 +1,9 @@
-"""The report of a failed storm (a test with random faults), as a notebook, ``groupkit storm`` and pytest print it.
+"""Builds the report of a failed storm (a test with random faults) for notebooks, ``groupkit storm`` and pytest.
 
-A failed storm is *shrunk*: it is run again with fewer and fewer actions. All times, peers and values of a report belong
-to one run, which its script repeats: the shrunk run (``storm.shown``) if there is one. Only the warnings
-(``storm.doubt``) come from the first run, since only that run is checked for causes such as reading the real clock.
+A failed storm is usually *shrunk*, which means that it is rerun with fewer and fewer actions. All times, peers and
+values in a report come from the single run that the report's script reproduces. This is the shrunk run
+(``storm.shown``) if there is one. The warnings (``storm.doubt``) are the exception. They come from the original run,
+because only that run is checked for possible causes such as reading the real clock.
 """
 
 from __future__ import annotations
@@ -34,16 +35,20 @@ if TYPE_CHECKING:
     from groupkit.cluster.cluster import Cluster
     from groupkit.experiments.storm.play import Storm
 
-LAST_EVENTS: Final = 12  # that a report shows, and as many printed lines
-LAST_FAULTS: Final = 30  # a storm that was not shrunk has hundreds
-BAR_TITLE: Final = "shrinking storm"  # of the progress bar, which a report replaces
+LAST_EVENTS: Final = 12  # the number of final events that a report shows, and of final printed lines
+LAST_FAULTS: Final = 30  # the limit on faults in a report; a storm that was not shrunk can have hundreds
+BAR_TITLE: Final = "shrinking storm"  # the title of the progress bar that is shown before the report
 INTERRUPTED: Final = "shrinking was interrupted, so some of these actions may not be needed"
-MESSAGES_SEARCHED: Final = 1000  # messages that were sent last, among which those are that arrived last
-MOST_STATES: Final = 5  # different states of peers that a report shows
+MESSAGES_SEARCHED: Final = 1000  # how many of the most recently sent messages are searched for the last arrivals
+MOST_STATES: Final = 5  # the maximum number of distinct peer states in a report
 
 
 def report(storm: Storm, again: str = "") -> str:
-    """Returns the report of a failed storm. ``again`` is the line that repeats it. Only the script has empty lines."""
+    """Returns the report of a failed storm.
+
+    ``again`` is the call or shell command that reproduces the failure. The report ends with a cell or a script, and
+    contains no empty lines before that part.
+    """
     run = storm if storm.shown is None else storm.shown
     failure = run.harm.removesuffix(f"\n{run.doubt}")  # ``harm`` may end with the warnings, which get their own lines
     first_line, _, further_lines = run.trace.error.partition("\n")
@@ -68,7 +73,7 @@ def report(storm: Storm, again: str = "") -> str:
 
 
 def _outside_memories(run: Storm) -> Iterator[str]:
-    """Yields a hint if the violated invariant uses a variable outside itself, in which it may remember earlier runs."""
+    """Yields a hint if the violated invariant uses an outside variable, which could carry data between runs."""
     for check in run.plan.invariants:
         is_violated = run.harm.startswith(f"{name_of(check)} violated") and package_of(check) != "groupkit"
         names = []
@@ -83,7 +88,7 @@ def _outside_memories(run: Storm) -> Iterator[str]:
 
 
 def _code_under_test(run: Storm) -> list[str]:
-    """Returns the source of the user's classes and apps, unless the traceback or the script shows it already."""
+    """Returns the source of the user's classes and apps, unless the traceback or the script already shows it."""
     raised_in_tested_code = run.trace.where is not None and not run.trace.of_check  # not in a check or an invariant
     if raised_in_tested_code:
         return []
@@ -94,7 +99,7 @@ def _code_under_test(run: Storm) -> list[str]:
 
 
 def subjects_of(plan: Plan | NodePlan) -> list[Any]:
-    """Returns what a storm tests: its machine or its nodes, and its ``setup``."""
+    """Returns the code that a storm tests: its state machine or node classes, and its ``setup``."""
     if isinstance(plan, Plan):
         return [plan.machine, plan.setup]
     return [plan.peers if isinstance(plan.peers, Mapping) else plan.node, plan.setup]
@@ -123,7 +128,7 @@ def _events_heading(storm: Storm) -> str:
 
 
 def with_variable(command: str, hash_seed: int | None) -> str:
-    """Returns a command for a shell with this ``PYTHONHASHSEED``, unless that is None."""
+    """Returns ``command`` prefixed with a shell assignment of ``PYTHONHASHSEED``, unless ``hash_seed`` is None."""
     if hash_seed is None:
         return command
     variable = f"PYTHONHASHSEED={hash_seed}"
@@ -131,7 +136,10 @@ def with_variable(command: str, hash_seed: int | None) -> str:
 
 
 def changing_rows(rows: Iterable[Any], latency: tuple[float, float]) -> Iterator[Any]:
-    """Yields the rows, except those that give a link a setting which it has already. ``latency`` is the usual one."""
+    """Yields the recorded rows, skipping those that set a link's setting to the value that it already has.
+
+    ``latency`` is the latency of a link without faults.
+    """
     settings: dict[tuple[str, str, str], object] = {}
     for row in rows:
         match row:
@@ -143,10 +151,10 @@ def changing_rows(rows: Iterable[Any], latency: tuple[float, float]) -> Iterator
 
 
 def last_events(rows: Sequence[Any], at_end: bool, others: Iterable[tuple[float, str]] = ()) -> tuple[str, ...]:
-    """Returns the sentences of a run that has failed: its faults, what it has printed or logged, and its last events.
+    """Describes the faults, the printed or logged lines, and the last events of a failed run, one per line.
 
-    ``others`` are further events with their times. If the failure showed only ``at_end``, long after its cause, the
-    last events say nothing and are left out.
+    ``others`` holds additional ``(time, text)`` events. ``at_end`` means that the failure was detected only by the
+    final checks, long after its cause. The last events and ``others`` are irrelevant in that case, and are omitted.
     """
     faults = [place for place, (_, kind, *_) in enumerate(rows) if kind == "fault"]
     printed = [place for place, (_, kind, *_) in enumerate(rows) if kind == "print"]
@@ -157,27 +165,28 @@ def last_events(rows: Sequence[Any], at_end: bool, others: Iterable[tuple[float,
 
 
 def last_arrivals(cluster: Cluster) -> list[tuple[float, str]]:
-    """Returns the last requests and messages of a user's protocol, with the time of their arrival or loss."""
+    """Returns the last requests and messages of a user-defined protocol, with the time each arrived or was lost."""
     recorder, now, events = cluster.recorder, cluster.clock.now, []
     for _, time, verb, *arguments in recorder.inputs:
         if verb == "request":
             peer, value, *_ = arguments
             events.append((time, f"a client asks {peer} for {short_repr(value)}"))
     for number, _, arrival, src, dst, message in recorder.sent[-MESSAGES_SEARCHED:]:
-        # Only a lost or duplicated message has a fate: a word such as "cut" or "down", and when that happened.
+        # Only lost or duplicated messages have a fate, which is a reason such as "cut" or "down", and its time.
         fate, fate_time = recorder.fates.get(number, ("", arrival))
         if fate in ("", "duplicate"):
             time, how = arrival, f"arrives at {dst}"
         else:
             time, how = fate_time, f"misses {dst}: {fate}"
-        if time is not None and time <= now:  # not a message that is still on its way
+        if time is not None and time <= now:  # skip messages that are still in flight
             events.append((time, f"{message!r} from {src} {how}"))
     return sorted(events, key=itemgetter(0))[-LAST_EVENTS:]
 
 
 def states_of(cluster: Cluster) -> tuple[str, ...]:
-    """Returns lines with the attributes of the user's nodes or machines. Peers with equal ones share their lines."""
-    groups: dict[tuple[str, ...], list[str]] = {}  # by the whole text of a state, and its lines, which are cut
+    """Returns lines that show the attributes of the user's nodes or machines, grouping peers with equal states."""
+    # The key is the full text of a state, followed by its truncated lines. The value lists the peers in that state.
+    groups: dict[tuple[str, ...], list[str]] = {}
     for peer, process in run_of(cluster).world.processes.items():
         for host in process.hosts.values():
             state = attributes(host.replica.machine if isinstance(host, RaftHost) else host.node)
@@ -194,8 +203,12 @@ def states_of(cluster: Cluster) -> tuple[str, ...]:
 
 
 def _differing_entries(host: NodeHost) -> dict[str, Any]:
-    """Returns the log of an adapter from the first entry on that another peer contradicts, or else lacks."""
-    with suppress(Exception):  # it has no log, or a failed handler has left none
+    """Returns the part of an adapter's log that starts at the first entry that conflicts with another peer's log.
+
+    If no entries conflict, the part starts where the shortest log ends. The result is empty if the part would be empty
+    or would be the whole log.
+    """
+    with suppress(Exception):  # the node may have no log, for example after a handler failed
         log, logs = host.node.log, [other.node.log for other in host.shared.hosts.values()]
         places = [place for other in logs for place, (ours, theirs) in enumerate(zip(log, other)) if ours != theirs]
         if 0 < (first := min(places or map(len, logs))) < len(log):

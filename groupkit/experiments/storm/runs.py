@@ -1,12 +1,14 @@
-"""One run of a storm's plan: ``RaftRun`` for groupkit's Raft, and ``NodeRun`` for a user's protocol.
+"""One run of a storm's plan: ``RaftRun`` for the built-in Raft, and ``NodeRun`` for a user-defined protocol.
 
-A *storm* is a test with random faults, and its *plan* lists the faults and the clients' calls. A run builds a new
-cluster, does these actions at their times, ends all faults, and then checks the end. It ends with one ``Failure``, or
-with None. ``script.py`` prints the same steps as Python, so a change here needs a change there.
+A *storm* is a test with random faults, and its *plan* lists the faults and client requests. A run builds a new cluster,
+performs these actions at their scheduled times, ends all faults, and then checks the final state. The outcome is a
+single ``Failure``, or None if the run passed. ``script.py`` exports the same steps as Python code, so keep the two
+files in sync.
 
-A failure shows in one of two ways. A check of the end returns its text. A violation, or an error of a handler or an app
-(a coroutine that ``plan.setup`` starts), is raised by whichever ``await`` is letting virtual time pass. The clusters
-are ``strict`` for that reason: a broken group may send messages without end, so a run stops at its first violation.
+A failure is detected in one of two ways. A final check returns a description of the problem. In contrast, a violation,
+or an error in a handler or an app (a coroutine that ``plan.setup`` starts), is raised from whichever ``await`` is
+advancing virtual time. The clusters are ``strict`` so that a run stops at its first violation, because a broken group
+might otherwise send messages for ever.
 """
 
 from __future__ import annotations
@@ -51,38 +53,38 @@ if TYPE_CHECKING:
     from groupkit.experiments.storm.deep.director import Director
     from groupkit.runtime.futures import Wait
 
-SECONDS_AFTER_SETTLING: Final = 5  # Invariants are checked for so many virtual seconds after the nodes have settled.
-MIN_VOTERS_TO_ISOLATE: Final = 3  # With fewer voters, the others are no majority while one is isolated.
+SECONDS_AFTER_SETTLING: Final = 5  # How many more virtual seconds the invariants are checked after the nodes settle.
+MIN_VOTERS_TO_ISOLATE: Final = 3  # With fewer voters, isolating one of them leaves the others without a majority.
 
 
 class Stage(Enum):
-    """The part of a run that is needed to show a failure. The printed cell ends with that part."""
+    """The stage of a run in which a failure appears. The exported code ends with that stage."""
 
     MAIN = auto()  # The actions, and the time after the faults.
-    ISOLATION = auto()  # The last check of groupkit's Raft, which isolates a follower and then the leader.
-    SETTLING = auto()  # The wait for the condition ``settled`` of a user's protocol, which has timed out.
+    ISOLATION = auto()  # The last check of the built-in Raft, which isolates a follower and then the leader.
+    SETTLING = auto()  # Waiting for the ``settled`` condition of a user-defined protocol, which timed out.
 
 
 @dataclass(frozen=True)
 class Failure:
-    """Why a run has not passed."""
+    """The reason why a run did not pass."""
 
     text: str
     stage: Stage = Stage.MAIN
     cause: BaseException | None = None  # The exception whose traceback the report shows.
-    culprit: UserCodeFailure | None = None  # The user's query, app or check that has failed.
-    stopped_peer: str = ""  # The peer whose state machine has raised an error.
-    undecided: bool = False  # There is no verdict: the history was too hard to check, or messages have flooded.
+    culprit: UserCodeFailure | None = None  # The user's query, app or check that failed.
+    stopped_peer: str = ""  # The peer whose state machine raised an error.
+    undecided: bool = False  # No verdict: the history was too hard to check, or there was a message flood.
 
 
-# What has ended a run: a check of the end that has failed, an exception, or None if all checks have passed.
+# What ended a run: a failed final check, an exception, or None if all checks passed.
 _Ending = Failure | Exception | None
 
 
 class RaftRun:
-    """A run of groupkit's Raft. The constructor builds ``cluster`` and starts ``apps``. Await ``play`` once.
+    """One run of the built-in Raft. The constructor builds ``cluster`` and starts ``apps``; then await ``play`` once.
 
-    Afterwards ``plan`` is the plan that repeats the run. ``until`` is explained at ``_EarlyEnd``.
+    After the run, ``plan`` holds the plan that reproduces it. See ``_EarlyEnd`` for the meaning of ``until``.
     """
 
     def __init__(self, plan: Plan, until: float | None) -> None:
@@ -99,13 +101,13 @@ class RaftRun:
             invariants=copied_invariants(plan.invariants),
             app_time=plan.app_time or "virtual",
         )
-        self.cluster.recorder.keep_rows = sys.maxsize  # The checks of the end need the whole history.
+        self.cluster.recorder.keep_rows = sys.maxsize  # The final checks need the whole history.
         self._early_end = _EarlyEnd(self.cluster, until)
-        self._stage = Stage.MAIN  # How far the run has come.
+        self._stage = Stage.MAIN  # How far the run has progressed.
         self.apps = Apps(self.cluster, plan.setup)
 
     async def play(self) -> Failure | None:
-        """Plays the plan, and returns its failure. Every exception but ``WrongSetup`` counts as one."""
+        """Runs the plan, and returns its failure or None. Any exception except ``WrongSetup`` counts as a failure."""
         ending = await self._play_stages()
         stopped = _failed_host(self.cluster)
 
@@ -114,7 +116,7 @@ class RaftRun:
         elif stopped is None:
             failure = self._as_failure(ending)
         elif self.cluster.violations:
-            # Raft stays safe when a peer stops. So a violation is a finding of its own, and keeps its text.
+            # A stopped peer cannot make Raft unsafe, so the violation is a separate problem and keeps its own text.
             failure = self._as_failure(ending)
             if failure is not None:
                 failure = replace(failure, stopped_peer=str(stopped.id))
@@ -124,7 +126,7 @@ class RaftRun:
         return _conclude(self.cluster, failure)
 
     async def _play_stages(self) -> _Ending:
-        """Plays until something ends the run, and returns that without judging it."""
+        """Runs the stages until something ends the run. Returns that failure or exception for ``play`` to classify."""
         try:
             failure = await self._play_main_stage()
             if failure is not None or not self._can_isolate():
@@ -137,8 +139,9 @@ class RaftRun:
             return error
 
     async def _play_main_stage(self) -> Failure | None:
-        """Does the actions, lets the apps finish, and checks the end."""
-        # Apps go on after the faults, so they need the repairs first. Without apps, ``check_recovery`` makes them.
+        """Performs the actions, lets the apps finish, and checks the final state."""
+        # Apps keep running after the faults, so the faults must be ended first. In a storm without apps,
+        # ``check_recovery`` ends them.
         actions = self.plan.actions if self.plan.setup is None else with_repairs(self.plan)
         queries = await _do_actions(self.cluster, actions)
         await self.apps.finish()
@@ -149,14 +152,14 @@ class RaftRun:
         return _failed_query(queries)
 
     async def _check_end(self) -> str:
-        """Returns what is wrong with the group after the faults, or ""."""
+        """Returns a description of what is wrong with the group after the faults, or "" if nothing is."""
         # If apps are the only clients, the storm has no command of its own with which to check for progress.
         if self.plan.only_apps:
             return compare_idle_machines(self.cluster, submitted(self.cluster))
         return await check_recovery(self.cluster, self.plan)
 
     def _can_isolate(self) -> bool:
-        """Whether the check of isolated peers applies. It is about standard Raft, and is left out with apps."""
+        """Whether the isolation checks apply. They need members quorum and enough voters, and are skipped with apps."""
         if self.plan.setup is not None or self.cluster.quorum is not Quorum.MEMBERS:
             return False
         return len(leaders_voters(self.cluster)) >= MIN_VOTERS_TO_ISOLATE
@@ -178,18 +181,19 @@ class RaftRun:
         return ending
 
     def _describe_unexpected(self, error: Exception) -> str:
-        """Returns the text for an exception that no check raises on purpose."""
+        """Describes an exception that was not raised deliberately by a check."""
         has_ended_simulation = self.cluster.view(wires=False)["ended"]
         if not has_ended_simulation:
             return error_text(error)
 
-        # ``WAY_OUT`` advises to close the cluster and build another, which is not the user's job in a storm.
+        # ``WAY_OUT`` tells the user to close the cluster and build a new one, which does not apply in a storm.
         notes = [note for note in getattr(error, "__notes__", ()) if WAY_OUT not in note]
         return "\n".join([f"an event raised {short_repr(error)}", *notes])
 
     def _machine_failure(self, host: RaftHost, ending: _Ending) -> Failure:
-        """Returns the error of the state machine of ``host``. The ``ending`` of the run only follows from that."""
-        # A try of shrinking ends at the error, so its cell must not go on to the query, app or check that failed.
+        """Returns the failure for an error in the state machine of ``host``. ``ending`` is only a consequence of it."""
+        # During shrinking, a run stops at the machine's error, so its exported code must not continue to the query, app
+        # or check that failed as a result.
         culprit = None
         if not self._early_end.is_active:
             consequence = self._as_failure(ending)
@@ -202,9 +206,9 @@ class RaftRun:
 
 
 def _with_command_for_stopped_peer(plan: Plan, cluster: Cluster) -> Plan:
-    """Returns ``plan`` with a command ``last``, which the printed cell executes to raise the error of a machine.
+    """Returns ``plan`` with a ``last`` command that the exported code can execute to raise the machine's error.
 
-    If apps are the only clients, that has to be one of the commands that they have given to ``cluster``.
+    If apps are the only clients, this must be one of the commands that they submitted to ``cluster``.
     """
     if not plan.only_apps:
         return plan
@@ -215,7 +219,7 @@ def _with_command_for_stopped_peer(plan: Plan, cluster: Cluster) -> Plan:
 
 
 class NodeRun:
-    """A run of a user's protocol. It is used as ``RaftRun`` is."""
+    """One run of a user-defined protocol. It is used in the same way as ``RaftRun``."""
 
     def __init__(self, plan: NodePlan, until: float | None) -> None:
         self.plan = plan
@@ -233,7 +237,10 @@ class NodeRun:
         self.apps = Apps(self.cluster, plan.setup)
 
     async def play(self) -> Failure | None:
-        """Plays the plan, and returns its failure. An exception of an invariant or of ``settled`` is raised."""
+        """Runs the plan, and returns its failure or None.
+
+        An unexpected exception from an invariant or from ``settled`` propagates to the caller.
+        """
         try:
             await self._do_plan()
             await self.apps.finish()
@@ -251,21 +258,22 @@ class NodeRun:
         except _EndedEarly:
             failure = None
 
-        if self._early_end.timed_out:  # An app may have received ``_EndedEarly``, and failed with it.
+        if self._early_end.timed_out:  # An app may have received ``_EndedEarly`` and failed because of it.
             failure = None
         return _conclude(self.cluster, failure)
 
     async def _do_plan(self) -> None:
-        """Does the actions of the plan, and then the repairs that end its faults."""
+        """Performs the actions of the plan, followed by the repairs that end its faults."""
         already_done = 0
         if self.plan.director is not None:
             already_done = await self._follow_director(self.plan.director)
         await _do_actions(self.cluster, with_repairs(self.plan)[already_done:])
 
     async def _follow_director(self, director: Director) -> int:
-        """Does the actions of a deep storm as its director chooses them, until a violation. Returns their number.
+        """Performs the actions of a deep storm as the director chooses them, and returns how many there were.
 
-        Afterwards ``plan`` has these actions and no director, even if a failure was raised.
+        It stops at the first violation. Afterwards, ``plan`` contains these actions and has no director, even if an
+        exception was raised.
         """
         chosen: list[StormAction] = []
         try:
@@ -280,7 +288,7 @@ class NodeRun:
         return len(chosen)
 
     async def _check_end(self) -> Failure | None:
-        """Waits for the nodes to settle, and a little longer. Raises ``TimeoutError`` if they do not settle."""
+        """Waits for the nodes to settle, and then a little longer. Raises ``TimeoutError`` if they do not settle."""
         cluster = self.cluster
         if not cluster.violations and self.plan.settled is not None:
             await cluster.when().holds(self.plan.settled, timeout=NODE_SECONDS_AFTER_FAULTS)
@@ -291,20 +299,20 @@ class NodeRun:
         if text:
             return Failure(text)
 
-        # An error that has reached no ``await`` of this run still counts.
+        # An error still counts even if no ``await`` in this run has raised it yet.
         pending = run_of(cluster).pump.errors.pending
         if pending is not None:
             raise pending
         return None
 
 
-# -- steps and questions of both kinds of runs
+# -- helpers for both kinds of run
 
 
 async def _do_actions(cluster: Cluster, actions: Iterable[StormAction]) -> dict[int, Wait[Any]]:
-    """Does each action at its time, until a violation or an error of a state machine.
+    """Performs each action at its scheduled time, stopping at a violation or an error in a state machine.
 
-    Returns the futures of the queries, by their indexes in ``actions``.
+    Returns the futures of the queries, keyed by their index in ``actions``.
     """
     queries = {}
     for place, action in enumerate(actions):
@@ -313,7 +321,7 @@ async def _do_actions(cluster: Cluster, actions: Iterable[StormAction]) -> dict[
         if _failed_host(cluster) is not None:
             break
 
-        # A change of the voters was drawn in advance, and may be impossible by now.
+        # Voter changes are drawn in advance, so this one may no longer be possible.
         with suppress(ChangeFailed):
             returned = do_action(cluster, action)
             if action.verb == "query":
@@ -326,16 +334,16 @@ async def _do_actions(cluster: Cluster, actions: Iterable[StormAction]) -> dict[
 
 
 def _conclude(cluster: Cluster, failure: Failure | None) -> Failure | None:
-    """Drops the errors that ``cluster`` would still raise, and returns ``failure`` if it counts."""
+    """Discards the cluster's pending errors, and returns ``failure``, or None if it has no text."""
     run_of(cluster).pump.errors.forget()
-    # A ``Storm`` without a text is true, so a failure needs one.
+    # A ``Storm`` with an empty ``harm`` counts as passed, so a failure must have a text.
     if failure is None or not failure.text:
         return None
     return failure
 
 
 def _failure_from(error: SafetyViolated | AppFailed | CheckFailed, stage: Stage) -> Failure:
-    """Returns the failure for a violation, or for the error of an app or of the final check of ``setup``."""
+    """Converts a violation, or an error from an app or from the final check of ``setup``, to a ``Failure``."""
     if isinstance(error, SafetyViolated):
         return Failure(str(error.violation), stage)
 
@@ -347,7 +355,7 @@ def _failure_from(error: SafetyViolated | AppFailed | CheckFailed, stage: Stage)
 
 
 def _failed_query(queries: dict[int, Wait[Any]]) -> Failure | None:
-    """Returns the failure of the first query in which the machine raised an error. A missing answer is no failure."""
+    """Returns a failure for the first query in which the machine raised an error. Unanswered queries are ignored."""
     for place, query in queries.items():
         if not query.done():
             continue
@@ -385,17 +393,18 @@ class _EndedEarly(Exception):
 
 
 class _EarlyEnd:
-    """Keeps a *try* short: one of the many runs in which shrinking looks for a smaller plan that still fails.
+    """Stops a run early during shrinking, which needs many runs to find a smaller plan that still fails.
 
-    A try ends at the first error of a state machine, or at the virtual time ``until``. What the user's code logs goes
-    into its recording, for the report. With ``until=None`` the run is no try, and this object does nothing.
+    Such a run stops as soon as a state machine raises an error, or at the virtual time ``until``. Log messages from the
+    user's code are added to the run's recording, so that the report can show them. With ``until=None``, the run is not
+    part of shrinking, and this object does nothing.
     """
 
     def __init__(self, cluster: Cluster, until: float | None) -> None:
         self._cluster = cluster
         self._run = run_of(cluster)
         self.is_active = until is not None
-        self.timed_out = False  # The try has reached ``until``, and so counts as passed.
+        self.timed_out = False  # Whether the run has reached ``until``, and therefore counts as passed.
         if until is None:
             return
 
@@ -405,13 +414,13 @@ class _EarlyEnd:
             self._run.world.alarm(until, self._time_out)
 
     def poll(self) -> None:
-        """Ends the run if a state machine has raised an error in the last event."""
+        """Ends the run if a state machine raised an error during the last event."""
         if _failed_host(self._cluster) is not None:
             del self._run.world.watchers[self]
             self._end_run()
 
     def end(self, error: BaseException) -> None:
-        """Does nothing: when the simulation ends, this watcher has no future to fail."""
+        """Called when the simulation ends. Unlike other watchers, this one has no future to fail."""
 
     def _time_out(self) -> None:
         self.timed_out = True

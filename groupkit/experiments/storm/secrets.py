@@ -1,7 +1,7 @@
-"""Hides passwords in the texts of a storm's result, since these end up in public logs.
+"""Masks passwords in the text of a storm's result, because that text can end up in public logs.
 
-It works on the finished text, so it covers every place that shows a value: variables, states, messages, exceptions and
-printed lines. A value is hidden if it follows a name that sounds secret, as in ``{'password': 'x'}``.
+Masking is applied to the finished text, so it covers variables, states, messages, exceptions and printed lines alike. A
+value is masked if it follows a name that suggests a secret, as in ``{'password': 'x'}``.
 """
 
 from __future__ import annotations
@@ -9,17 +9,17 @@ from __future__ import annotations
 import re
 from typing import Final
 
-SECRET: Final = r"passw|secret|api[_-]?key"  # in a name
+SECRET: Final = r"passw|secret|api[_-]?key"  # a name that contains this pattern suggests a secret
 HIDDEN: Final = "***"
-_TEXT: Final = r"""b?(?:'(?:\\.|[^'\n])*'?|"(?:\\.|[^"\n])*"?)"""  # a value that was cut has no closing quote
-_NAME: Final = re.compile(  # with what stands between it and a literal, or a call that begins with one
+_TEXT: Final = r"""b?(?:'(?:\\.|[^'\n])*'?|"(?:\\.|[^"\n])*"?)"""  # a truncated value has no closing quote
+_NAME: Final = re.compile(  # a secret name and its separator, if followed by a literal or a call that starts with one
     rf"""(?:{SECRET})[\w-]*(?:['"]: |['"]\] is | = |=)(?=(?:[\w.]+\()?(?:b?['"]|[-\d\[({{]))""", re.IGNORECASE
 )
 _TOKEN: Final = re.compile(rf"{_TEXT}|[\w.-]+\(?|.")
 
 
 def without_secrets(text: str) -> str:
-    """Returns ``text`` with three stars in place of each secret value."""
+    """Returns ``text`` with each secret value replaced by ``***``."""
     parts, place = [], 0
     while name := _NAME.search(text, place):
         parts += [text[place : name.end()], HIDDEN]
@@ -28,7 +28,10 @@ def without_secrets(text: str) -> str:
 
 
 def _end_of_value(text: str, place: int) -> int:
-    """Returns where the value that begins at ``place`` ends: at its closing bracket, at the latest with its line."""
+    """Returns the end position of the value that starts at ``place``.
+
+    A value with brackets ends at its closing bracket, or at the end of the line if it is not closed.
+    """
     depth = 0
     while token := _TOKEN.match(text, place):
         place = token.end()

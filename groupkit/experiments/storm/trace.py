@@ -1,6 +1,7 @@
-"""Says where and why the user's code has failed in a storm: a traceback with its source lines and their values.
+"""Shows where and why the user's code failed in a storm, as a traceback with source lines and variable values.
 
-The text is made at once, since the values change when the apps are cancelled, and since frames cannot be pickled.
+The text is built immediately after the failure, because the values change when the apps are cancelled, and because
+stack frames cannot be pickled.
 """
 
 from __future__ import annotations
@@ -29,21 +30,21 @@ from groupkit.plain.user_code import UserCode, package_of
 from groupkit.raft.machine import StateMachine
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
-MAX_TRACEBACK_FRAMES: Final = 6  # of a traceback, the innermost
-MAX_SOURCE_LINES: Final = 15  # of a function, up to the one that failed
-MOST_LINES: Final = 80  # of the code under test
-MAX_VALUE_CHARS: Final = 300  # characters of a value
+MAX_TRACEBACK_FRAMES: Final = 6  # only the innermost frames of a traceback are shown
+MAX_SOURCE_LINES: Final = 15  # lines shown per function, ending with the one that failed
+MOST_LINES: Final = 80  # the limit for the listing of the code under test
+MAX_VALUE_CHARS: Final = 300  # the maximum length of a displayed value
 PATH: Final = r"(?<![\w.])[^\W\d]\w*(?:\.[^\W\d]\w*)*"  # matches a variable with its attributes, such as self.jobs
 MISSING: Final = type("Missing", (), {"__repr__": lambda self: "missing"})()
 
 
 class Trace(NamedTuple):
-    """The place of a failure in the user's code."""
+    """The location of a failure in the user's code."""
 
-    where: tuple[str, int] | None = None  # the function and the number of the line that raised
-    text: str = ""  # its frames
-    error: str = ""  # the class and the whole text of the exception
-    of_check: bool = False  # it is that of a check or an invariant, so the mistake lies elsewhere
+    where: tuple[str, int] | None = None  # the function name and line number at which the exception was raised
+    text: str = ""  # the formatted stack frames
+    error: str = ""  # the exception's class and full message
+    of_check: bool = False  # whether the trace is of a check or an invariant, in which case the bug is elsewhere
 
 
 def trace_of_error(error: BaseException, subjects: Iterable[Any] = ()) -> Trace:
@@ -55,7 +56,7 @@ def trace_of_error(error: BaseException, subjects: Iterable[Any] = ()) -> Trace:
             continue
         lines = [trace.text, trace.error, "That led to:"] if trace.text else []
         places = [next(same) for _, same in groupby(frames, lambda place: (place[0].f_code, place[1]))]
-        for frame, number in places[-MAX_TRACEBACK_FRAMES:]:  # a recursion counts once
+        for frame, number in places[-MAX_TRACEBACK_FRAMES:]:  # ``places`` collapses recursive calls
             lines += _frame_lines(frame, number)
         raised = valid_xml("".join(format_exception_only(link))).rstrip()
         trace = Trace((frame.f_code.co_name, number), "\n".join(lines), raised)
@@ -63,7 +64,7 @@ def trace_of_error(error: BaseException, subjects: Iterable[Any] = ()) -> Trace:
 
 
 def trace_of_function(function: Any) -> Trace:
-    """Returns the source of a check or an invariant that has returned False, with the values that it reads."""
+    """Returns the source of a check or an invariant that returned False, along with the values that it reads."""
     while isinstance(function, partial):
         function = function.func
     if not inspect.isroutine(function):
@@ -73,7 +74,7 @@ def trace_of_function(function: Any) -> Trace:
     try:
         source, first = inspect.getsourcelines(function)
         found = inspect.getclosurevars(function := inspect.unwrap(function))
-    except (OSError, TypeError, ValueError):  # it has no source, or a variable around it has no value
+    except (OSError, TypeError, ValueError):  # there is no source, or a closure variable is unbound
         return Trace()
     variables = {**found.globals, **found.nonlocals, "self": getattr(function, "__self__", MISSING)}
     lines = _source_lines(
@@ -83,14 +84,14 @@ def trace_of_function(function: Any) -> Trace:
 
 
 def used_by(subjects: Sequence[Any]) -> list[Any]:
-    """Returns the user's functions and the objects that ``subjects`` reach, also through a table of handlers."""
+    """Returns the user's functions and the objects that ``subjects`` can reach, including through handler tables."""
     user_code, functions = UserCode(subjects), list(subjects)
     found: dict[int, Any] = {}  # by id
     while functions:
-        # ``Outside(...).shared`` has the objects that the functions reach through globals, closures and defaults.
+        # ``Outside(...).shared`` holds the objects that the functions reach through globals, closures and defaults.
         reached = Outside(functions, {"the subjects": functions}).shared
         found |= reached | {id(one): one for one in functions}
-        # The next round follows the new functions in dicts and lists, such as ``HANDLERS = {"put": put}``.
+        # The next iteration follows the new functions found in dicts and lists, such as ``HANDLERS = {"put": put}``.
         tables = [value for value in found.values() if isinstance(value, dict | list)]
         members = [one for table in tables for one in (table.values() if isinstance(table, dict) else table)]
         functions = [one for one in members if inspect.isfunction(one) and id(one) not in found]
@@ -98,15 +99,16 @@ def used_by(subjects: Sequence[Any]) -> list[Any]:
 
 
 def source_of(subjects: Sequence[Any], without: str) -> list[str]:
-    """Returns the lines of these classes and functions, and of the user's functions that they use.
+    """Returns the source lines of ``subjects`` (classes and functions), and of the user's functions that they use.
 
-    Lines that the text ``without`` shows are left out. Of long code it returns only where the subjects are.
+    Lines that already appear in the text ``without`` are omitted. If the listing would be longer than ``MOST_LINES``,
+    only the locations of the subjects are returned.
     """
     used = filter(inspect.isfunction, used_by(subjects))
-    files: dict[str, dict[int, str]] = {}  # for each file: its lines by their numbers
+    files: dict[str, dict[int, str]] = {}  # for each file, maps line numbers to lines
     places = []  # where each subject is defined
     for definition in [*subjects, *used]:
-        with suppress(OSError, TypeError):  # its source is not known
+        with suppress(OSError, TypeError):  # the source is not available
             source, first = inspect.getsourcelines(definition)
             file = _file_text(inspect.getfile(definition))
             files.setdefault(file, {}).update(enumerate(source, first))
@@ -121,7 +123,7 @@ def source_of(subjects: Sequence[Any], without: str) -> list[str]:
 
 
 def _chain(error: BaseException | None) -> list[BaseException]:
-    """Returns an exception and those that have led to it. Of a group it takes the first."""
+    """Returns an exception and the chain of those that led to it. An exception group is replaced by its first error."""
     chain: list[BaseException] = []
     while error is not None and not any((first := first_error(error)) is link for link in chain):
         chain.append(first := first_error(error))
@@ -138,9 +140,9 @@ def _frame_lines(frame: FrameType, number: int) -> Iterator[str]:
 def _source_lines(
     code: CodeType, number: int, numbers: range, variables: Mapping[str, Any], marked: bool = False
 ) -> Iterator[str]:
-    """Yields the place ``number`` in ``code``, the lines with these ``numbers``, and the values that they name.
+    """Yields a header for line ``number`` of ``code``, the source lines in ``numbers``, and the values they mention.
 
-    With ``marked``, the line ``number`` begins with ">".
+    With ``marked``, line ``number`` is prefixed with ">".
     """
     yield f"{_file_text(code.co_filename)}, line {number}, in {code.co_name}"
     source = {place: line.rstrip() for place in numbers if (line := linecache.getline(code.co_filename, place)).strip()}
@@ -148,14 +150,14 @@ def _source_lines(
     for place, line in source.items():
         yield f"{'>' if marked and place == number else ' '}{place:5}  {line[margin:]}"
     paths = re.findall(PATH, "\n".join(source.values())) if source else code.co_varnames
-    known = {*code.co_varnames, *code.co_freevars, *code.co_cellvars, *code.co_names}  # and not a word of a comment
+    known = {*code.co_varnames, *code.co_freevars, *code.co_cellvars, *code.co_names}  # excludes words in comments
     values = dict(_value_at(path, variables) for path in paths if path.partition(".")[0] in known)
     for path, value in values.items():
         if _is_data(value):
             yield f"    {named_value(path, value)}"
     # If the last line is like ``assert got == self.expected``, also show where the two values differ.
     if compared := re.match(rf"\s*(?:assert|return) ({PATH}) == ({PATH})\s*(?:,|#|$)", source.get(numbers[-1], "")):
-        with suppress(Exception):  # the user's values may refuse a comparison
+        with suppress(Exception):  # comparing the user's values may raise
             left, right = compared.groups()
             yield from _difference(left, values[left], right, values[right])
 
@@ -170,7 +172,10 @@ def _file_text(file: str) -> str:
 
 
 def _value_at(path: str, variables: Mapping[str, Any]) -> tuple[str, Any]:
-    """Returns the longest beginning of ``path`` that names a stored value, and that value. It calls no property."""
+    """Returns the longest prefix of the dotted ``path`` that refers to a stored value, and that value.
+
+    Properties are never evaluated.
+    """
     found, *names = path.split(".")
     value = variables.get(found, MISSING)
     for name in names:
@@ -181,9 +186,9 @@ def _value_at(path: str, variables: Mapping[str, Any]) -> tuple[str, Any]:
 
 
 def _is_data(value: Any) -> bool:
-    """Whether a value says something about a run, unlike a function, a module, a logger or a handle of the cluster."""
+    """Whether a value is worth showing in a trace. Functions, modules, loggers and cluster handles are not."""
     of_library = package_of(type(value)) in ("groupkit", "asyncio", "logging")
-    # Some of their classes are data all the same: ``PeerId`` is a str, ``Index`` an int, and commands are dataclasses.
+    # Some classes of these packages are data: ``PeerId`` is a str, ``Index`` is an int, and commands are dataclasses.
     is_handle = of_library and not isinstance(value, str | int) and not is_dataclass(type(value))
     return not (
         value is MISSING or callable(value) or isinstance(value, ModuleType | Node | Nodes | StateMachine) or is_handle
@@ -191,7 +196,7 @@ def _is_data(value: Any) -> bool:
 
 
 def named_value(name: str, value: Any) -> str:
-    """Returns a variable with its value, in one line. The value of a password is hidden."""
+    """Formats a variable and its value on one line. The value is masked if the name suggests a password."""
     return f"{name} = {HIDDEN if _is_secret(name) else value_text(value)}"
 
 
@@ -200,7 +205,7 @@ def _is_secret(name: str) -> bool:
 
 
 def value_text(value: Any) -> str:
-    """Returns a value in one line. An object without a ``repr`` of its own shows its attributes."""
+    """Formats a value on one line. For an object without a custom ``repr``, its attributes are shown."""
     text = short_repr(value, MAX_VALUE_CHARS)
     if text == without_address(object.__repr__(value)):
         text = f"{type(value).__name__} with {short_repr(attributes(value), MAX_VALUE_CHARS)}"
@@ -208,7 +213,7 @@ def value_text(value: Any) -> str:
 
 
 def _difference(left: str, one: Any, right: str, other: Any) -> Iterator[str]:
-    """Yields the first places at which two long containers with these names differ."""
+    """Yields lines that show the first differences between two large containers, named ``left`` and ``right``."""
     if max(len(value_text(one)), len(value_text(other))) < 60 or _is_secret(f"{left} {right}"):
         return
     if isinstance(one, Set) and isinstance(other, Set):

@@ -1,8 +1,9 @@
-"""Warnings for a storm (a test with random faults) that has passed, but that a broken system would pass, too.
+"""Detects storms (tests with random faults) that passed, but that a broken system would also have passed.
 
-The cases: an invariant cannot fail or sees no leader, requests are never answered, or no client reads what was written.
-``storm`` calls these functions after a run without a failure, and issues their texts as ``StormWarning``. The *plan*
-has the faults and requests of that run, and ``cluster.history()`` has the clients' calls with their answers.
+This happens if an invariant cannot fail or never sees a leader, if requests are never answered, or if no client reads
+what was written. ``storm`` calls these functions after a run without a failure, and issues the resulting warnings as
+``StormWarning``. The *plan* lists the faults and requests of that run, and ``cluster.history()`` lists the client
+requests with their responses.
 """
 
 from __future__ import annotations
@@ -39,22 +40,25 @@ NO_COMMIT: Final = "no entry was checked, although requests were answered: see w
 MORE_TIME: Final = "If your timeouts are long, give the storm more time, such as seconds=120"
 # These calls never count as reads, even if they change nothing, as a "delete" of a missing key does.
 CHANGES: Final = frozenset({"write", "put", "delete", "reset"})
-FURTHER_VALUES: Final = 200  # that are drawn to see whether the clients of other seeds read
+FURTHER_VALUES: Final = 200  # how many more values are generated to see whether other seeds would include reads
 
 
 def cannot_fail(checks: Iterable[Any], subject: Any) -> list[str]:
-    """Returns a warning for each invariant that seems always to hold. ``subject``: the classes under test."""
+    """Returns a warning for each invariant that appears unable to fail. ``subject`` holds the classes under test."""
     idle = [check for check in checks if not can_fail(check, subject)]
     return [f"{name_of(check)} cannot fail: it must return False or raise" for check in idle]
 
 
 def node_notes(plan: NodePlan, cluster: Cluster, further: Iterable[Reached]) -> str:
-    """Returns lines about the real clock in the nodes, and about idle plain nodes. ``further``: the later runs."""
+    """Returns notes about nodes that read the real clock, and about idle nodes in a cluster without adapters.
+
+    Nodes are *idle* if they sent no message or answered no request. ``further`` holds the counts of the later runs.
+    """
     lines, hosts = list(nodes_of(cluster).around.notices.values()), list(nodes_of(cluster).hosts.values())
     missing = [] if any(counts.answered for counts in further) else _missing(plan, cluster)
     if missing and not nodes_of(cluster).has_adapter():
         line = f"{hosts[0].protocol}: {missing[0].partition(':')[0]} in this storm"
-        if NO_MESSAGE in missing:  # Existing code that waits for the real clock never begins to send.
+        if NO_MESSAGE in missing:  # Existing code that waits for the real clock never starts sending.
             line += f". {USE_ADAPTER}"
         lines.append(line)
         log_once(type(hosts[0].node), "idle", line)
@@ -62,14 +66,18 @@ def node_notes(plan: NodePlan, cluster: Cluster, further: Iterable[Reached]) -> 
 
 
 def node_doubt(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]) -> str:
-    """Returns the warning for a user's protocol, or "". Idle adapters get one if they are idle without faults, too."""
+    """Returns the warning for a user-defined protocol, or "" if there is none.
+
+    Adapters that sent no message, answered no request or elected no leader get a warning only if the same happens in a
+    run without faults.
+    """
     missing, leaders = [], set[str]()
     if nodes_of(cluster).has_adapter():
         missing = _missing(plan, cluster)
         if any(check in RAFT_SAFETY for check in plan.invariants) and reached_by(cluster, plan).leader_changes is None:
             missing.append(NO_LEADER)
 
-    def note_leaders(nodes: Any) -> None:  # the recording lacks a role that is no text
+    def note_leaders(nodes: Any) -> None:  # the recording omits roles that are not strings
         leaders.update(node.id for node in nodes if node_leads(node))
 
     if missing:
@@ -82,7 +90,7 @@ def node_doubt(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]
 
 
 def _unread_logs(plan: NodePlan, cluster: Cluster) -> str:
-    """Returns a warning if adapters have answered requests, but show the invariants of Raft no committed entry."""
+    """Returns a warning if adapters answered requests, but never exposed a committed entry to the Raft invariants."""
     if not any(check in RAFT_SAFETY and check is not one_leader_a_term for check in plan.invariants):
         return ""
     adapters = [host.node for host in nodes_of(cluster).hosts.values() if host.has_adapter]
@@ -95,8 +103,9 @@ def _unread_logs(plan: NodePlan, cluster: Cluster) -> str:
 
 
 def _has_shown_a_commit(node: Any, cluster: Cluster) -> bool:
-    """Whether the peer of ``node`` has had entries and a commit index above 0, now or earlier in the run."""
-    # A restart may have reset the node, and the recording lacks a log of an unusual shape. So both are asked.
+    """Whether the peer of ``node`` has had log entries and a commit index above 0 at any point in the run."""
+    # Check both the node and the recording: a restart may have reset the node, and the recording omits logs that have
+    # an unusual shape.
     had_entries = bool(node.log)
     had_commit = bool(node.committed)
     for row in cluster.recorder.rows:
@@ -114,7 +123,10 @@ def _missing(plan: NodePlan, cluster: Cluster) -> list[str]:
 
 
 def unread_roles(plan: NodePlan, cluster: Cluster) -> str:
-    """Returns a warning if a peer is its own ``leader`` at the end, with a text as role that no invariant knows."""
+    """Returns a warning if ``one_leader_a_term`` saw no leader because it did not recognise the name of the role.
+
+    The sign of this is a peer that is its own ``leader`` at the end, but whose ``role`` is an unknown string.
+    """
     if not any(check is one_leader_a_term for check in plan.invariants):
         return ""
     nodes = [node for node in nodes_of(cluster).nodes() if isinstance(getattr(node, "role", None), str)]
@@ -134,24 +146,24 @@ def unread_roles(plan: NodePlan, cluster: Cluster) -> str:
 
 
 def needs_history(checks: Iterable[Any]) -> bool:
-    """Whether one of these invariants has the parameter ``history``."""
+    """Whether any of these invariants has a parameter named ``history``."""
     return any("history" in wanted for _, wanted in checked_invariants(checks))
 
 
 def unanswered(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]) -> str:
-    """Returns a warning if an invariant needs the history, but some kind of request is never answered; else "".
+    """Returns a warning if an invariant needs the history but some kind of request is never answered, or else "".
 
-    Faults may prevent all answers of a sound protocol. So it warns only if a run without faults, which asks each peer,
-    gets no answer either.
+    Faults can prevent even a correct protocol from answering. The warning is therefore returned only if a run without
+    faults, which sends the request to each peer, gets no answer either.
     """
     if not needs_history(plan.invariants):
         return ""
     answered = _answered(cluster)
     if not plan.requests:
         return "" if answered else "no request was answered: give requests, a function that makes one"
-    # ``examples`` has one request for each name, such as ("put", "x", 1) for "put". If nothing was answered, all names
-    # are missing. Otherwise only standard calls (``NAMES``: "get", "put", "cas" and so on) can be: after an answered
-    # "put", an unanswered "get" is missing, but a user's own "gossip" is not.
+    # ``examples`` holds one request for each name, such as ("put", "x", 1) for "put". If nothing was answered, all
+    # names count as missing. Otherwise, only standard operations (``NAMES``: "get", "put", "cas" and so on) do. For
+    # example, if a "put" was answered, an unanswered "get" counts as missing, but a user-defined "gossip" does not.
     examples = {name_of_call(value): value for action in plan.requests for value in action.sent_values}
     missing = [name for name in examples if not answered or name in NAMES - answered]
     if not missing:
@@ -165,7 +177,7 @@ def unanswered(plan: NodePlan, cluster: Cluster, play: Callable[[NodePlan], Any]
 
 
 def without_faults(plan: NodePlan, cluster: Cluster, values: list[Any]) -> NodePlan:
-    """Returns ``plan`` without faults and checks. After its own requests, each peer in turn gets these ``values``."""
+    """Returns ``plan`` without its faults and checks, and with final requests that send ``values`` to each peer."""
     peers = [str(peer.id) for peer in cluster if hasattr(peer.node, "on_client_request")]
     start = max(plan.length, 10.0)  # time for an election
     more = as_actions([(start + place, "request", peer, value) for place, peer in enumerate(peers) for value in values])
@@ -173,26 +185,26 @@ def without_faults(plan: NodePlan, cluster: Cluster, values: list[Any]) -> NodeP
 
 
 def only_writes(plan: Plan | NodePlan, cluster: Cluster, make_value: MakeValue | None) -> str:
-    """Returns a warning if the history is checked, but the clients only write; else "".
+    """Returns a warning if the history is checked for linearizability but the clients only write, or else "".
 
-    Clients that also read get no warning if this seed has drawn no read, or if faults have prevented its answer.
-    ``make_value`` wraps the user's function that makes a random command or request.
+    There is no warning if the clients can also read, but this seed drew no read or faults prevented the response.
+    ``make_value`` wraps the user's function that generates a random command or request.
     """
     models = [check.model for check in plan.invariants if isinstance(check, Linearizable)]
-    if not models or cluster.recorder.dropped_rows:  # the reads may be among those rows
+    if not models or cluster.recorder.dropped_rows:  # the reads may be among the dropped rows
         return ""
     history = cluster.history()
-    # Leave out the calls with which the storm itself checks recovery after ``plan.length``. But the user's apps, which
-    # ``setup`` starts, go on calling after that time.
+    # Ignore the calls that the storm itself makes after ``plan.length`` to check recovery. This cut-off does not apply
+    # with ``setup``, because the user's apps keep making calls after that time.
     end = plan.length if plan.setup is None else inf
     asked = {kind_of_call(operation.input) for operation in cluster.history(failed=True) if operation.call <= end}
     for model in models:
-        # ``unread_writes`` is empty as soon as one answer shows the state.
+        # ``unread_writes`` is empty if any response reveals the state.
         writes = {kind_of_call(operation.input) for operation in unread_writes(history, model)}
         possible_reads = asked - writes - CHANGES
         if not writes or possible_reads:
             return ""
-    # This run has only writes. Do not warn if the user's function can also make another kind of call.
+    # This run contains only writes. Do not warn if the user's function can also generate another kind of call.
     sent = {kind_of_call(value) for action in plan.actions for value in action.sent_values}
     random = Random(plan.seed)
     if make_value is not None and any(kind_of_call(make_value(random, 0.0)) not in sent for _ in range(FURTHER_VALUES)):

@@ -1,4 +1,4 @@
-"""Imports the file that a user names on the command line of ``groupkit storm``."""
+"""Imports the file that the user passes to the command ``groupkit storm``."""
 
 from __future__ import annotations
 
@@ -13,10 +13,13 @@ from types import ModuleType
 
 @lru_cache(maxsize=1)
 def load_file(path: str) -> ModuleType:
-    """Import the file with this absolute path. It may import from its folder, its package and the current folder."""
+    """Imports the file at the absolute ``path``.
+
+    The file can import modules from its own folder, from its package, and from the current directory.
+    """
     file = Path(path)
     root = _package_root(file)
-    # A folder with a file such as token.py or queue.py comes last, or it would hide the standard library.
+    # If the folder has a file such as token.py or queue.py, add it last so that it cannot shadow the standard library.
     hides_library = any(other.stem in sys.stdlib_module_names for other in root.glob("*.py"))
     sys.path.insert(len(sys.path) if hides_library else 0, str(root))
     sys.path.extend(folder for folder in (str(file.parent), os.getcwd()) if folder not in sys.path)
@@ -39,9 +42,9 @@ def load_file(path: str) -> ModuleType:
 
 
 def _package_root(file: Path) -> Path:
-    """Returns the folder above the outermost package of a file, or its own folder if it is in no package.
+    """Returns the folder that contains the file's outermost package, or the file's own folder if it has no package.
 
-    Relative imports also reveal a package that has no ``__init__.py``.
+    A package without an ``__init__.py`` is detected from the file's relative imports.
     """
     root = file.parents[min(_relative_import_depth(file), len(file.parents) - 1)]
     while (root / "__init__.py").is_file() and root.name and "." not in root.name:
@@ -50,6 +53,6 @@ def _package_root(file: Path) -> Path:
 
 
 def _relative_import_depth(file: Path) -> int:
-    """Returns the greatest number of dots in a relative import of the file; 0 if it has none."""
+    """Returns the largest number of leading dots in the file's relative imports, or 0 if it has none."""
     nodes = ast.walk(ast.parse(file.read_bytes(), str(file))) if file.suffix == ".py" else ()
     return max([node.level for node in nodes if isinstance(node, ast.ImportFrom)], default=0)
