@@ -203,8 +203,8 @@ def _call_setup(cluster: Cluster, setup: Callable[[Cluster], Any]) -> Any:
     """Calls ``setup(cluster)`` and returns its result. ``setup`` normally sees the real ``time`` module.
 
     ``clocks.given`` is the cluster's ``VirtualTime``, if it has one. With ``VirtualTime(time=1000)``, the apps' clocks
-    start at 1000. In that case, ``setup`` also gets the simulated module, so that a deadline such as ``time.time() +
-    60`` is consistent with the apps' clocks.
+    start at 1000. In that case, ``setup`` also gets the simulated module, so that a deadline such as
+    ``time.time() + 60`` is consistent with the apps' clocks.
     """
     clocks = run_of(cluster).pump.clocks
     if clocks.given is None or clocks.given.time is None:

@@ -9,8 +9,9 @@ values may contain timestamps. In that case, the run's clocks start at the same 
 used for drawing the plan.
 
 A machine's ``query``, the invariants, ``settled`` and the final check see virtual time only if the plan's ``app_time``
-is a ``VirtualTime``. The first run of user code always has one, but the plan keeps it only if it was needed. As a
-result, most exported scripts do not mention it, and the many runs that shrink a failing plan are faster.
+is a ``VirtualTime``. If a storm involves any of the user's code, its first run has one, but the plan keeps it only if
+it was needed. As a result, most exported scripts do not mention it, and the many runs that shrink a failing plan are
+faster.
 """
 
 from __future__ import annotations

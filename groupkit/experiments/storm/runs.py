@@ -420,7 +420,7 @@ class _EarlyEnd:
             self._end_run()
 
     def end(self, error: BaseException) -> None:
-        """Called when the simulation ends. Unlike other watchers, this one has no future to fail."""
+        """Called when the simulation ends. Does nothing, because this watcher has no future to fail."""
 
     def _time_out(self) -> None:
         self.timed_out = True

@@ -31,7 +31,7 @@ from groupkit.raft.machine import StateMachine
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 
 MAX_TRACEBACK_FRAMES: Final = 6  # only the innermost frames of a traceback are shown
-MAX_SOURCE_LINES: Final = 15  # lines shown per function, ending with the one that failed
+MAX_SOURCE_LINES: Final = 15  # lines shown per stack frame, ending with the one that failed
 MOST_LINES: Final = 80  # the limit for the listing of the code under test
 MAX_VALUE_CHARS: Final = 300  # the maximum length of a displayed value
 PATH: Final = r"(?<![\w.])[^\W\d]\w*(?:\.[^\W\d]\w*)*"  # matches a variable with its attributes, such as self.jobs

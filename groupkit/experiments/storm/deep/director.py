@@ -45,7 +45,7 @@ LEARNING_SECONDS: Final = 30.0  # the longest wait for a response while the time
 LEARNING_EVENTS: Final = 1500  # the maximum number of events during that wait
 MOST_SILENT_ROUNDS: Final = 3  # a run without ``seconds`` ends after this many consecutive silent rounds
 MOST_LATE_MESSAGES: Final = 4  # per kind and round, because a duplicate may cause messages that are duplicated in turn
-LITTLE_ROOM: Final = 10  # with less room than this, clients only read until the round's first response
+LITTLE_ROOM: Final = 10  # with less room than this, ``_ask`` only reads until the round's first response
 READ_SHARE: Final = 0.3  # the probability of a read when no tactic requires one
 FOLLOW_SHARE: Final = 0.6  # the probability that a response triggers another request; see ``Round.follows``
 STEP_SHARE: Final = 0.2  # the probability that a new step ends a round with ``end="step"``
@@ -310,10 +310,11 @@ class DirectedRun:
         self._asked.append((peer, reads or (not self._round.answers and self._room() < LITTLE_ROOM)))
 
     def _requests(self, asked: list[tuple[str, bool]], now: float) -> Iterator[RawAction]:
-        """Yields a request action for each entry of ``asked``.
+        """Yields the request actions for the entries of ``asked``.
 
         A write uses the key of the peer's side. A read uses either the key that was written last, or the key that the
-        majority writes next.
+        majority writes next. If there is no room, a write is replaced with a read, or omitted if no reads are known.
+        Entries for peers that do not accept requests are skipped.
         """
         workload, room = self._workload, self._room()
         for peer, reads in asked:
@@ -360,7 +361,8 @@ class DirectedRun:
     def _is_new(self, step: Step) -> bool:
         """Whether the peer has not taken such a step within the time scale.
 
-        For example, a leader's first heartbeat is new, but its later heartbeats are not.
+        For example, a leader's first heartbeat is new, but its later heartbeats are not. A step that was caused by one
+        of the storm's actions or by a forwarded request never counts as new.
         """
         _, kind = step.sent[-1]
         sort, now = (step.peer, step.cause, kind, len(step.sent) > 1), self._world.now

@@ -26,7 +26,7 @@ from groupkit.sim.world import Seeds
 LATENCIES: Final = ((0.005, 0.0051), (0.01, 0.0102), (0.005, 0.0075), (0.01, 0.015))
 ECHO_SHARE: Final = 0.25  # the fraction of seeds that add a run with the tactics of ``echoes.py``
 LASTING_SHARE: Final = 0.15  # the fraction of seeds that add a run whose last fault persists
-QUICK_SECONDS: Final = 2.0  # if the faults end sooner, no timer may have fired, so every seed adds that run
+QUICK_SECONDS: Final = 2.0  # shorter runs may end before any timer fires, so they always get that extra run
 
 
 def deep_plan(
