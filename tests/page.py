@@ -65,7 +65,8 @@ class Page:
     height, with details), for ``shapes``, those of its ``plot``, and ``lanes``;
     ``tall``, (start, end, width, start of an overview, is zoomed), for the shapes of ``commit_plot`` and
     ``leadership``, and the ``rows`` of the latter, whose present ``roles`` are always there;
-    ``logs``, a list of (struck ranges, widths, focus), for their columns;
+    ``logs``, a list of (struck ranges, widths, focus), for their columns; ``labelled``, a list of peers, for their logs
+    with the labels of the cells;
     ``changing``, for the words while the voters change; ``pasts``, a list of (time, *answers of the kernel), for what
     the ring has then. ``counted`` is the feed with its repetitions merged. ``odd`` has the dashed links.
     ``reset``, two peers, gives the request of the last item in the menu of their link.

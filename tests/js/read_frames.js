@@ -14,6 +14,7 @@ import { columnsOf, piecesOf } from "../../groupkit/pictures/js/logs/log_columns
 import { firstDifference } from "../../groupkit/pictures/js/run/log_facts.js";
 import { commandWrittenTwice, shortenUnlike } from "../../groupkit/pictures/js/logs/log_commands.js";
 import { rowsOf } from "../../groupkit/pictures/js/logs/log_rows.js";
+import { withVoterChanges } from "../../groupkit/pictures/js/logs/log_voters.js";
 import { linkItems } from "../../groupkit/pictures/js/parts/menu.js";
 import { wordOf } from "../../groupkit/pictures/js/ring/message_words.js";
 import { timerLook } from "../../groupkit/pictures/js/ring/ring.js";
@@ -127,6 +128,7 @@ createInterface({ input: process.stdin }).on("line", (line) => {
       indexes: frame?.indexes?.map((moment) => indexAt(history.group, moment)),
       original: frame?.original?.map((moment) => indexAt(contentOf(store, time).commits.original, moment)),
       logs: frame?.logs?.map((question) => logsOf(latest, question)),
+      labelled: frame?.labelled?.map((name) => withVoterChanges(latest.peers.get(name), store.meta)),
       twice: frame?.twice?.map(([logs, index]) => commandWrittenTwice(logs, index)),
       unlike: frame?.unlike?.map(([text, others, most]) => shortenUnlike(text, others, ({ length }) => length <= most)),
       roles: Object.fromEntries([...history.roles.changes.keys()].map((name) => [name, history.roles.at(name, time)])),

@@ -174,6 +174,7 @@ const SIGNS = [
   ["logs", sampleFolded, "Several entries in one cell. Arrow keys scroll through them."],
   ["logs", sampleDiscarded, "An entry that the peer above it or beside it has discarded. A red line: it was committed."],
   ["logs", sampleEntry("committed", "–"), "An entry without a command: with it, a new leader commits what earlier leaders left.", records("command")],
+  ["logs", sampleEntry("committed", "+f"), "An entry that changes the voters: here, f joins them. “new only” ends a joint change.", records("voters")],
   ["logs", sampleProgress, "The leader knows that this peer has the entry, and sends the next one.", sends("append_reply")],
   ["leadership", sampleBar(colourOfTerm(2), 1), "A leader, in the colour of its term. Its followers are pale. A row of several peers shows what most of them do.", hasLeaders],
   ["timeline", sampleBar(colourOfTerm(2), 0.1), "A pale bar: a peer believes that it leads, but has no majority.", hasLeaders],

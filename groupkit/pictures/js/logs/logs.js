@@ -7,6 +7,7 @@ import { CanvasPanel, clamp, deepColour, drawArrow, formatTime, h, hasValue, lab
 import { columnsOf, piecesOf } from "./log_columns.js";
 import { commandWrittenTwice, commandsAt, shortenUnlike } from "./log_commands.js";
 import { MOST_SINGLE_ROWS, rowsOf } from "./log_rows.js";
+import { withVoterChanges } from "./log_voters.js";
 import { firstDifference, recentIndex } from "../run/log_facts.js";
 import { entryAt } from "../run/state.js";
 import { storyOf } from "../run/story.js";
@@ -78,7 +79,7 @@ export class LogsPanel extends CanvasPanel {
     const cluster = this.store.cluster();
     const all = [...cluster.peers.values()].filter((peer) => peer.entries);
     const difference = firstDifference(all);
-    const peers = rowsOf(all, difference, this.store.rate < SLOW_MOTION ? Infinity : recentIndex(this.store));
+    const peers = rowsOf(all, difference, this.store.rate < SLOW_MOTION ? Infinity : recentIndex(this.store)).map((row) => withVoterChanges(row, this.store.meta));
     const isSlowMotion = Boolean(this.store.story);
     const usualRow = peers.length <= MOST_SINGLE_ROWS ? 24 : peers.length <= 26 ? READABLE : peers.length <= 50 ? 7 : 4;
     const fullRow = isSlowMotion && all.length <= 5 ? LARGE_ROW : usualRow;
@@ -118,7 +119,7 @@ export class LogsPanel extends CanvasPanel {
     });
     if (!last) label(context, "all logs are empty", left + 14, HEADER + (peers.length * row) / 2, `12px ${theme.font}`, theme.faint, "left");
     this.showTip(rows, grid);
-    setText(this.difference, difference === null ? "" : `The logs differ at index ${difference}${twice && `: two different writes of ${twice}`}`);
+    setText(this.difference, difference === null ? "" : `The logs differ at index ${difference}${twice && `: two different entries with ${twice}`}`);
     const hasDash = !this.showTerms && columns.some((column) => countOf(column) === 1 && peers.some((peer) => entryAt(peer, column.first)?.[1] === "no-op"));
     const hasUnknown = !Object.values(snapshots).some(Boolean) && columns.some((column) => peers.some((peer) => piecesOf(peer, column).some(({ look }) => look === "unknown")));
     const hasDashed = isSlowMotion && difference === null && peers.some((peer) => peer.role !== "down" && peer.committed < peer.last) && this.store.rate < 1;

@@ -1,0 +1,46 @@
+"""In the logs, the cell of an entry that changes the voters shows the change."""
+
+import pytest
+
+import groupkit
+from groupkit import Cluster, Counter
+from groupkit.pictures.page import json_data
+from tests.page import Page
+
+pytestmark = pytest.mark.further
+
+
+def log_after(story, peer):
+    """Returns the log of ``peer`` as the page labels it after the story."""
+    runs = []
+
+    async def main():
+        async with Cluster(5, machine=Counter, seed=7) as cluster:
+            cluster.add_peer()
+            await cluster.clock.advance(4)
+            await story(cluster, cluster[cluster.leader()].group)
+            await cluster.clock.advance(1)
+            runs.append(json_data.whole_run(cluster.timeline))
+
+    groupkit.run(main)
+    (log,) = Page({**runs[0], "labelled": [peer]}).labelled
+    return log
+
+
+def test_a_cell_names_the_peers_that_join_or_leave():
+    async def story(_, group):
+        await group.add_voter("f")
+        await group.execute(Counter.Increment(3))
+        await group.remove_voter("f")
+        await group.change_voters(add=["f"], remove=["a"])
+
+    assert [text for _, text in log_after(story, "c")["entries"][1:]] == ["+f", "+3", "−f", "+f −a", "new only"]
+
+
+def test_a_cell_counts_the_voters_if_the_page_lacks_the_earlier_entries():
+    async def story(_, group):
+        await group.execute_many([Counter.Increment(1)] * (json_data.ENTRIES_SHOWN + 1))
+        await group.add_voter("f")
+        await group.remove_voter("a")
+
+    assert [text for _, text in log_after(story, "c")["entries"][-2:]] == ["6 voters", "−a"]
