@@ -16,9 +16,12 @@ KEEP_SENTENCES = """(band) => {
   new MutationObserver(() => (window.said += band.textContent)).observe(band, { childList: true });
 }"""
 HURRY = """
-from groupkit.runtime.clock import limit_pace
 from groupkit_widgets.dashboard import slow_motion
-slow_motion.limit_pace = lambda clock, highest: limit_pace(clock, highest=highest * {0})
+from groupkit_widgets.dashboard.scenes import countdown, reading, scene
+scene.FLIGHT_WALL_SECONDS /= {0}
+countdown.COUNTDOWN_WALL_SECONDS /= {0}
+reading.WORDS_PER_SECOND *= {0}
+reading.MARGIN_SECONDS /= {0}
 slow_motion.TICK_WALL_SECONDS /= {0}
 """
 # Counts the frames of the browser in which the buttons of the past and of the present are seen together.
@@ -40,7 +43,7 @@ def test_the_switch_slows_a_write_of_a_cell_and_the_pace_stays(notebook):
     nb.click_on(SWITCH)
     wait_attribute(nb, SWITCH, "aria-checked", "true")
     nb.run_cell(1, wait=False)
-    nb.wait_text(".gk-speed", "160× slower")
+    nb.wait_text(".gk-speed", "100× slower")
     nb.wait_text(".gk-change", r"\+3 is committed")
     assert nb.locator("[data-do=pace]").input_value() == "1"
     nb.wait_output(1, "1.0")
@@ -57,6 +60,18 @@ def test_the_sentences_are_seen_while_the_pointer_rests_on_the_killed_leader(not
     nb.locator("[data-peer=d]").click()
     nb.wait_text(".gk-change", "No heartbeats come")
     assert nb.locator(".gk-change").evaluate("line => line.checkVisibility({ opacityProperty: true })")
+
+
+def test_the_ending_of_a_write_stays_in_view_after_its_leader_was_killed(notebook):
+    write = 'cluster["b"].group.execute(Counter.Increment(3))\ncluster.kill("d")'
+    nb = notebook([HURRY.format(20) + BUILD.replace('show="feed"', "slow_motion=True"), write])
+    nb.run_cell(0)
+    nb.wait_text(LEADER, "term 1")
+    nb.run_cell(1)
+    ending = "b retried +3 after the leader changed, and it was applied only once. The client at b got its result."
+    nb.wait_text(".gk-change", re.escape(ending))
+    nb.locator(".gk-speed:empty").wait_for(state="attached")
+    assert nb.text(".gk-change") == ending
 
 
 def lecture_cell():
@@ -89,7 +104,7 @@ def check_band(nb):
     assert box["y"] + box["height"] <= nb.page.evaluate("innerHeight")
 
 
-@pytest.mark.parametrize("haste", [5, 1])  # At its own speed, the lecture takes three minutes.
+@pytest.mark.parametrize("haste", [8, 1])  # At its own speed, the lecture takes four minutes.
 def test_the_lecture_with_two_leaders_by_clicks(notebook, haste):
     nb = notebook([HURRY.format(haste) + lecture_cell(), 'cluster.timeline.commands()["outcome"].tolist()'])
     nb.page.set_viewport_size({"width": 1366, "height": 635})

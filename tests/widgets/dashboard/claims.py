@@ -10,7 +10,7 @@ from itertools import pairwise
 
 from groupkit.plain import BLANK
 from groupkit.timeline.short_texts import command_text
-from tests.widgets.dashboard import claims_of_calls
+from tests.widgets.dashboard import claims_of_calls, claims_of_writes
 
 PEERS = r"((?:[a-z], )*[a-z] and [a-z]|\d+ peers|[a-z])"
 GENERAL_TRUTHS = {
@@ -23,10 +23,10 @@ GENERAL_TRUTHS = {
     "It is safe to try again",
 }
 OF_AN_EVENT = re.compile(
-    r"restarted|began at|The disk kept|The old leader|stepped down|Split vote|Nobody got|lost, since|Voters compare"
+    r"restarted|began at|The disk kept|The old leader|stepped down|Split vote|Nobody got|lost because|Voters compare"
     r"|was not elected|said no|dropped the|counts$|replaced .* with|never committed|caught up|applied its whole"
     r"|still differed|answered (the read with )?\d|returned \d|That was|was behind|had not applied|failed:"
-    r"|was committed, so|It made|refused the change|gave up"
+    r"|The change is committed|refused the change|gave up the handover|refused to hand over"
 )
 
 
@@ -38,7 +38,7 @@ def false_claims(caption, cluster, were_true=()):
 
     truth = Truth(cluster, caption)
     claims = [*truth.of_faults().items(), *truth.of_elections().items(), *truth.of_repairs().items()]
-    claims += [*claims_of_calls.of_writes(truth).items(), *claims_of_calls.of_changes(truth).items()]
+    claims += [*claims_of_writes.of_writes(truth), *claims_of_calls.of_changes(truth).items()]
     claims += claims_of_calls.of_reads(truth)
 
     def holds(sentence):
@@ -96,6 +96,7 @@ class Truth:
         self.voters = {name: [set(first_voters)] for name in self.peers}  # two sets during a joint change
         self.former_voters = dict(self.voters)
         self.committed_log = []
+        self.identities = {}  # the request behind each entry, by (index, term)
         self.logs = {name: [] for name in self.peers}
         self.old_logs, self.since = dict(self.logs), 0  # at the last fault or victory
         self.frozen_logs = dict(self.logs)  # the same, but before thawed peers have read their waiting messages
@@ -119,6 +120,8 @@ class Truth:
                 case (time, "log", peer, first_index, entries, _, _):
                     new = [(term, text_of(command)) for term, command, _ in entries]
                     self.logs[peer] = self.logs[peer][: first_index - 1] + new
+                    for index, (term, _, identity) in enumerate(entries, first_index):
+                        self.identities[index, term] = identity
                     # A thawed peer reads its waiting messages at once, and an old leader may still append.
                     if time == self.since or (roles[peer] == "leader" and peer != self.leader):
                         self.old_logs[peer] = self.logs[peer]
@@ -162,10 +165,9 @@ class Truth:
     def voters_in_reach(self, name):
         return self.reach(name) & self.voters[name][-1]
 
-    def are_voters(self, name, *texts):
-        """Whether these lists of peers are the sets of voters that ``name`` counts, the old one first."""
-        named = [text for text in texts if text]
-        return len(named) == len(self.voters[name]) and all(map(self.exactly, named, self.voters[name]))
+    def needs(self, name, text):
+        """Whether a text such as "3 of the 5 voters" gives the majority of each set of voters that ``name`` counts."""
+        return text == claims_of_calls.majorities(self.voters[name])
 
     def flying(self, kind, src=None, dst=None):
         messages = [one for one in self.cluster.in_flight() if kind in (None, one.kind)]
@@ -269,36 +271,35 @@ class Truth:
             granted = {row[0] for row in self.rows("vote") if row[1:5] == (candidate, term, False, True)}
             return len(granted | {candidate}) >= int(number)
 
+        def answers_to(name):
+            return self.flying("vote_reply", dst=name)
+
         def has_stood(name):
             return name in rounds or name in dict(stood)
 
         return {
-            "The timer of @ ran out": lambda one: rounds[one][2] in ("leader_silent", "no_leader", "no_winner"),
+            "@ timed out": lambda one: rounds[one][2] in ("leader_silent", "no_leader", "no_winner"),
             "@ won the pre-vote": lambda one: rounds[one][2] == "pre_vote_won",
             "@ need not wait for its timer, since the leader asked it to take over": (
                 lambda one: rounds[one][2] == "handed_over"
             ),
             "You told @ to skip its timer": lambda one: (one, "timeout_now", ()) in self.rows("fault"),
-            "First it holds a trial, the pre-vote: .*": lambda: rounds[it][1] and it in self.up,
+            "It holds a pre-vote: .*": lambda: rounds[it][1] and it in self.up,
             "Several timers ran out almost together": lambda: len(rounds) > 1,
-            "Each peer first holds a trial, the pre-vote: .*": lambda: (
-                sum(is_pre for _, is_pre, _ in rounds.values()) > 1
-            ),
-            r"It stands for election in term (\d+), and asks for votes": lambda term: stands(it, term),
-            r"It stands for election in term (\d+), although it has missed committed entries": (
+            "Each peer holds a pre-vote: .*": lambda: sum(is_pre for _, is_pre, _ in rounds.values()) > 1,
+            r"It asks for votes in term (\d+)": lambda term: stands(it, term),
+            r"It asks for votes in term (\d+), although it has missed committed entries": (
                 lambda term: stands(it, term) and peers[it]["log"][1] < committed
             ),
-            r"@ stands? for election in term (\d+)": lambda who, term: each(who, lambda one: stands(one, term)),
+            r"@ starts? an election in term (\d+)": lambda who, term: each(who, lambda one: stands(one, term)),
             r"The election in term (\d+) begins": lambda term: any(int(term) == its for _, its in stood),
             "Each candidate votes for itself, and asks the others": lambda: stood,
-            "The answers travel to @": (
-                lambda who: each(who, has_stood) and any(has_stood(one.dst) for one in self.cluster.in_flight())
-            ),
+            "The answers travel to @": lambda who: each(who, lambda one: has_stood(one) and answers_to(one)),
             "Other peers answer @": lambda who: self.some(who, lambda one: self.flying(None, dst=one)),
-            "No answer is on its way to @": lambda who: each(who, lambda one: not self.flying("vote_reply", dst=one)),
-            "The answers travel back": lambda: votes,
-            "If a majority says yes, it (wins|starts the real election)": lambda aim: rounds[it][1] == (aim != "wins"),
-            "Whoever gets a majority (wins|starts the real election)": (
+            "No answer is on its way to @": lambda who: each(who, lambda one: not answers_to(one)),
+            "The answers travel back": lambda: answers_to(None),
+            "With a majority, it (wins|starts the election)": lambda aim: rounds[it][1] == (aim != "wins"),
+            "(?:Each peer has one vote per term, and w|W)hoever gets a majority (wins|starts the election)": (
                 lambda aim: any(is_pre == (aim != "wins") for _, is_pre, _ in rounds.values())
             ),
             "The answers on the way are yes": lambda: any(count(one) > 1 and not refusers(one, None) for one in rounds),
@@ -308,9 +309,7 @@ class Truth:
             "The others are out of its reach": lambda: self.reach(it) < set(peers),
             "Too few peers can answer @": lambda one: not self.reaches_majority(one),
             "@ cannot win": lambda one: not self.reaches_majority(one),
-            "While the voters change, it needs a majority of @(?:, and a majority of @)?": (
-                lambda *sets: self.are_voters(it, *sets)
-            ),
+            "While the voters change, it needs (.+)": lambda text: self.needs(it, text),
             r"It needs a majority, (\d+) of (\d+), and can get only (\d+) votes?, including its own": (
                 lambda needed, of, has: self.is_majority(it, needed, of) and len(self.voters_in_reach(it)) == int(has)
             ),
@@ -323,14 +322,16 @@ class Truth:
                     ),
                 )
             ),
-            "@ lost, since its log was out of date": (
+            "@ lost because its log was outdated": (
                 lambda one: has_lost(one) and refusers(one, "behind its own") == refusers(one, None) != set()
             ),
             r"Voters compare .*: both logs ended in term (\d+), but @ had length (\d+), and @ had length (\d+)": (
                 lambda term, one, length, voter, longer: compared(one, voter, term, length, term, longer)
             ),
-            r"Voters compare .*: @ had last term (\d+) and length (\d+), but @ had last term (\d+) and length (\d+)": (
-                lambda one, term, length, voter, *its: compared(one, voter, term, length, *its)
+            r"Voters compare .*: the log of @ ended in term (\d+), but that of @ in term (\d+)": (
+                lambda one, term, voter, later: (
+                    term != later and compared(one, voter, term, len(self.logs[one]), later, len(self.logs[voter]))
+                )
             ),
             "@ was not elected": has_lost,
             f"@ said no{rule}": lambda who, why: self.exactly(who, refusers(it, why)),
@@ -338,7 +339,7 @@ class Truth:
             "@ has added an empty entry": lambda one: (
                 one in self.leaders and (peers[one]["term"], "an empty entry") in self.logs[one]
             ),
-            "@ has won the election(?:, and sends its first (?:heartbeats|messages))?": self.leaders.__contains__,
+            "@ has won the election(?:, and sends (?:heartbeats|its first messages))?": self.leaders.__contains__,
             r"A majority is (\d+) of (\d+) votes?": lambda has, of: self.is_majority(it, has, of) and got(it, has),
             "The election is over": lambda: self.leader,
         }
@@ -380,20 +381,32 @@ class Truth:
         def is_stale(one):
             return surplus[one] and surplus[one][0][0] < peers[leader]["term"] and was_never_committed(one)
 
+        def is_retry(one):
+            """Whether the first entries that differ come from the same request of a client."""
+            own, other = (self.identities[agreed[one] + 1, side[one][0][0]] for side in (surplus, missing))
+            return own is not None and own == other
+
+        def asked():
+            return {(sent.prev_index, sent.prev_term) for one in peers for sent in self.sent(leader, one, "append")}
+
         def after_snapshot(one):
             return model[max(sent.index for sent in self.sent(leader, one, "snapshot")) :]
 
         commits = self.rows("committed")
         before = commits[: len(commits) - len(self.rows("committed", self.since))]
         checks = f"The leader {leader} checks (?:(?:the log of|their logs, such as that of) @|their logs)"
-        asked = {(sent.prev_index, sent.prev_term) for one in peers for sent in self.sent(leader, one, "append")}
         return {
             f"The logs differ: @ (?:has|have) (.+) where the leader {leader} has (.+)": of_each(
                 lambda one, own, other: describes(own, logs[one][agreed[one] :]) and describes(other, missing[one])
             ),
             r"@ (?:has|have) (.+ of terms? \d.*)": of_each(lambda one, own: describes(own, logs[one][agreed[one] :])),
             f"The leader {leader} has another write there: (.+)": (
-                lambda other: any(surplus[one] and describes(other, missing[one]) for one in peers)
+                lambda other: each(
+                    it, lambda one: surplus[one] and describes(other, missing[one]) and not is_retry(one)
+                )
+            ),
+            rf"The leader {leader} has the same write, sent again in term (\d+)": (
+                lambda term: each(it, lambda one: is_retry(one) and missing[one][0][0] == int(term))
             ),
             r"@ dropped the uncommitted (.+), so (the client's|\d+) calls? failed": of_each(
                 lambda one, own, calls: was_never_committed(one) and describes(own, surplus[one]) and calls == failed
@@ -406,9 +419,9 @@ class Truth:
             f"Messages of the leader {leader} travel to @ again": of_each(lambda one: self.sent(leader, one)),
             f"The leader {leader} sends @ its term, and how much .*": of_each(self.reach(leader).__contains__),
             rf"{checks}: “Do you have my entry (\d+), of term (\d+)\?”": (
-                lambda who, index, term: (int(index), int(term)) in asked and (not who or self.sent(leader, who))
+                lambda who, index, term: (int(index), int(term)) in asked() and (not who or self.sent(leader, who))
             ),
-            rf"{checks}: “Does your log match mine\?”": (lambda _: (0, 0) in asked),
+            rf"{checks}: “Does your log match mine\?”": (lambda _: (0, 0) in asked()),
             r"@ answers? no: (?:its|their) entry (\d+) is from term (\d+)": lambda who, at, term: (
                 answered(who, False)
                 and each(who, lambda one: int(term) == old[one][int(at) - 1][0] != model[int(at) - 1][0])

@@ -1,73 +1,19 @@
-"""The claims of slow motion about writes, reads and planned changes. See ``claims.py``, whose ``Truth`` they get.
+"""The claims of slow motion about reads and planned changes. See ``claims.py``, whose ``Truth`` they get.
 
 In the patterns, @ is a list of peers. The machine is a ``Counter``, or the commands of a user's nodes are short.
 """
 
-import re
-
-from groupkit.timeline.short_texts import command_text
-
-MAJORITIES = "a majority of @(?:, and a majority of @)?"
+from groupkit_widgets.dashboard.machines import hosts_of
 
 
-def of_writes(truth):
-    """Of several writes, a caption is about the last one whose command it names."""
-    calls = [row for row in truth.cluster.recorder.rows if row[1] in ("command", "call") and row[4] == "submitted"]
-    for time, _, at, _, _, (_, commands) in reversed(calls):
-        text = command_text(commands[-1])
-        if re.search(rf"(?<![\w+])(?<!term )(?<!of )(?<!only )(?<!into ){re.escape(text)}(?!\w| of \d)", truth.caption):
-            return _of_write(truth, time, at, text)
-    return {}
-
-
-def _of_write(truth, time, at, text):
-    peers, it, write = truth.peers, truth.subject, re.escape(text)
-    appended = (
-        (peer, index, term)
-        for peer, first, entries, _, _ in truth.rows("log", time)
-        for index, (term, command, _) in enumerate(entries, first)
-        if command_text(command) == text
-    )
-    writer, index, term = next(appended, (at, 0, 0))
-    holders = {name for name, log in truth.logs.items() if log[index - 1 : index] == [(term, text)]}
-    is_committed = truth.committed_log[index - 1 : index] == [(term, text)]
-    leads = writer in truth.leaders and peers[writer]["term"] == term
-    fates = {"is down": truth.role[writer] == "down", "is frozen": peers[writer]["frozen"]}
-    fates[f"no longer leads term {term}"] = not leads
-    return {
-        f"@ has received {write}": lambda one: one == at,
-        f"@ has received {write}, but is not the leader": lambda one: one == at and at not in truth.leaders,
-        f"@ received {write}, but hears from no leader that could take it": lambda one: (
-            one == at and not truth.hears(at) and at not in truth.leaders
-        ),
-        "The leader @ can reach no majority": lambda one: one in truth.leaders and not truth.reaches_majority(one),
-        f"A client asks it to write {write}": lambda: it == at,
-        f"The leader {writer} has added {write} to its log.*": lambda: leads and writer in holders,
-        f"Only @ (?:has|have) {write}": lambda who: truth.exactly(who, holders),
-        "The other (?:peer is|peers are) out of reach": lambda: truth.reach(writer) <= holders,
-        f"A majority of the logs has {write}(, but {writer} has not committed it yet)?": lambda _: (
-            truth.suffice(writer, holders) and leads and not is_committed
-        ),
-        f"{writer} (?:waits for the answers|tells its followers)": lambda: leads,
-        f"{write} is committed(?:, since a majority has answered| at {writer})": lambda: is_committed,
-        f"@ cannot commit {write}": lambda one: (
-            one in truth.leaders and not truth.reaches_majority(one) and not is_committed
-        ),
-        r"That needs a majority, (\d+) of (\d+), and only (\d+) (has|have|can confirm) it": (
-            lambda needed, of, has, verb: (
-                truth.is_majority(it, needed, of)
-                and int(has) == len(truth.voters_in_reach(it) if "can" in verb else holders)
-            )
-        ),
-        rf"{write} got into (\d+) of {len(peers)} logs, and {writer} did not commit it": (
-            lambda count: int(count) == len(holders) and not is_committed
-        ),
-        f"{writer} (.*), but {write} is committed": lambda fate: fates.get(fate) and is_committed,
-        f"{writer} (.*), and {write} is not committed": lambda fate: fates.get(fate) and not is_committed,
-        "Its last messages are still on the way": lambda: any(one.src == writer for one in truth.cluster.in_flight()),
-        "@ (?:has|have) the entry": lambda who: truth.exactly(who, holders),
-        "It survives only if the next leader has it": lambda: not is_committed,
-    }
+def majorities(sets):
+    """Returns the text for a majority of each set of voters. The old set comes first."""
+    nouns = ["voter"] if len(sets) == 1 else ["old voter", "new voter"]
+    texts = []
+    for voters, noun in zip(sets, nouns):
+        needed = next(count for count in range(1, 100) if count > len(voters) - count)
+        texts.append(f"{needed} of the {len(voters)} {noun}s" if len(voters) > 1 else f"the only {noun}")
+    return " and ".join(texts)
 
 
 def is_majority_of_each(sets, peers):
@@ -142,7 +88,7 @@ def _of_read(truth, place):
         ),
         "@ counts the answers": confirms,
         r"It needs a majority, (\d+) of (\d+)": lambda needed, of: truth.is_majority(truth.subject, needed, of),
-        f"It needs {MAJORITIES}": lambda *sets: truth.are_voters(truth.subject, *sets),
+        "It needs (.+ voters?)": lambda text: truth.needs(truth.subject, text),
         "The new leader @ does not know yet what is committed": confirms,
         "The read waits for its empty entry": lambda: (
             (peers[truth.subject]["term"], "an empty entry")
@@ -187,34 +133,74 @@ def of_changes(truth):
         fits = (all(truth.exactly(who, names) if who else not names for who, names in pairs) for pairs in requests)
         return leader in truth.leaders and any(fits)
 
-    def needs(*sets):
-        return is_open() and truth.are_voters(leader, *sets)
+    def changes_to(joining, leaving, voters):
+        """Whether these peers were named in a request, and have joined or left these voters."""
+        for _, added, removed, _ in asked:
+            pairs = (joining, added), (leaving, removed)
+            is_named = all(truth.exactly(who, names) if who else not names for who, names in pairs)
+            if is_named and voters >= set(added) and voters.isdisjoint(removed):
+                return True
+        return False
 
+    def is_changing(joining, leaving):
+        return is_open() and changes_to(joining, leaving, truth.voters[leader][-1])
+
+    def has_changed(joined, left):
+        _, voters, old_voters = truth.rows("changed")[-1]
+        return not old_voters and changes_to(joined, left, set(voters))
+
+    def is_blocked(target, how, other=None):
+        if other:
+            return bool({(target, other), (other, target)} & set(truth.cut))
+        return peers[target]["frozen"] if how == "frozen" else truth.role[target] == "down"
+
+    def was_refused(one, target):
+        return ("not_connected", target) in hosts_of(truth.cluster)[one].node.declined.values()
+
+    obstacle = "@ is (down|frozen|cut off from @)"
     return {
         "The leader @ hands over to @": hands_over,
+        "The leader @ waits for @ to take over": lambda one, target: (
+            hands_over(one, target) and target in truth.reach(one)
+        ),
         "Meanwhile it takes no new commands": lambda: hands_over(*transfers[-1][:2]),
-        "For that, @ needs its whole log": lambda target: transfers[-1][1] == target,
-        "But @ is down or frozen": lambda target: truth.role[target] == "down" or peers[target]["frozen"],
-        "@ tells @ to stand for election at once": lambda one, other: truth.flying("timeout_now", one, other),
-        "So the group does not have to wait for an election timeout": lambda: True,
+        "@ lacks entries, so @ must bring its log up to date before handing over": lambda target, one: (
+            hands_over(one, target) and truth.logs[target] != truth.logs[one] and target in truth.reach(one)
+        ),
+        f"(?:But )?{obstacle}": is_blocked,
+        f"The handover is stuck, because {obstacle}": lambda target, *how: (
+            hands_over(transfers[-1][0], target) and is_blocked(target, *how)
+        ),
+        "But @ cannot reach a majority": lambda target: not truth.reaches_majority(target),
+        "@ refused to hand over to @, because they were not connected": was_refused,
+        "@ tells @ to start an election immediately": lambda one, other: truth.flying("timeout_now", one, other),
+        "So the group does not have to wait for an election timeout": lambda: any(
+            (one.src, one.dst) not in truth.cut and truth.reaches_majority(one.dst)
+            for one in truth.flying("timeout_now")
+        ),
         "@ has not taken over yet": lambda target: truth.role[target] != "leader",
-        "@ waits for it, for at most an election timeout": lambda one: hands_over(one, truth.subject),
+        "@ takes no new commands for up to an election timeout": lambda one: hands_over(one, transfers[-1][1]),
         "@ did not take over within an election timeout, so @ gave up the handover": (
             lambda target, one: any(row[:2] == (one, target) and row[2] for row in transfers)
         ),
         f"The leader {leader} is asked to add @ to the voters(?:, and to remove (.+))?": is_asked,
         f"The leader {leader} is asked to remove (.+) from the voters": lambda who: is_asked(None, who),
-        "First the new voters? must have that log": lambda: any(added for _, added, _, _ in asked[-2:]),
-        f"Several voters change, so {leader} first adds a joint entry": lambda: len(truth.voters[leader]) == 2,
+        "New voters must first catch up": lambda: any(added for _, added, _, _ in asked[-2:]),
+        "@ joins? the voters": lambda who: is_changing(who, None),
+        "@ leaves? the voters": lambda who: is_changing(None, who),
+        "@ joins?, and @ leaves?": is_changing,
         "The joint entry is committed": lambda: any(old for _, _, old in truth.rows("changed")),
         "A second one has only the new voters": lambda: len(truth.voters[leader]) == 1,
-        f"{leader} leads until that entry is committed, but has no vote on it": lambda: (
+        f"{leader} leads until its removal is committed, but has no vote on it": lambda: (
             is_open() and leader not in truth.voters[leader][-1]
         ),
-        "The new voters count at once": is_open,
-        f"(?:That|So this entry already) needs {MAJORITIES}": needs,
-        "The change is not over, since its entry is not committed": is_open,
-        "The entry was committed, so the change is over": lambda: not truth.rows("changed")[-1][2],
-        "It made @ the voters": lambda who: truth.exactly(who, truth.rows("changed")[-1][1]),
+        "(?:That|It|The joint entry|The change applies immediately, so its own entry) needs (.+ voters?)": (
+            lambda text: is_open() and truth.needs(leader, text)
+        ),
+        "The change is not committed yet": is_open,
+        "The change is committed: @ joined the voters": lambda who: has_changed(who, None),
+        "The change is committed: @ left the voters": lambda who: has_changed(None, who),
+        "The change is committed: @ joined, and @ left": has_changed,
+        "A majority is (.+ voters?)": lambda text: text == majorities([truth.rows("changed")[-1][1]]),
         "@ refused the change: .*": lambda one: any(change[0] == one and change[3] for change in changes),
     }

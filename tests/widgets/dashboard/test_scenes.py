@@ -21,11 +21,12 @@ PLAIN = {**RAFT, "rules": Rules().without("check_quorum", "pre_vote")}
 SNAPSHOTS = {**RAFT, "config": ConsensusConfig(snapshot_every=2)}
 
 
-def add(cluster, number, at=None):
+def add(cluster, number, at=None, **options):
     peer = cluster[at or cluster.leader()]
     is_raft = cluster.recorder.meta.get("quorum")
-    call = peer.group.execute(Counter.Increment(number)) if is_raft else peer.request(number)
+    call = peer.group.execute(Counter.Increment(number), **options) if is_raft else peer.request(number)
     ignore_outcome(call)
+    return call
 
 
 def ignore_outcome(call):
@@ -125,9 +126,15 @@ async def audience_of(act, options=RAFT):
     audience = Audience(seed=7, **options)
     cluster = await audience.begin()
     await write_all(cluster, 1)
-    slow_motion_of(cluster).end_series()
+    audience.interrupt()
     await act(cluster)
     return audience
+
+
+def assert_story(sentences, story):
+    """Checks that the sentences, from the first one on, contain the parts of the story in order."""
+    parts = story.split("|")
+    assert [part for part, sentence in zip(parts, sentences) if part in sentence] == parts, sentences
 
 
 @pytest.mark.in_ci
@@ -138,11 +145,10 @@ def test_a_scene_has_its_cause_its_steps_and_its_ending(name):
 
     async def main(_):
         audience = await audience_of(act, options)
-        sentences, slow = await audience.watch(24 if name == "split vote" else 17)
-        parts = story.split("|")
-        assert [part for part, sentence in zip(parts, sentences) if part in sentence] == parts, sentences
+        sentences, slow = await audience.watch(40)
+        assert_story(sentences, story)
         if name in ("heal", "restart"):
-            assert 10 < slow < 14 and len(sentences) == len(parts)
+            assert 16 < slow < 32 and len(sentences) == len(story.split("|")) + (name == "heal")
 
     in_wall_time(main)
 
@@ -178,10 +184,9 @@ def test_a_message_to_the_former_life_of_a_restarted_peer_is_no_step():
         cluster.restart("a")
         cluster.clock.resume()
 
-        sentences, _ = await audience.watch(17)
+        sentences, _ = await audience.watch(30)
         assert "no bond" in set(cluster.timeline.messages().query("sent >= 8 and dst == 'a'")["fate"])
-        parts = ["began at 0", "checks the log", "answers no", "gets the rest", "reached 8"]
-        assert [part for part, sentence in zip(parts, sentences) if part in sentence] == parts, sentences
+        assert_story(sentences, "began at 0|checks the log|answers no|gets the rest|reached 8")
         cluster.close()
 
     in_wall_time(main)
@@ -265,6 +270,7 @@ def test_the_repair_of_a_crowd_follows_one_peer(seed):
         add(cluster, 3, old)
         await cluster.clock.advance(12)
         await write_all(cluster, 8)
+        audience.interrupt()
         cluster.heal()
 
         opening, check, refusal, entries, *_, ending = await to_the_end(audience)
@@ -306,9 +312,10 @@ def test_generated_faults_are_told_truly_to_their_end(seed):
         term = cluster.view()["peers"][leader]["term"]
         cluster.recover()
         sentences = await to_the_end(audience)
+        of_repair = [sentence for sentence in sentences if not re.search("The client (at|cannot)", sentence)]
         assert re.search("healed|restarted|no longer frozen", sentences[0])
         if differed and cluster.view()["peers"][leader]["term"] == term:
-            assert re.search("replaced|dropped|caught up|applied its|still differed", sentences[-1]), sentences
+            assert re.search("replaced|dropped|caught up|applied its|still differed", of_repair[-1]), sentences
         await cluster.close()
 
     in_wall_time(main)
@@ -374,7 +381,7 @@ def test_a_repair_ends_beside_a_busy_client():
         cluster = await audience.begin()
         cluster.client(every=0.02, peer="d")
         await restart(cluster)
-        await asyncio.sleep(16)
+        await asyncio.sleep(36)
         assert audience.speed == 1 and "applied its whole committed log" in slow_motion_of(cluster).sentence().text
 
     in_wall_time(main)
@@ -384,7 +391,8 @@ def test_the_page_gets_the_names_the_command_of_an_entry_and_the_failed_call():
     async def main(_):
         audience = await audience_of(heal)
         cluster = audience.cluster
-        await asyncio.sleep(10)
+        while "the rest from" not in slow_motion_of(cluster).sentence().text:
+            await asyncio.sleep(0.5)
         frame = Topology(cluster)._writer.full(cluster)
         page = Page(frame)
         assert frame["story"]["parts"][1::2] == ["d", "e", cluster.leader()]

@@ -17,6 +17,7 @@ from tests.widgets.dashboard.audience import RAFT, Audience, followers
 from tests.widgets.dashboard.test_scenes import (
     TWO_LEADERS,
     add,
+    assert_story,
     audience_of,
     ignore_outcome,
     restart,
@@ -97,9 +98,19 @@ async def elect_with_uncommitted_entry(cluster):
         await cluster.clock.advance(0.001)
 
 
-async def transfer_to_frozen_peer(cluster):
-    cluster.freeze("a")
-    await changing("transfer_leadership", "a")(cluster)
+async def lose_leader_during_read(cluster):
+    read(cluster, "a")
+    await cluster.clock.advance(0.03)
+    cluster.kill("d")
+
+
+def transfer_after(fault, *peers, seconds=0):
+    async def act(cluster):
+        getattr(cluster, fault)(*peers)
+        await cluster.clock.advance(seconds)
+        await changing("transfer_leadership", "a")(cluster)
+
+    return act
 
 
 async def add_voter(cluster, is_down=False):
@@ -179,36 +190,48 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
     "late failure": (TWO_LEADERS, kill_after_read, "The read at d failed"),
     "without read_index": (UNCONFIRMED, reading("d", after=depose), "d answered 1. That was stale"),
     "transfer": (RAFT, changing("transfer_leadership", "a"), "hands over to a|d tells a|need not wait for its timer"),
-    "failed transfer": (RAFT, transfer_to_frozen_peer, "hands over|d tells a|down or frozen|not taken over|gave up"),
-    "new voter": (RAFT, add_voter, "add f to the voters|count at once|It made 6 peers the voters"),
+    "failed transfer": (RAFT, transfer_after("freeze", "a"), "hands over|stuck, because a is frozen|gave up"),
+    "transfer to a dead peer": (RAFT, transfer_after("kill", "a"), "hands over|stuck, because a is down|gave up"),
+    "transfer over a cut link": (RAFT, transfer_after("cut", "d", "a"), "hands over|a is cut off from d|gave up"),
+    "refused transfer": (RAFT, transfer_after("kill", "a", seconds=10), "d refused to hand over to a"),
+    "read loses its leader": (RAFT, lose_leader_during_read, "a reaches no leader|timers run down"),
+    "new voter": (
+        RAFT,
+        add_voter,
+        "add f to the voters|f joins the voters|f joined the voters. A majority is 4 of the 6 voters",
+    ),
     "refused voter": (RAFT, lambda cluster: add_voter(cluster, is_down=True), "add f|d refused the change"),
     "joint change": (
         RAFT,
         changing("change_voters", remove=["a", "b"]),
-        "remove a and b|majority of 5 peers, and a majority of c, d and e|A second one|It made c, d and e the voters",
+        "remove a and b|3 of the 5 old voters and 2 of the 3 new voters|A second one|a and b left the voters",
     ),
     "leader removes itself": (
         RAFT,
         changing("remove_voter", "d"),
-        "remove itself|has no vote on it|its own removal|to stand for election at once|need not wait",
+        "remove itself|has no vote on it|its own removal|to start an election immediately|need not wait",
     ),
     "empty entry": (RAFT, elect_with_uncommitted_entry, "a has won|a has added an empty entry"),
-    "leader dies in a write": (RAFT, lose_leader_during_write, "+3 is not committed. 5 peers have the entry|timers"),
+    "leader dies in a write": (RAFT, lose_leader_during_write, "logs of 5 peers, and may still be committed|timers"),
     "leader dies before its entry arrives": (
         RAFT,
         lambda cluster: lose_leader_during_write(cluster, 0.001),
-        "still on the way|5 peers have the entry",
+        "still on the way|logs of 5 peers",
     ),
     "write in a joint change": (
         RAFT,
         write_in_stuck_joint_change,
-        "no majority|added +3|+3|and a majority of",
+        "no majority|added +3|+3|old voters and 2 of the 3 new voters",
     ),
     "write over a one-way link": (RAFT, write_over_one_way_link, "a has received +3|added +3|majority|is committed"),
     "write at an old leader": (TWO_LEADERS, write_at_old_leader, "no majority|added +3|Only d and e|only 2 have it"),
     "restarted leader freezes": (RAFT, freeze_restarted_leader, "Nobody leads"),
-    "thaw": (RAFT, thaw_with_waiting_entry, "a lacks +5|checks|ends at entry 2|the rest from d: +5|a got +5"),
-    "last terms": (RAFT, longer_log_of_older_term, "You told e|are no|e had last term 1 and length 3, but"),
+    "thaw": (
+        RAFT,
+        thaw_with_waiting_entry,
+        "no longer frozen|a lacks +5|checks|ends at entry 2|the rest from d: +5|a got +5",
+    ),
+    "last terms": (RAFT, longer_log_of_older_term, "You told e|are no|the log of e ended in term 1, but"),
 }
 
 
@@ -219,9 +242,8 @@ def test_a_call_has_its_steps_and_its_ending(name):
     options, act, story = STORIES[name]
 
     async def main(_):
-        sentences, _ = await (await audience_of(act, options)).watch(19)
-        parts = story.split("|")
-        assert [part for part, sentence in zip(parts, sentences) if part in sentence] == parts, sentences
+        sentences, _ = await (await audience_of(act, options)).watch(36)
+        assert_story(sentences, story)
 
     in_wall_time(main)
 
@@ -239,7 +261,7 @@ def test_the_late_answer_of_a_read_and_the_end_of_the_repair_are_both_read():
 def test_the_leader_counts_its_confirmations_and_the_answer_stands_at_the_peer():
     async def main(_):
         cluster, labels = (await audience_of(reading("a"))).cluster, []
-        for _ in range(400):
+        for _ in range(600):
             await asyncio.sleep(0.05)
             labels += [label for label in slow_motion_of(cluster).sentence().labels.items() if label not in labels]
         assert labels == [("d", "1 confirmed, needs 3"), ("d", "2 confirmed, needs 3"), ("a", "answered 1")]
@@ -285,7 +307,7 @@ def test_the_ending_of_a_change_goes_with_the_next_change():
         first, second, *_ = followers(cluster)
         group = cluster[cluster.leader()].group
         await group.remove_voter(first)
-        assert "It made" in slow_motion_of(cluster).sentence().text
+        assert "The change is committed" in slow_motion_of(cluster).sentence().text
         await group.remove_voter(second)
         assert slow_motion_of(cluster).sentence() is None
         await cluster.close()
@@ -358,7 +380,7 @@ def test_a_split_vote_of_four_peers_needs_three_votes():
         cluster.kill(cluster.leader())
         await cluster.clock.advance(0.1)
         cluster.align_timers()
-        sentences, _ = await audience.watch(24)
+        sentences, _ = await audience.watch(40)
         assert any("Nobody got 3 votes" in sentence for sentence in sentences), sentences
 
     in_wall_time(main)

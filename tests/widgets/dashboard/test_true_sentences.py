@@ -5,17 +5,17 @@ import random
 import pytest
 
 from groupkit import Counter
-from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 from tests.fake_time import in_wall_time
 from tests.seeds import seeds
 from tests.widgets.dashboard.audience import NODE, RAFT, Audience
+from tests.widgets.dashboard.claims_of_writes import ENDINGS, endings_in
 from tests.widgets.dashboard.test_scenes import PLAIN, SNAPSHOTS, TWO_LEADERS, add, ignore_outcome, write_all
 from tests.widgets.dashboard.test_scenes_of_calls import UNCONFIRMED
 
 OPTIONS = [RAFT, TWO_LEADERS, SNAPSHOTS, NODE, PLAIN, UNCONFIRMED, RAFT]
 FAULTS = ["kill", "kill leader", "freeze", "partition", "one way", "recover", "recover", "recover", "timeout"]
-CALLS = ["write", "write", "write"]
-CALLS_OF_RAFT = ["weak", "strong", "strong", "strong", "transfer", "voter", "voters"]
+CALLS = ["write", "write", "write", "write and kill", "write and isolate"]
+CALLS_OF_RAFT = ["weak", "strong", "strong", "strong", "transfer", "voter", "voters", "impatient write"]
 
 
 class Viewer:
@@ -26,7 +26,7 @@ class Viewer:
         self.acts = FAULTS + CALLS + CALLS_OF_RAFT * is_raft
         self.number = 10
 
-    def act(self):
+    async def act(self):
         cluster, luck = self.cluster, self.luck
         alive = [peer.id for peer in cluster if peer.alive]
         if len(alive) < 2:
@@ -35,7 +35,6 @@ class Viewer:
         one, other = luck.sample(alive, 2)
         leader = cluster.leader() or one
         at = luck.choice([one, leader])
-        slow_motion_of(cluster).end_series()
         match luck.choice(self.acts):
             case "kill":
                 cluster.kill(one)
@@ -54,6 +53,15 @@ class Viewer:
             case "write":
                 self.number += 1
                 add(cluster, self.number, at)
+            case "write and kill" | "write and isolate" as act:
+                self.number += 1
+                add(cluster, self.number, at)
+                await cluster.clock.advance(luck.uniform(0.001, 0.03))
+                getattr(cluster, act.split()[-1])(leader)
+            case "impatient write":
+                self.number += 1
+                cluster.isolate(leader)
+                add(cluster, self.number, leader, timeout=luck.choice([0.001, 1]))
             case "weak" | "strong" as consistency:
                 ignore_outcome(cluster[at].group.query(Counter.Value(), consistency))
             case "transfer" | "voter" | "voters" as change:
@@ -69,8 +77,8 @@ class Viewer:
 
 
 def watch_a_viewer(seed):
-    """Returns how many sentences were checked."""
-    luck, options, counts = random.Random(seed), OPTIONS[seed % len(OPTIONS)], []
+    """Returns the audience, which has checked each sentence."""
+    luck, options, audiences = random.Random(seed), OPTIONS[seed % len(OPTIONS)], []
 
     async def main(_):
         latency = luck.choice([(0.01, 0.015), 0.005, (0.002, 0.02)])
@@ -79,16 +87,22 @@ def watch_a_viewer(seed):
         await write_all(cluster, *range(1, luck.randrange(4)))
         viewer = Viewer(cluster, luck, is_raft=options is not NODE)
         for _ in range(10):
-            viewer.act()
-            await audience.watch(luck.choice([0.5, 2, 4, 6, 12, 20]))
-        counts.append(audience.checked)
+            audience.interrupt()
+            await viewer.act()
+            await audience.watch(luck.choice([0.5, 2, 4, 8, 12, 20, 40, 60]))
+        audiences.append(audience)
         await cluster.close()
 
     in_wall_time(main)
-    return counts[0]
+    return audiences[0]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(14))
 def test_each_sentence_is_true_while_it_is_shown(seed):
-    assert watch_a_viewer(seed) > 20
+    assert watch_a_viewer(seed).checked > 20
+
+
+@pytest.mark.long
+def test_random_viewers_see_each_of_the_five_endings_of_a_write():
+    assert endings_in({caption for seed in seeds(60) for caption in watch_a_viewer(seed).captions}) == set(ENDINGS)

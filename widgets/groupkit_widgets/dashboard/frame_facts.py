@@ -77,7 +77,7 @@ def _story(network: Network, view: JsonObject, caption: str) -> Story | None:
 
     scene = slow_motion.scene
     if scene is not None:
-        story["reading"] = scene.is_being_read()
+        story["reading"] = slow_motion.is_nearly_paused
         words = scene.message_words()
         if words is not None:
             story["words"] = {str(number): word for number, word in words.items()}

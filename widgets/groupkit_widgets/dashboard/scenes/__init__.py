@@ -1,11 +1,16 @@
-"""The scenes of slow motion: which parts of a run are slowed, and the sentences that explain them.
+"""The scenes of slow motion: which parts of a run are slowed down, and the captions that explain them.
 
-- ``scene.py``: what each kind of scene has to say about itself. Start here.
-- ``director.py``: which scene is shown when. ``budget.py`` limits how many are. ``remarks.py`` keeps the notices, and
-  the words that stay after a scene.
-- The kinds of scenes: ``countdown.py``, ``election.py``, ``victory.py``, ``write.py``, ``read.py``, ``handover.py``,
-  ``voter_change.py``, ``step_down.py``, and ``repair.py`` with ``raft_repair.py``.
-- ``repair_steps.py`` finds how far a repair is, and ``staleness.py`` whether the answer to a read is stale.
-- ``comeback.py`` words the cause of a repair, and ``log_gap.py`` finds what has to be repaired.
-- ``facts.py``: questions about the group as it is now. ``words.py``: sentences, and lists of peers and entries.
+- ``scene.py`` defines the interface that every kind of scene implements. Start here.
+- ``director.py`` decides which scene is shown when, and ``budget.py`` limits how many are shown.
+- ``remarks.py`` holds the notices, and the ending that stays in view after a scene.
+- ``reading.py`` slows the clock so that there is time to read each caption.
+- The scenes themselves are in ``countdown.py``, ``election.py``, ``victory.py``, ``write.py``, ``read.py``,
+  ``handover.py``, ``voter_change.py``, ``repair.py`` and ``raft_repair.py``.
+- ``step_down.py`` and ``refused_transfers.py`` detect the events that get only a notice.
+- ``followed_write.py`` tracks a write across changes of leader, and ``write_ending.py`` describes its outcome.
+- ``staleness.py`` determines whether the result of a read is stale.
+- For a repair, ``comeback.py`` describes the cause, ``log_gap.py`` finds the differences between the logs, and
+  ``repair_steps.py`` tracks the progress.
+- ``facts.py`` answers questions about the current state of the group.
+- ``words.py`` defines ``Sentence``, and formats lists of peers and entries.
 """

@@ -10,7 +10,7 @@ from groupkit_widgets.dashboard.scenes.facts import Facts
 from groupkit_widgets.dashboard.scenes.scene import Scene
 from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, named
 
-COUNTDOWN_WALL_SECONDS = 5.0  # The viewer waits so long for the first election timer to run out.
+COUNTDOWN_WALL_SECONDS = 2.5  # The viewer waits so long for the first election timer to run out.
 LAST_HEARTBEAT_FLIGHTS = 2  # For so long, a heartbeat of a lost leader may still reset an election timer.
 
 

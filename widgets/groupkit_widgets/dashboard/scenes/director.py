@@ -34,10 +34,12 @@ from groupkit_widgets.dashboard.scenes.comeback import COMEBACK_VERBS, comeback_
 from groupkit_widgets.dashboard.scenes.countdown import Countdown
 from groupkit_widgets.dashboard.scenes.election import Candidacy, Election, candidacy_in
 from groupkit_widgets.dashboard.scenes.facts import Facts
+from groupkit_widgets.dashboard.scenes.followed_write import Fate, FollowedWrite
 from groupkit_widgets.dashboard.scenes.handover import Handover
 from groupkit_widgets.dashboard.scenes.raft_repair import begin_repair
 from groupkit_widgets.dashboard.scenes.read import Read
-from groupkit_widgets.dashboard.scenes.remarks import Remarks, ending_of
+from groupkit_widgets.dashboard.scenes.refused_transfers import RefusedTransfers
+from groupkit_widgets.dashboard.scenes.remarks import Remarks
 from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, CallScene, Kind, Scene
 from groupkit_widgets.dashboard.scenes.step_down import StepDowns
 from groupkit_widgets.dashboard.scenes.victory import Victory
@@ -64,6 +66,10 @@ class Director:
         self._elections = ElectionBudget()
         self._series: defaultdict[Call, CallSeries] = defaultdict(CallSeries)
         self._open_calls: dict[Call, CallScene] = {}  # The last single call of each kind, until it has an outcome.
+        self._write: FollowedWrite | None = None  # The last single write, until its final outcome has been told.
+        self._told_of_write: tuple[Fate, str] | None = None  # Its fate and its client's outcome at its last ending.
+        self._last_read: Read | None = None
+        self._refused_transfers = RefusedTransfers(facts)
         self._step_downs = StepDowns(facts)
         self._may_tell_step_down = True
         self._remarks = Remarks(facts)
@@ -82,6 +88,10 @@ class Director:
         """Makes the next write, read or change count as a single one, however soon it comes."""
         self._series.clear()
 
+    def skip_notice(self) -> None:
+        """Ends the notice that is being shown, if any. Call ``follow`` afterwards."""
+        self._remarks.skip_notice()
+
     def follow(self, rows: Sequence[Row]) -> None:
         """Goes on to the present. ``rows`` were recorded since the last call."""
         kind_before = self._kind
@@ -95,9 +105,16 @@ class Director:
             self._close_calls()
         if self._scene is not None and self._scene.is_over():
             self._finish(self._scene)
+        if self._write is not None and self._scene is None:
+            self._resume_write(self._write, may_have_progressed=kind_before in ("won", "repair"))
 
         # This method runs after every event, so it looks for a countdown only if there can be a new reason for one.
         peers_have_changed = any(row[KIND] in ("state", "fault") for row in rows)
+        if peers_have_changed:
+            self._refused_transfers.find_leaders()
+        refusal = self._refused_transfers.newest()
+        if refusal is not None and self._is_single_change(self._facts.now):
+            self._remarks.tell(refusal)
         if self._scene is None and (kind_before or peers_have_changed):
             follows_call = kind_before in ("write", "read") and not peers_have_changed
             self._cut_to(Countdown.begin(self._facts, self._elections, follows_call=follows_call))
@@ -120,19 +137,39 @@ class Director:
         sequel = scene.sequel()
         self._cut_to(sequel)
 
-        ending = scene.ending() if sequel is None else None
-        self._remarks.leave_in_view(None if ending is None else ending_of(scene))
-        # The outcome of an open call may come at any moment, and would replace an ending that nobody has read.
-        if ending is not None and (ending.holds_clock or self._has_open_call_besides(scene)):
-            self._remarks.tell(ending_of(scene))
+        self._remarks.forget_last_words()
+        if sequel is None:
+            self._conclude(scene)
 
         if scene.kind == "timers":
             self._elections.exhaust()  # No peer has stood for election, so none would after another countdown.
         elif scene.kind == "votes" and not self._facts.lacks_leader():
             self._elections.exhaust()  # The leader stays, and the next attempt would end in the same way.
 
-    def _has_open_call_besides(self, scene: Scene) -> bool:
-        return any(other is not scene for other in self._open_calls.values())
+    def _conclude(self, scene: Scene) -> None:
+        self._remarks.conclude(scene.ending)
+        if scene.kind == "write" and self._write is not None:
+            self._told_of_write = self._write.fate, self._write.outcome
+            if self._write.is_settled or not self._facts.knows_reasons:
+                self._write = None
+
+    def _resume_write(self, write: FollowedWrite, *, may_have_progressed: bool) -> None:
+        """Returns to an unfinished write after an election or a repair, or when its outcome has changed."""
+        has_news = bool(write.outcome) and (write.fate, write.outcome) != self._told_of_write
+        if not self._facts.knows_reasons:
+            self._write = None
+        elif has_news or may_have_progressed:
+            scene = Write(write, self._facts.now, is_resumed=True)
+            scene.update()
+            if scene.is_over():
+                self._conclude(scene)
+            else:
+                self._cut_to(scene)
+
+    def _forget_settled_write(self) -> None:
+        """Drops the ending of a write that is over, because a newer request has the viewer's attention."""
+        if self._write is not None and self._write.is_settled and self._kind != "write":
+            self._write = None
 
     def _close_calls(self) -> None:
         """Forgets the calls that have an outcome. That of a call whose scene is not shown becomes a notice."""
@@ -140,7 +177,7 @@ class Director:
             if scene.has_outcome:
                 del self._open_calls[call]
                 if scene is not self._scene:
-                    self._remarks.tell(ending_of(scene))
+                    self._remarks.tell(scene.ending)
 
     # -- rows
 
@@ -148,6 +185,8 @@ class Director:
         for scene in {self._scene, *self._open_calls.values()}:
             if scene is not None:
                 scene.take(row)
+        if self._write is not None:
+            self._write.take(row)
 
         step_down = self._step_downs.take(row)
         if step_down is not None and self._is_news(row[TIME]):
@@ -165,8 +204,8 @@ class Director:
                     self._after_comeback(time)
             case (time, "state", peer, role, _, leader) if shown_role(peer, role, leader) == "leader":
                 self._after_victory(time, peer)
-            case (time, "command" | "call", peer, _, "submitted", (_, (*_, last_command))):
-                self._after_write(time, peer, last_command)
+            case (time, "command" | "call", peer, number, "submitted", (_, (*_, last_command))):
+                self._after_write(time, peer, number, last_command)
             case (time, "query", peer, number, consistency, query) if self._is_news(time):
                 self._after_read(time, peer, number, query, is_weak=consistency == "weak")
             case (time, "transfer", leader, target, reason) if not reason:
@@ -248,30 +287,37 @@ class Director:
         cell = getattr(jupyter_shell(), "execution_count", 0)
         return self._series[call].note(time, cell)
 
-    def _after_write(self, time: float, peer: str, command: object) -> None:
+    def _after_write(self, time: float, peer: str, number: int, command: object) -> None:
         facts = self._facts
         if self._kind == "write":
             self._cut_to(None)  # The write that is being shown must not slow down those that follow it.
         if not self._is_single("write", time):
+            self._forget_settled_write()
             return
 
+        write = self._write = FollowedWrite(facts, peer, number, command)
+        self._told_of_write = None
         has_leader = facts.leader_for(peer) is not None or facts.hears_leader(peer)
         may_need_none = not facts.knows_reasons and not facts.lacks_leader()
         if (has_leader or may_need_none) and self._may_begin("write"):
             self._remarks.clear()
-            self._cut_to(Write(facts, time, peer, command))
-        elif why_stuck(facts, peer, command) is not None:
+            self._cut_to(Write(write, time))
+        elif why_stuck(write) is not None:
             self._remarks.clear()
-            self._remarks.tell(lambda: why_stuck(facts, peer, command))
+            self._remarks.tell(lambda: why_stuck(write))
 
     def _after_read(self, time: float, peer: str, number: int, query: object, *, is_weak: bool) -> None:
         call: Call = "weak read" if is_weak else "strong read"
         if self._is_single(call, time):
             if not self._facts.has_random_faults:
-                self._open(call, Read(self._facts, time, peer, number, query, is_weak=is_weak))
+                self._last_read = Read(self._facts, time, peer, number, query, is_weak=is_weak)
+                self._open(call, self._last_read)
+        # The first read of a series must not slow down those that follow it.
         elif self._scene is not None and self._scene is self._open_calls.get(call):
             del self._open_calls[call]
-            self._cut_to(None)  # The read that is being shown must not slow down those that follow it.
+            self._cut_to(None)
+        elif self._last_read is not None and not is_weak:
+            self._remarks.withdraw(self._last_read.ending)
 
     def _is_single_change(self, time: float) -> bool:
         return self._is_single("change", time) and self._may_explain_change(time)
@@ -282,9 +328,10 @@ class Director:
     def _open(self, call: Call, scene: CallScene) -> None:
         """Follows a single call to its outcome, and shows its scene if that may begin."""
         self._open_calls[call] = scene
-        self._remarks.leave_in_view(None)
+        self._remarks.forget_last_words()
         if call != "weak read" and self._may_begin(scene.kind):  # A weak read takes no time, so it is only a notice.
             self._cut_to(scene)
+        self._forget_settled_write()
 
 
 def _without_calls_of_clients(rows: Sequence[Row]) -> Iterator[Row]:

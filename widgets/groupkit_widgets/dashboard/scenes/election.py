@@ -10,17 +10,17 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from groupkit.raft.messages import Vote
+from groupkit.raft.messages import Vote, VoteReply
 from groupkit.sim.recorder import Row
 from groupkit.timeline.analysis.timers import TIMED_OUT
 from groupkit.timeline.sentences import counted
 from groupkit_widgets.dashboard.scenes.facts import Facts, is_candidate
-from groupkit_widgets.dashboard.scenes.scene import STEP_WALL_SECONDS, Ending, Scene
+from groupkit_widgets.dashboard.scenes.scene import Scene
 from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majorities_of, majority_of, named
 
 VOTE_FLIGHTS = 6  # An election is shown for at most so long.
 
-PRE_VOTE = "a trial, the pre-vote: “Would you vote for me?”"
+PRE_VOTE = "a pre-vote: “Would you vote for me?”"
 REFUSALS = {  # The recorded reason for a refused vote, and the rule behind it.
     "log_behind": "a peer refuses a candidate whose log is behind its own",
     "leader_alive": "a peer that has just heard from a leader supports no candidate",
@@ -114,12 +114,6 @@ class Election(Scene):
         else:
             self._is_answered = sum(mail.dst in self._candidates for mail in flying) > len(requests)
 
-    def pace(self) -> float:
-        is_usual = len(self._in_any_round) == 1 and not self._is_stale
-        if is_usual or not self.facts.knows_reasons or self.facts.has_random_faults:
-            return super().pace()
-        return self.facts.flight / STEP_WALL_SECONDS  # There is more to read.
-
     def is_over(self) -> bool:
         return super().is_over() or self._has_lost_a_candidate() or self._has_voting_stopped()
 
@@ -148,21 +142,21 @@ class Election(Scene):
         has_rivals = len(self._candidates) > 1
         if not self._first.round.is_vote:
             if has_rivals:
-                return f"Several timers ran out almost together. Each peer first holds {PRE_VOTE}"
-            return f"The timer of {who} ran out. First it holds {PRE_VOTE}"
+                return f"Several timers ran out almost together. Each peer holds {PRE_VOTE}"
+            return f"{who} timed out. It holds {PRE_VOTE}"
 
         if not self.facts.is_raft:
-            return f"{who} {by_number(self._candidates, 'stands', 'stand')} for election{self._in_term}."
+            return f"{who} {by_number(self._candidates, 'starts', 'start')} an election{self._in_term}."
         if has_rivals or self._expects_rivals:  # They join one after the other, so a list of them would flicker.
             return f"The election{self._in_term} begins. Each candidate votes for itself, and asks the others."
 
-        rest = "although it has missed committed entries" if self._is_stale else "and asks for votes"
-        return f"{self._why_it_stands()}. It stands for election{self._in_term}, {rest}."
+        although = ", although it has missed committed entries" if self._is_stale else ""
+        return f"{self._why_it_stands()}. It asks for votes{self._in_term}{although}."
 
     def _why_it_stands(self) -> str:
         who, reason = named(self._first.peer), self._first.reason
         if reason in TIMED_OUT:
-            return f"The timer of {who} ran out"
+            return f"{who} timed out"
         if reason == "pre_vote_won":
             return f"{who} won the pre-vote"
         if reason == "timeout_now" and not self.facts.has_random_faults:
@@ -177,7 +171,10 @@ class Election(Scene):
         if has_support and not facts.reach(self._first.peer).is_majority:
             return f"Too few peers can answer {named(self._first.peer)}. The others are out of its reach."
 
-        if not any(mail.dst in self._candidates for mail in facts.on_the_way(self._first.time)):
+        flying = facts.on_the_way(self._first.time)
+        replies = [mail for mail in flying if isinstance(mail.content, VoteReply) or not facts.is_raft]
+        awaiting = self._candidates.intersection(mail.dst for mail in replies)
+        if not awaiting:
             return f"No answer is on its way to {named(*self._candidates)}."
         if not facts.is_raft:
             return f"Other peers answer {named(*self._candidates)}."
@@ -189,10 +186,12 @@ class Election(Scene):
         if is_unanimous and len(answered) > 1 and not self._first.round.is_vote:
             return "The answers on the way are yes. A pre-vote is no promise, so a peer may say yes to all."
 
-        aim = "wins" if self._first.round.is_vote else "starts the real election"
-        if len(answered) > 1:
-            return f"The answers travel back. Whoever gets a majority {aim}."
-        return f"The answers travel to {named(*answered)}. If a majority says yes, it {aim}."
+        is_vote = self._first.round.is_vote
+        aim = "wins" if is_vote else "starts the election"
+        if len(answered | awaiting) > 1:
+            whoever = "Each peer has one vote per term, and whoever" if is_vote else "Whoever"
+            return f"The answers travel back. {whoever} gets a majority {aim}."
+        return f"The answers travel to {named(*awaiting)}. With a majority, it {aim}."
 
     def _rule_of_refusals(self) -> str:
         """Returns a colon and the rule if all refusals have the same reason, or else ""."""
@@ -211,12 +210,12 @@ class Election(Scene):
     def finish(self) -> None:
         self._is_decided = self._has_voting_stopped() and not self._has_lost_a_candidate()
 
-    def ending(self) -> Ending | None:
+    def ending(self) -> Sentence | None:
         if not self._is_decided:
             return None
 
         tried = f"{named(*self._candidates)} tried to get elected, without success so far."
-        return Ending(self._why_nobody_won() or Sentence(tried), holds_clock=True)
+        return self._why_nobody_won() or Sentence(tried)
 
     def _why_nobody_won(self) -> Sentence | None:
         facts, first = self.facts, self._first.peer
@@ -263,11 +262,10 @@ def _about_compared_logs(refusal: _Answer) -> Sentence:
     """Returns what a voter has compared before it refused a candidate (section 5.4.1 of the Raft paper)."""
     last_term, length, voters_last_term, voters_length = refusal.details
     candidate, voter = named(refusal.candidate), named(refusal.voter)
-    rule = "Voters compare the last term, then the length"
+    rule = "Voters compare last terms, then lengths"
     if last_term == voters_last_term:
         lengths = f"{candidate} had length {length}, and {voter} had length {voters_length}"
         compared = f"both logs ended in term {last_term}, but {lengths}"
     else:
-        own = f"{candidate} had last term {last_term} and length {length}"
-        compared = f"{own}, but {voter} had last term {voters_last_term} and length {voters_length}"
-    return Sentence(f"{candidate} lost, since its log was out of date. {rule}: {compared}.")
+        compared = f"the log of {candidate} ended in term {last_term}, but that of {voter} in term {voters_last_term}"
+    return Sentence(f"{candidate} lost because its log was outdated. {rule}: {compared}.")

@@ -52,6 +52,7 @@ class Facts:
         self.recorder = network.recorder
         self.meta = self.recorder.meta
         self.world = run_of(network).world
+        self._row_count, self._state = self.recorder.count, present_of(self.recorder).state
 
         self.is_raft = is_builtin_raft(self.meta)
         # Sentences give the reasons of the Raft paper only where these hold. For a user's nodes, under bonded quorum,
@@ -77,7 +78,9 @@ class Facts:
     @property
     def state(self) -> RunState:
         """The peers and the links."""
-        return present_of(self.recorder).state
+        if self._row_count != self.recorder.count:  # Scenes ask for the state many times after each event.
+            self._row_count, self._state = self.recorder.count, present_of(self.recorder).state
+        return self._state
 
     @property
     def peers(self) -> dict[str, PeerState]:

@@ -9,7 +9,8 @@ from __future__ import annotations
 from groupkit.raft.messages import TimeoutNow
 from groupkit.sim.recorder import Row
 from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
-from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, STEP_WALL_SECONDS, CallScene, Ending
+from groupkit_widgets.dashboard.scenes.log_gap import agree_at
+from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, CallScene
 from groupkit_widgets.dashboard.scenes.words import Sentence, named
 
 HANDOVER_FLIGHTS = 3  # The successor gets the last entries, answers, and is told to stand.
@@ -37,15 +38,17 @@ class Handover(CallScene):
     def is_being_read(self) -> bool:
         return self._target is not None and self.facts.now < self.start + READING_FLIGHTS * self.facts.flight
 
-    def pace(self) -> float:
-        if self.is_being_read():
-            return super().pace()
-        return self.facts.flight / STEP_WALL_SECONDS
-
     def is_over(self) -> bool:
         if self._target is None:
             return self._request() is None
-        return super().is_over() or not self.facts.leads(self._leader, self._term)
+        is_blocked = not self.is_being_read() and self._obstacle(self._target) is not None
+        return super().is_over() or is_blocked or not self.facts.leads(self._leader, self._term)
+
+    def _obstacle(self, target: str) -> str | None:
+        """Returns why the leader cannot hand over to ``target``, or None if nothing is in the way."""
+        if self._request() is not None and self.facts.state.links.carries((self._leader, target)):
+            return _why_not_running(self.facts, target)  # The target can start an election without replying.
+        return why_unreachable(self.facts, self._leader, target)
 
     def _request(self) -> Mail | None:
         """Returns the message that tells the successor to stand, while it is on its way."""
@@ -57,17 +60,26 @@ class Handover(CallScene):
     def sentence(self) -> Sentence:
         leader, request = named(self._leader), self._request()
         if request is not None and not self.is_being_read():
-            tells = f"{leader} tells {named(request.dst)} to stand for election at once"
-            return Sentence(f"{tells}. So the group does not have to wait for an election timeout.")
+            return Sentence(self._about_request(request.dst))
         if self._target is None:
             return Sentence(f"{leader} has left the voters.")
 
         target = named(self._target)
         if self.is_being_read():
             return Sentence(f"The leader {leader} hands over to {target}. Meanwhile it takes no new commands.")
-        if self._target not in self.facts.running():
-            return Sentence(f"The leader {leader} hands over to {target}. But {target} is down or frozen.")
-        return Sentence(f"The leader {leader} hands over to {target}. For that, {target} needs its whole log.")
+        peers = self.facts.peers
+        if not agree_at(peers[self._target].log, peers[self._leader].log, peers[self._leader].log.last):
+            return Sentence(f"{target} lacks entries, so {leader} must bring its log up to date before handing over.")
+        return Sentence(f"The leader {leader} waits for {target} to take over.")
+
+    def _about_request(self, successor: str) -> str:
+        tells = f"{named(self._leader)} tells {named(successor)} to start an election immediately."
+        obstacle = self._obstacle(successor)
+        if obstacle is not None:
+            return f"{tells} But {obstacle}."
+        if not self.facts.reach(successor).is_majority:
+            return f"{tells} But {named(successor)} cannot reach a majority."
+        return f"{tells} So the group does not have to wait for an election timeout."
 
     def message_words(self) -> dict[int, str]:
         request = self._request()
@@ -75,13 +87,26 @@ class Handover(CallScene):
             return {}
         return {request.number: "take over"}
 
-    def ending(self) -> Ending | None:
+    def ending(self) -> Sentence | None:
         if self._target is None or not self.facts.leads(self._leader, self._term):
             return None
 
         leader, target = named(self._leader), named(self._target)
         if self._has_failed:
-            text = f"{target} did not take over within an election timeout, so {leader} gave up the handover."
-        else:
-            text = f"{target} has not taken over yet. {leader} waits for it, for at most an election timeout."
-        return Ending(Sentence(text), holds_clock=True)
+            return Sentence(f"{target} did not take over within an election timeout, so {leader} gave up the handover.")
+
+        obstacle = self._obstacle(self._target)
+        cause = f"{target} has not taken over yet" if obstacle is None else f"The handover is stuck, because {obstacle}"
+        return Sentence(f"{cause}. {leader} takes no new commands for up to an election timeout.")
+
+
+def why_unreachable(facts: Facts, leader: str, target: str) -> str | None:
+    """Returns "b is down" or a similar phrase, or None if the leader can exchange messages with ``target``."""
+    cut_off = None if facts.are_linked(leader, target) else f"{named(target)} is cut off from {named(leader)}"
+    return _why_not_running(facts, target) or cut_off
+
+
+def _why_not_running(facts: Facts, name: str) -> str | None:
+    if name in facts.running():
+        return None
+    return f"{named(name)} is {'frozen' if 'freeze' in facts.peers[name].faults else 'down'}"

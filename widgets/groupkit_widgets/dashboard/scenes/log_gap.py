@@ -26,6 +26,7 @@ class LogGap:
     missing_text: str
     surplus_term: int | None  # That of the first surplus entry.
     looks_alike: bool  # The commands look the same on both sides, so the texts name their terms.
+    is_retry: bool  # The first entries that differ come from the same request, which was sent to two leaders.
     differs_at: int  # The place in the texts of the first two commands at which these differ.
     was_committed: bool  # One of the peers has committed a surplus entry, which safe Raft never does.
 
@@ -87,9 +88,17 @@ def _gap(facts: Facts, leader: str, peers: tuple[str, ...], agreed: int) -> LogG
         missing_text=words(model, missing, with_terms=looks_alike),
         surplus_term=term_at(own, agreed + 1),
         looks_alike=looks_alike,
+        is_retry=_are_of_same_request(own, model, agreed + 1),
         differs_at=differs_at,
         was_committed=any(facts.peers[name].reached > agreed for name in peers),
     )
+
+
+def _are_of_same_request(one: PeerLog, other: PeerLog, index: int) -> bool:
+    match one.entry(index), other.entry(index):
+        case (_, _, ident), (_, _, other_ident):
+            return ident is not None and bool(ident == other_ident)
+    return False
 
 
 def _first_different_letter(one: PeerLog, other: PeerLog, index: int) -> int:

@@ -17,7 +17,6 @@ from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
 from groupkit_widgets.dashboard.scenes.log_gap import LogGap, widest_gap
 from groupkit_widgets.dashboard.scenes.repair import Repair
 from groupkit_widgets.dashboard.scenes.repair_steps import RepairSteps, Step
-from groupkit_widgets.dashboard.scenes.scene import STEP_WALL_SECONDS, Ending
 from groupkit_widgets.dashboard.scenes.words import MOST_NAMES, Sentence, by_number, is_empty_entry, named
 
 
@@ -75,7 +74,7 @@ class RaftRepair(Repair):
     def pace_of_step(self) -> float:
         is_round_trip = self._waits_for_commit() or self._steps.present == Step.INSTALLED
         flights = 2 if is_round_trip else 1
-        return flights * self.facts.flight / STEP_WALL_SECONDS
+        return flights * super().pace_of_step()
 
     def _waits_for_commit(self) -> bool:
         return self.goal > self.gap.agreed and all(self.agrees_at(name, self.goal) for name in self.gap.peers)
@@ -218,7 +217,7 @@ class RaftRepair(Repair):
         if is_built_anew and self.is_done() and not self.gap.surplus:
             self._final_counter = self.facts.counter_of(self.gap.peers)
 
-    def ending(self) -> Ending | None:
+    def ending(self) -> Sentence | None:
         ending = super().ending()
         if (
             ending is None
@@ -227,8 +226,7 @@ class RaftRepair(Repair):
         ):
             return ending
 
-        text = ending.sentence.marked + self._about_counter(self.gap.peers)
-        return ending._replace(sentence=replace(ending.sentence, marked=text))
+        return replace(ending, marked=ending.marked + self._about_counter(self.gap.peers))
 
     def _about_counter(self, peers: Collection[str]) -> str:
         counter = self.facts.counter_of(peers)

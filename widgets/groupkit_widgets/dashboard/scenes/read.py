@@ -18,7 +18,7 @@ from groupkit.raft.protocol import Raft
 from groupkit.sim.recorder import Row
 from groupkit.timeline.sentences import reason_text
 from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
-from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, STEP_WALL_SECONDS, CallScene, Ending
+from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, CallScene
 from groupkit_widgets.dashboard.scenes.staleness import Newest, applied_index, ask
 from groupkit_widgets.dashboard.scenes.words import Sentence, answer_to, majorities_of, majority_of, named, short_answer
 
@@ -38,7 +38,7 @@ class Read(CallScene):
         self._query = query
         self._is_weak = is_weak
         self._newest = Newest.of(facts, query)
-        self._outcome: Ending | None = None
+        self._outcome: Sentence | None = None
 
     # -- the outcome
 
@@ -47,9 +47,9 @@ class Read(CallScene):
             case (time, "answer", self._peer, self._number, answer):
                 self._note_outcome(self._about_answer(answer, is_late=time > self.deadline))
             case (_, "unanswered", self._peer, self._number, reason):
-                self._note_outcome(Ending(self._about_failure(reason), holds_clock=True))
+                self._note_outcome(self._about_failure(reason))
 
-    def _note_outcome(self, outcome: Ending) -> None:
+    def _note_outcome(self, outcome: Sentence) -> None:
         self._outcome = outcome
         self.has_outcome = True
 
@@ -64,7 +64,7 @@ class Read(CallScene):
                 text = f"The read at {who} failed: {reason_text(reason)}. It is safe to try again."
         return Sentence(text, {self._peer: "read failed"})
 
-    def _about_answer(self, answer: object, *, is_late: bool) -> Ending:
+    def _about_answer(self, answer: object, *, is_late: bool) -> Sentence:
         facts, who, value = self.facts, named(self._peer), answer_to(self._query, answer)
         is_confirmed = facts.confirms_reads and not self._is_weak
         if self._is_weak:
@@ -80,7 +80,7 @@ class Read(CallScene):
             answered = f"The waiting read at {who} returned" if is_late else f"{who} answered"
             confirmed = f"a majority confirmed the leader {named(self._confirmed_leader())} after the read began"
             text = f"{answered} {value}. That was up to date: {confirmed}."
-        return Ending(Sentence(text, {self._peer: f"answered {value}"}), holds_clock=not is_confirmed)
+        return Sentence(text, {self._peer: f"answered {value}"})
 
     def _about_staleness(self, answer: object) -> str:
         facts, who, witness = self.facts, named(self._peer), self._newest.witness
@@ -91,7 +91,7 @@ class Read(CallScene):
         if witness is None:
             return f" {who} had not applied all committed entries, so that may be stale."
         if witness.agrees_with(answer):
-            return f" {who} was behind, but the entries that it had not applied did not change this answer."
+            return f" {who} was behind, but the missing entries did not change this answer."
         if short_answer(witness.answer) == short_answer(answer):  # They differ in the part that is cut off.
             return f" That was stale: {named(witness.peer)} would have given another answer."
         return f" That was stale: {named(witness.peer)} would have answered {short_answer(witness.answer)}."
@@ -101,12 +101,12 @@ class Read(CallScene):
         replies = [mail for mail in self.facts.mail(self.start) if self._is_own(mail, messages.ReadReply)]
         return replies[0].src if replies else self._peer
 
-    def ending(self) -> Ending | None:
+    def ending(self) -> Sentence | None:
         if self._outcome is not None:
             return self._outcome
         if not self.facts.knows_reasons:
             return None
-        return Ending(Sentence(self._why_it_waits(), self._labels()), holds_clock=True)
+        return Sentence(self._why_it_waits(), self._labels())
 
     def _why_it_waits(self) -> str:
         facts, who = self.facts, named(self._peer)
@@ -138,10 +138,12 @@ class Read(CallScene):
     def is_being_read(self) -> bool:
         return self.facts.now < self.start + READING_FLIGHTS * self.facts.flight
 
-    def pace(self) -> float:
-        if self.is_being_read():
-            return super().pace()
-        return self.facts.flight / STEP_WALL_SECONDS
+    def is_over(self) -> bool:
+        if super().is_over():
+            return True
+        # Without a leader nothing more happens for the read, and the viewer should see the election instead.
+        has_no_leader = self.facts.leader_for(self._peer) is None
+        return has_no_leader and not self.is_being_read() and self._step() is None
 
     def sentence(self) -> Sentence:
         facts, who = self.facts, named(self._peer)

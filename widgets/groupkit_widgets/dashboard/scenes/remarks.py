@@ -15,16 +15,6 @@ from groupkit_widgets.dashboard.scenes.words import Sentence
 Wording = Callable[[], Sentence | None]  # It returns what is true at the moment of the call, or None if nothing is.
 
 
-def ending_of(scene: Scene) -> Wording:
-    """Returns the wording of the ending of a scene."""
-
-    def wording() -> Sentence | None:
-        ending = scene.ending()
-        return None if ending is None else ending.sentence
-
-    return wording
-
-
 class Notice(Scene):
     """One sentence about what has just happened. The clock nearly stops, so the picture fits it while it is read."""
 
@@ -32,19 +22,19 @@ class Notice(Scene):
 
     def __init__(self, facts: Facts, start: float, wording: Wording) -> None:
         super().__init__(facts, start, READING_FLIGHTS)
-        self._wording = wording
+        self.wording = wording
 
     def is_being_read(self) -> bool:
         return True
 
     def sentence(self) -> Sentence:
-        return self._wording() or Sentence("")
+        return self.wording() or Sentence("")
 
     def message_words(self) -> dict[int, str]:
         return {}
 
     def is_over(self) -> bool:
-        return super().is_over() or self._wording() is None
+        return super().is_over() or self.wording() is None
 
 
 class Remarks:
@@ -53,7 +43,7 @@ class Remarks:
     def __init__(self, facts: Facts) -> None:
         self._facts = facts
         self._notices: list[Notice] = []  # Each one starts at the deadline of the one before it.
-        self._last_words: Wording | None = None
+        self._last_words: tuple[Wording, Sentence] | None = None  # The wording, and what it returned at first.
         self._interrupted: Sentence | None = None  # What the scene said when a notice interrupted it.
 
     @property
@@ -74,7 +64,12 @@ class Remarks:
         return sentence
 
     def _last_sentence(self) -> Sentence | None:
-        return None if self._last_words is None else self._last_words()
+        """Returns as much of the last words as is still true. The viewer would have no time to read anything new."""
+        if self._last_words is None:
+            return None
+        wording, original = self._last_words
+        current = wording()
+        return None if current is None else current.shared_start(original)
 
     def tell(self, wording: Wording, *, interrupting: Scene | None = None) -> None:
         """Adds a notice, which then stays as the last words. Random faults come too often for notices."""
@@ -83,14 +78,32 @@ class Remarks:
 
         start = self._notices[-1].deadline if self._notices else self._facts.now
         self._notices.append(Notice(self._facts, start, wording))
-        self._last_words = wording
+        self._leave_in_view(wording)
         if interrupting is not None:
             self._interrupted = interrupting.sentence()
 
-    def leave_in_view(self, wording: Wording | None) -> None:
-        """Sets the last words, without slowing the clock for them."""
-        self._last_words = wording
+    def conclude(self, ending: Wording) -> None:
+        """Tells the ending of a scene, if it has one. Under random faults, it is shown without slowing the clock."""
+        if ending() is not None:
+            self._leave_in_view(ending)
+            self.tell(ending)
+
+    def _leave_in_view(self, wording: Wording) -> None:
+        sentence = wording()
+        self._last_words = None if sentence is None else (wording, sentence)
         self._interrupted = None
+
+    def forget_last_words(self) -> None:
+        """Removes the last words, but keeps the notices."""
+        self._last_words = self._interrupted = None
+
+    def skip_notice(self) -> None:
+        """Removes the notice that is being shown, if any."""
+        del self._notices[:1]
+
+    def withdraw(self, wording: Wording) -> None:
+        """Removes the notice with this wording, so that it stops slowing the clock."""
+        self._notices = [notice for notice in self._notices if notice.wording != wording]
 
     def drop_finished_notices(self) -> None:
         """Removes the notices that have been read, or are no longer true."""
@@ -99,4 +112,4 @@ class Remarks:
     def clear(self) -> None:
         """Removes all remarks, since something newer has happened."""
         self._notices.clear()
-        self.leave_in_view(None)
+        self.forget_last_words()

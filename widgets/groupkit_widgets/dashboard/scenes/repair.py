@@ -16,8 +16,16 @@ from groupkit.sim.recorder import Row
 from groupkit_widgets.dashboard.scenes.comeback import Comeback
 from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
 from groupkit_widgets.dashboard.scenes.log_gap import LogGap, agree_at, widest_gap
-from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, Ending, Scene
-from groupkit_widgets.dashboard.scenes.words import MOST_NAMES, Sentence, by_number, entries_text, named
+from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, Scene
+from groupkit_widgets.dashboard.scenes.words import (
+    MAX_WORDS,
+    MOST_NAMES,
+    Sentence,
+    by_number,
+    entries_text,
+    named,
+    term_at,
+)
 
 
 class Repair(Scene):
@@ -81,9 +89,6 @@ class Repair(Scene):
 
     def pace(self) -> float:
         facts = self.facts
-        if self.is_being_read():
-            return super().pace()
-
         first = next(iter(self.exchange.values()), None)
         if first is None or facts.now > first.sent + self.slow_flights * facts.flight:
             return math.inf
@@ -107,9 +112,9 @@ class Repair(Scene):
         return has_taken_entries or (has_grown and bool(gap.surplus))
 
     def introduce(self, notice: Sentence) -> Sentence:
-        if not self.is_being_read():
-            return notice
-        return Sentence(f"{self.cause.text} {notice.marked}", notice.labels)  # It covers the opening, as after a thaw.
+        # The notice can cover the opening sentence, as it does after a thaw.
+        with_cause = Sentence(f"{self.cause.text} {notice.marked}", notice.labels)
+        return with_cause if self.is_being_read() and len(with_cause.text.split()) <= MAX_WORDS else notice
 
     def _with_counted_peers(self, sentence: Sentence) -> Sentence:
         return replace(sentence, counted=self.gap.peers) if len(self.gap.peers) > MOST_NAMES else sentence
@@ -129,6 +134,9 @@ class Repair(Scene):
 
         if gap.surplus:
             theirs = f"{self.who} {by_number(gap.peers, 'has', 'have')} {gap.surplus_text}"
+            if gap.is_written_twice and gap.is_retry:
+                term = term_at(self.facts.peers[gap.leader].log, gap.agreed + 1)
+                return f"{theirs}. The leader {self.leader} has the same write, sent again in term {term}."
             if gap.is_written_twice:
                 return f"{theirs}. The leader {self.leader} has another write there: {gap.missing_text}."
             return f"The logs differ: {theirs} where the leader {self.leader} has {gap.missing_text or 'nothing'}."
@@ -166,10 +174,8 @@ class Repair(Scene):
     def finish(self) -> None:
         self._outcome = self._with_counted_peers(self.outcome()) if self.is_done() else self._about_delay()
 
-    def ending(self) -> Ending | None:
-        if self._outcome is None:
-            return None
-        return Ending(self._outcome, holds_clock=False)  # No scene follows a repair, so the sentence stays.
+    def ending(self) -> Sentence | None:
+        return self._outcome
 
     def _about_delay(self) -> Sentence | None:
         peers = self.facts.peers

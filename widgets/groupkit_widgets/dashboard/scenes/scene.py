@@ -16,27 +16,18 @@ What always holds:
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from typing import ClassVar, Literal, NamedTuple
+from typing import ClassVar, Literal
 
 from groupkit.sim.recorder import Row
 from groupkit_widgets.dashboard.scenes.facts import Facts
 from groupkit_widgets.dashboard.scenes.words import Sentence
 
-FLIGHT_WALL_SECONDS = 2.4  # The viewer watches one flight for so long.
-STEP_WALL_SECONDS = 3.2  # A flight takes so long if it has a long sentence of its own.
-READING_WALL_SECONDS = 3.5  # The picture stands nearly still for so long while the viewer reads a sentence.
-READING_FLIGHTS = 0.02  # So much virtual time passes meanwhile.
+FLIGHT_WALL_SECONDS = 1.5  # The viewer watches one flight for so long.
+READING_FLIGHTS = 0.02  # The virtual duration of an opening sentence or a notice, for which the clock nearly stops.
 
 Kind = Literal[
     "timers", "votes", "won", "write", "read", "change", "repair", "notice"
 ]  # Pages choose their signs by it.
-
-
-class Ending(NamedTuple):
-    """How a scene has ended. With ``holds_clock``, the run waits until the viewer has read it."""
-
-    sentence: Sentence
-    holds_clock: bool
 
 
 class Scene(ABC):
@@ -57,13 +48,14 @@ class Scene(ABC):
         """Follows what has no row, such as messages. It is called after the rows of each event."""
 
     def pace(self) -> float:
-        """Returns the highest speed of the clock, in virtual seconds per wall second."""
-        if self.is_being_read():
-            return READING_FLIGHTS * self.facts.flight / READING_WALL_SECONDS
+        """Returns the highest speed of the clock, in virtual seconds per wall-clock second.
+
+        The clock can be slower than this while the viewer reads the caption; see ``reading.py``.
+        """
         return self.facts.flight / FLIGHT_WALL_SECONDS
 
     def is_being_read(self) -> bool:
-        """Whether the clock nearly stands, so that the viewer can read the sentence."""
+        """Whether the current sentence describes a single point in time, so the clock nearly stops while it is read."""
         return False
 
     @abstractmethod
@@ -88,7 +80,7 @@ class Scene(ABC):
         """Returns the scene that follows this one at once, in place of an ending."""
         return None
 
-    def ending(self) -> Ending | None:
+    def ending(self) -> Sentence | None:
         """Returns the outcome of a scene that is over, as far as it is still true."""
         return None
 

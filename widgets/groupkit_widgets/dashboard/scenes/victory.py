@@ -11,7 +11,7 @@ from groupkit_widgets.dashboard.scenes.comeback import Comeback
 from groupkit_widgets.dashboard.scenes.facts import Facts
 from groupkit_widgets.dashboard.scenes.log_gap import gap_out_of_reach
 from groupkit_widgets.dashboard.scenes.raft_repair import begin_repair
-from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, Ending, Scene
+from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, Scene
 from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, is_empty_entry, named, term_at
 
 VICTORY_FLIGHTS = 1.1
@@ -50,8 +50,7 @@ class Victory(Scene):
             return Sentence(f"{named(winner)} has added an empty entry. {rule}.")
 
         kinds = {kind_of(mail.content) for mail in facts.mail(self.start) if mail.src == winner}
-        first = "heartbeats" if "heartbeat" in kinds else "messages"
-        sends = f", and sends its first {first}" if kinds else ""
+        sends = f", and sends {'heartbeats' if 'heartbeat' in kinds else 'its first messages'}" if kinds else ""
         text = f"{named(winner)} has won the election{sends}."
         if not facts.knows_reasons or facts.is_in_joint_change(winner):
             return Sentence(text)
@@ -65,10 +64,10 @@ class Victory(Scene):
             return None
         return begin_repair(self.facts, Comeback("The election is over."), since=self.start, only_committed=True)
 
-    def ending(self) -> Ending | None:
+    def ending(self) -> Sentence | None:
         return self._about_former_leader() or self._about_entries_out_of_reach()
 
-    def _about_former_leader(self) -> Ending | None:
+    def _about_former_leader(self) -> Sentence | None:
         """Says that there are two leaders, if the one before the winner has not stepped down."""
         facts = self.facts
         term = facts.term_of(self._winner)
@@ -80,9 +79,9 @@ class Victory(Scene):
         why = "has not heard of that, and " if facts.knows_reasons else ""
         new_leader = f"{named(self._winner)} leads term {term}"
         old_leader = f"{named(old)} {why}still acts as the leader of term {facts.term_of(old)}"
-        return Ending(Sentence(f"Two leaders: {new_leader}. {old_leader}."), holds_clock=True)
+        return Sentence(f"Two leaders: {new_leader}. {old_leader}.")
 
-    def _about_entries_out_of_reach(self) -> Ending | None:
+    def _about_entries_out_of_reach(self) -> Sentence | None:
         """Says what has become of a write on the small side of a partition."""
         facts = self.facts
         if not facts.knows_reasons or facts.network.violations or facts.leaders() != [self._winner]:
@@ -94,4 +93,4 @@ class Victory(Scene):
 
         who, have = named(*gap.peers), by_number(gap.peers, "has", "have")
         lacks = f"That is not committed, and the new leader {named(self._winner)} lacks it"
-        return Ending(Sentence(f"Out of reach, {who} still {have} {gap.surplus_text}. {lacks}."), holds_clock=True)
+        return Sentence(f"Out of reach, {who} still {have} {gap.surplus_text}. {lacks}.")

@@ -15,7 +15,7 @@ from groupkit.raft.messages import Append, AppendReply
 from groupkit.sim.recorder import Row
 from groupkit.timeline.sentences import reason_text
 from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
-from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, STEP_WALL_SECONDS, CallScene, Ending
+from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, CallScene
 from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majorities_of, named
 
 ENTRY_FLIGHTS = 3  # An entry has so long to be committed. It usually takes two.
@@ -44,9 +44,8 @@ class VoterChange(CallScene):
                 self.deadline = time + ENTRY_FLIGHTS * self.facts.flight
             case (_, "changed", _, voters, old_voters) if self._is_result(voters) and not old_voters:
                 self._result = set(voters)
-                self._note_outcome(
-                    f"The entry was committed, so the change is over. It made {named(*voters)} the voters."
-                )
+                majority = f"A majority is {majorities_of([voters])}"
+                self._note_outcome(f"The change is committed: {self._who_changes(is_done=True)}. {majority}.")
             case (_, "change", self._leader, self._added, self._removed, reason) if reason:
                 self._note_outcome(f"{named(self._leader)} refused the change: {_why_refused(reason)}.")
 
@@ -62,11 +61,7 @@ class VoterChange(CallScene):
         return self.facts.now < self.start + READING_FLIGHTS * self.facts.flight
 
     def pace(self) -> float:
-        if self.is_being_read():
-            return super().pace()
-        if not self._indexes:
-            return math.inf
-        return self.facts.flight / STEP_WALL_SECONDS
+        return super().pace() if self._indexes else math.inf
 
     def is_over(self) -> bool:
         return super().is_over() or not self.facts.leads(self._leader, self._term)
@@ -78,12 +73,24 @@ class VoterChange(CallScene):
         facts, leader = self.facts, named(self._leader)
         needs = majorities_of(facts.voter_sets(self._leader))
         if facts.is_in_joint_change(self._leader):
-            return Sentence(f"Several voters change, so {leader} first adds a joint entry. That needs {needs}.")
+            return Sentence(f"{self._who_changes()}. The joint entry needs {needs}.")
         if len(self._indexes) > 1:
-            return Sentence(f"The joint entry is committed. A second one has only the new voters. That needs {needs}.")
+            return Sentence(f"The joint entry is committed. A second one has only the new voters. It needs {needs}.")
         if self._leader in self._removed:
-            return Sentence(f"{leader} leads until that entry is committed, but has no vote on it. That needs {needs}.")
-        return Sentence(f"The new voters count at once. So this entry already needs {needs}.")
+            return Sentence(
+                f"{leader} leads until its removal is committed, but has no vote on it. That needs {needs}."
+            )
+        return Sentence(f"{self._who_changes()}. The change applies immediately, so its own entry needs {needs}.")
+
+    def _who_changes(self, *, is_done: bool = False) -> str:
+        """Returns "f joins the voters", or "f joins, and a and b leave". With ``is_done``, it uses the past tense."""
+        added, removed = self._added, self._removed
+        changes = []
+        if added:
+            changes.append(f"{named(*added)} {'joined' if is_done else by_number(added, 'joins', 'join')}")
+        if removed:
+            changes.append(f"{named(*removed)} {'left' if is_done else by_number(removed, 'leaves', 'leave')}")
+        return f"{changes[0]} the voters" if len(changes) == 1 else ", and ".join(changes)
 
     def _about_request(self) -> str:
         wishes = []
@@ -93,12 +100,10 @@ class VoterChange(CallScene):
             who = "itself" if self._removed == (self._leader,) else named(*self._removed)
             wishes.append(f"remove {who}" if self._added else f"remove {who} from the voters")
 
-        text = (
-            f"The leader {named(self._leader)} is asked to {', and to '.join(wishes)}. A change is an entry in the log."
-        )
+        request = f"The leader {named(self._leader)} is asked to {', and to '.join(wishes)}."
         if self._added:
-            text += f" First the {by_number(self._added, 'new voter', 'new voters')} must have that log."
-        return text
+            return f"{request} New voters must first catch up."
+        return f"{request} A change is an entry in the log."
 
     def message_words(self) -> dict[int, str]:
         if self.is_being_read() or not self._indexes:
@@ -119,17 +124,16 @@ class VoterChange(CallScene):
             return False
         return any(set(self.facts.voter_sets(leader)[0]) != self._result for leader in self.facts.leaders()[:1])
 
-    def ending(self) -> Ending | None:
+    def ending(self) -> Sentence | None:
         if self._is_outdated():
             return None
         if self._outcome is not None:
-            return Ending(self._outcome, holds_clock=False)
+            return self._outcome
         if not self._indexes or not self.facts.leads(self._leader, self._term):
             return None
 
         needs = majorities_of(self.facts.voter_sets(self._leader))
-        text = f"The change is not over, since its entry is not committed. That needs {needs}."
-        return Ending(Sentence(text), holds_clock=True)
+        return Sentence(f"The change is not committed yet. That needs {needs}.")
 
 
 def _why_refused(reason: Reason) -> str:

@@ -7,7 +7,8 @@ A page sets the names of peers apart, or the peer "a" would read as an article. 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from itertools import takewhile
 
 from groupkit.machines import KeyValue
 from groupkit.plain import BLANK, cut, short_repr
@@ -16,6 +17,7 @@ from groupkit.timeline.analysis.state import PeerLog
 from groupkit.timeline.sentences import counted
 from groupkit.timeline.short_texts import command_text
 
+MAX_WORDS = 32  # in one caption
 MOST_NAMES = 4  # More peers than this are counted.
 MOST_COMMANDS = 2  # More entries than this are counted.
 LONGEST_COMMAND = 16  # letters
@@ -46,6 +48,15 @@ class Sentence:
         """The plain text."""
         return "".join(self.parts)
 
+    def shared_start(self, other: Sentence) -> Sentence | None:
+        """Returns the leading sentences that this caption has in common with ``other``, or None if there are none."""
+        if self.marked == other.marked:
+            return self
+
+        pairs = zip(*(one.marked.removesuffix(".").split(". ") for one in (self, other)))
+        shared = [own for own, _ in takewhile(lambda pair: pair[0] == pair[1], pairs)]
+        return replace(self, marked=". ".join(shared) + ".") if shared else None
+
 
 def named(*peers: str) -> str:
     """Returns "a", "a, b and c" or "7 peers", for use in a ``Sentence``."""
@@ -69,8 +80,17 @@ def majority_of(reach: Quorum) -> str:
 
 
 def majorities_of(voter_sets: Sequence[Sequence[str]]) -> str:
-    """Returns "a majority of a, b and c", and during a joint change "and a majority of c, d and e" after it."""
-    return ", and ".join(f"a majority of {named(*voters)}" for voters in reversed(voter_sets))
+    """Returns "3 of the 5 voters", or during a joint change "3 of the 5 old voters and 2 of the 3 new voters"."""
+    if len(voter_sets) == 1:
+        return _majority_among(voter_sets[0], "voter")
+    new, old = voter_sets
+    return f"{_majority_among(old, 'old voter')} and {_majority_among(new, 'new voter')}"
+
+
+def _majority_among(voters: Sequence[str], noun: str) -> str:
+    if len(voters) == 1:
+        return f"the only {noun}"
+    return f"{len(voters) // 2 + 1} of the {len(voters)} {noun}s"
 
 
 def short_command(command: object, differs_at: int = 0) -> str:
