@@ -1,8 +1,8 @@
-"""What one peer does in one event, for a search. Start with ``model.py``.
+"""Models that tell the model checker how one peer reacts to one event. Start with ``model.py``.
 
-- ``model.py``: the interface ``ProtocolModel``, with events, their outcomes, and limits.
+- ``model.py``: the ``ProtocolModel`` interface, and the types for events, outcomes and limits.
 - ``nodes.py``: the model of users' protocols.
-- ``raft.py``: the model of groupkit's Raft, and its safety properties as invariants.
-- ``copies.py``: copies of a node's attributes, and keys that are equal for equal states.
-- ``global_state.py``: finds global variables and class attributes that users' code changes.
+- ``raft.py``: the model of groupkit's built-in Raft.
+- ``copies.py``: copies a node's attributes, and builds hashable keys for comparing states.
+- ``global_state.py``: detects when users' code changes global variables or class attributes.
 """

@@ -1,8 +1,9 @@
-"""Copies of a node's attributes, and keys that are equal if two nodes are in the same state.
+"""Copies a node's attributes, and builds hashable keys that are equal if two nodes are in the same state.
 
-``content`` makes the key of a value, and ``Copier`` its copy. They must agree: a copy has the same content as its
-original, and shares nothing with it that can change. Both also look into the variables of functions, which
-``copy.deepcopy`` does not. A ``Copier`` can reverse the order of sets, to show whether a handler depends on it.
+``content`` builds the key of a value, and ``Copier`` copies the value. The two must be consistent: a copy has the same
+key as its original, and shares no mutable objects with it. Unlike ``copy.deepcopy``, both also look inside functions,
+at their closures and defaults. A ``Copier`` can also reverse the iteration order of sets, to reveal whether a handler
+depends on that order.
 """
 
 from __future__ import annotations
@@ -20,20 +21,20 @@ from groupkit.experiments.explore.randomness.draws import Dice
 from groupkit.nodes.requests import Request
 from groupkit.plain import short_repr, stable_repr
 
-SharedObjects = Mapping[int, Any]  # objects that several nodes can reach, by their ids: they are not copied
-PLAIN: Final = frozenset({int, str, type(None), bytes})  # values that are their own content
-IMMUTABLE_TYPES: Final = frozenset(  # values that need no copy
+SharedObjects = Mapping[int, Any]  # objects that several nodes can reach, keyed by id; they are not copied
+PLAIN: Final = frozenset({int, str, type(None), bytes})  # types whose values serve as their own keys
+IMMUTABLE_TYPES: Final = frozenset(  # types whose values need not be copied
     {
         int, str, type(None), bytes, bool, float, complex, range, type, object, BuiltinFunctionType, ModuleType,
         CodeType,
     }
 )  # fmt: skip
-LARGEST_SET: Final = "sets"  # a key in ``seen``: the number of elements of the largest set
-HAS_ORDERED_DICT: Final = "dicts"  # a key in ``seen``: there is a dict with several items
+LARGEST_SET: Final = "sets"  # a key in ``seen`` whose value is the size of the largest set
+HAS_ORDERED_DICT: Final = "dicts"  # a key in ``seen`` that is present if some dict has several items
 
 
 class AnyOrder(set[Any]):
-    """A set that iterates in the opposite order. So do the sets that its operators and methods return."""
+    """A set that iterates in reverse order, as do the sets that its operators and methods return."""
 
     def __iter__(self) -> Iterator[Any]:
         yield from reversed(list(super().__iter__()))
@@ -51,7 +52,7 @@ class AnyOrder(set[Any]):
 
 
 class AnyFrozenOrder(frozenset[Any]):
-    """A frozenset that iterates in the opposite order, as ``AnyOrder`` does."""
+    """The frozenset counterpart of ``AnyOrder``, which iterates in reverse order."""
 
     def __iter__(self) -> Iterator[Any]:
         yield from reversed(list(super().__iter__()))
@@ -61,7 +62,7 @@ class AnyFrozenOrder(frozenset[Any]):
 
 
 def _keep_order(kind: Any, base: Any) -> None:
-    """Makes the methods of ``base`` that return a new set return one of the class ``kind``."""
+    """Overrides the methods that ``kind`` inherits from ``base``, so that the new sets they return are of ``kind``."""
     for name in ("and", "or", "sub", "xor"):
         for method in (f"__{name}__", f"__r{name}__"):
             setattr(kind, method, _returning(kind, getattr(base, method)))
@@ -86,14 +87,16 @@ _CONTAINERS: Final = frozenset({list, dict, *_SETS})
 
 
 def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObjects = {}, ordered: bool = True) -> Any:  # noqa: B006
-    """Returns a key that can be hashed, and that is equal for values which behave in the same way.
+    """Returns a hashable key that is equal for values that behave in the same way.
 
-    The order in a dict counts (unless ``ordered`` is False), that in a set does not. A list that stands in two places
-    is not the same as two equal lists. So ``seen`` collects each object that can change, as ``id -> (number, object)``.
-    It also gets the keys ``LARGEST_SET`` and ``HAS_ORDERED_DICT``. Of an object in ``shared`` only its identity counts.
+    The order of a dict is significant (unless ``ordered`` is False), but the order of a set is not. Aliasing is
+    significant too: two references to one list are not the same as two equal lists. To detect it, ``seen`` collects
+    each mutable object as ``id -> (number, object)``. ``seen`` also receives the keys ``LARGEST_SET`` and
+    ``HAS_ORDERED_DICT``. Objects in ``shared`` are compared by identity.
 
-    Most keys are ``(type, *keys of the parts)``. An object that was seen before becomes ``("again", its number)``,
-    which also ends cycles. With ``x = [7]``, the key of ``[x, x]`` is ``(list, (list, 7), ("again", 1))``.
+    Most keys have the form ``(type, *keys of the parts)``. An object that was seen before becomes ``("again", its
+    number)``, which also handles cycles. With ``x = [7]``, the key of ``[x, x]`` is ``(list, (list, 7), ("again",
+    1))``.
     """
     kind = type(value)
     if kind in PLAIN:
@@ -106,7 +109,7 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObject
         # ``waiting.append`` has an immutable type, but its key must include the list ``waiting``.
         if (kind in IMMUTABLE_TYPES and not _is_bound(value)) or isinstance(value, type):
             return value
-        if kind is Dice:  # a node's ``self.random``. Its state does not count, since the search chooses its results
+        if kind is Dice:  # a node's ``self.random``, whose state is irrelevant because the search picks its results
             return kind
         if kind is FunctionType and not _has_own_values(value) and id(value) not in shared:
             return value.__code__  # a ``lambda`` makes a new function each time, always with the same code
@@ -117,7 +120,7 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObject
         if id(value) in seen:
             number, _ = seen[id(value)]
             return "again", number
-        seen[id(value)] = len(seen), value  # kept, or another object could get the same id
+        seen[id(value)] = len(seen), value  # keep a reference, so that the id cannot be reused
     if kind is list:
         return kind, *[part if type(part) in PLAIN else content(part, seen, shared, ordered) for part in value]
     if kind is dict:
@@ -133,7 +136,7 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObject
 
 
 def without_list_order(key: Any) -> Any:
-    """Returns a key that ``content`` has made, changed so that the order of the items in a list does not count."""
+    """Converts a key from ``content`` into one that ignores the order of the items in lists."""
     if type(key) is not tuple and type(key) is not frozenset:
         return key
     parts = [without_list_order(part) for part in key]
@@ -141,18 +144,18 @@ def without_list_order(key: Any) -> Any:
 
 
 def seen_objects(seen: Mapping[Any, Any]) -> dict[int, Any]:
-    """Returns the objects that ``content`` has collected in ``seen``, by their ids."""
+    """Returns the objects that ``content`` has collected in ``seen``, keyed by id."""
     entries = [seen[key] for key in seen if key not in (LARGEST_SET, HAS_ORDERED_DICT)]
     return {id(value): value for _, value in entries}
 
 
 def _may_change(value: Any) -> bool:
-    """Whether an object can change, so that it matters whether two places hold the same one or equal ones."""
+    """Whether an object is mutable, so that two references to it behave differently from two equal objects."""
     return not isinstance(value, Enum | Request) and not _is_frozen(type(value))
 
 
 def _parts(value: Any) -> list[Any]:
-    """Returns the values that the content of an object consists of."""
+    """Returns the values from which an object's key is built."""
     kind = type(value)
     if kind is FunctionType:
         return [value.__code__, *_own_values(value)]
@@ -163,7 +166,7 @@ def _parts(value: Any) -> list[Any]:
     if kind is BuiltinFunctionType:
         return [value.__name__, value.__self__]
     try:
-        made = value.__reduce_ex__(4)  # what a copy is made of
+        made = value.__reduce_ex__(4)  # the recipe from which ``copy`` and ``pickle`` rebuild the object
     except TypeError:
         raise TypeError(f"explore copies the attributes of nodes, but {short_repr(value)} cannot be copied") from None
     if isinstance(made, str):  # a constant
@@ -181,12 +184,12 @@ def _own_values(function: FunctionType) -> list[Any]:
 
 
 def _has_own_values(function: FunctionType) -> bool:
-    """Whether a function has values of its own, which could change."""
+    """Whether a function has a closure, defaults or attributes, any of which could change."""
     return any(_own_values(function))
 
 
 def in_cell(cell: CellType) -> list[Any]:
-    """Returns the value of an outer function's variable in a list, which is empty if the variable is not set."""
+    """Returns the value in a closure cell as a one-item list, or an empty list if the variable is not set."""
     try:
         return [cell.cell_contents]
     except ValueError:
@@ -198,10 +201,10 @@ def _is_frozen(kind: type) -> bool:
 
 
 class Copier:
-    """Copies values as ``copy.deepcopy`` does, and also functions with the variables that they use.
+    """Copies values like ``copy.deepcopy``, but also copies functions, with their closures and defaults.
 
-    A function that a node keeps belongs to its state. Objects in ``shared`` are not copied. With ``reorder``, sets get
-    the opposite order; if ``dicts`` is set, dicts do, too.
+    Functions are copied because a function that a node stores is part of its state. Objects in ``shared`` are not
+    copied. With ``reorder``, copied sets iterate in reverse order. If the ``dicts`` attribute is also set, so do dicts.
     """
 
     def __init__(self, shared: SharedObjects, reorder: bool = False) -> None:
@@ -210,7 +213,7 @@ class Copier:
         self.dicts = False
 
     def copy(self, value: Any, memo: dict[int, Any]) -> Any:
-        """Returns a copy of ``value``. ``memo`` has the copies made so far, by the ids of their originals."""
+        """Returns a copy of ``value``. ``memo`` holds the copies made so far, keyed by the ids of their originals."""
         kind = type(value)
         if kind in IMMUTABLE_TYPES:
             return getattr(self.copy(value.__self__, memo), value.__name__) if _is_bound(value) else value
@@ -255,7 +258,8 @@ class Copier:
             return cell
         if isinstance(value, MethodType):
             function, owner = value.__func__, value.__self__
-            # A function of the class is common to all its objects. One that was bound by hand is part of the state.
+            # A function defined in the class is shared by all instances. One that was bound manually is part of the
+            # state.
             of_class = any(function in vars(base).values() for base in type(owner).__mro__)
             return MethodType(function if of_class else self.copy(function, memo), self.copy(owner, memo))
         deepcopy = getattr(value, "__deepcopy__", None)
@@ -268,7 +272,7 @@ class Copier:
 
     def _copy_function(self, value: FunctionType, memo: dict[int, Any]) -> Any:
         cells = tuple([self.copy(cell, memo) for cell in value.__closure__ or ()])
-        if id(value) in memo:  # one of its variables is the function itself
+        if id(value) in memo:  # the function's closure refers to the function itself
             return memo[id(value)]
         new = FunctionType(value.__code__, value.__globals__, value.__name__, None, cells or None)
         memo[id(value)] = new
@@ -279,8 +283,9 @@ class Copier:
         return new
 
     def _make(self, value: Any, made: tuple[Any, ...], memo: dict[int, Any]) -> Any:
-        """Builds a copy of ``value`` from ``made``, which its ``__reduce_ex__`` has returned."""
-        # Keep the temporary parts of ``made`` alive, or new objects could reuse their ids in ``memo``. No id is 0.
+        """Builds a copy of ``value`` from ``made``, the result of its ``__reduce_ex__``."""
+        # Keep the temporary parts of ``made`` alive, or new objects could reuse their ids in ``memo``. The key 0 is
+        # safe because no object has that id.
         memo.setdefault(0, []).append(made)
         function, arguments, *more = made
         state, items, pairs, set_state = [*more, None, None, None, None][:4]

@@ -1,15 +1,15 @@
-"""Notices when users' code changes global variables, class attributes, or variables of outer functions.
+"""Detects when users' code changes global variables, class attributes or closure variables.
 
-All branches of a search (``explore``) share these, and so do all runs of a storm (a test with random faults). So what
-one branch or run stores there leaks into the next. Callers raise an error or warn if that happens::
+These are shared by all branches of a search (``explore``), and by all runs of a storm (a test with random faults).
+Anything that one branch or run stores there leaks into the next, so callers raise an error or warn if it happens::
 
     outside = Outside([handler])    # before the user's code runs
     handler()                       # does votes.append(...) on a global list
     outside.changed()               # "votes"
 
-``Outside`` follows the names in the bytecode of the user's functions. For each variable or attribute (``Place``) that
-it finds, it takes a ``Snapshot``, and ``changed`` compares that with a new one. The functions at the end of this file
-list the user's code, for callers that inspect its bytecode.
+``Outside`` follows the names in the bytecode of the user's functions. It takes a ``Snapshot`` of the variables and
+attributes that it finds (each is a ``Place``), and ``changed`` compares that snapshot with a new one. The functions at
+the end of this file list the user's code, for callers that inspect its bytecode.
 """
 
 from __future__ import annotations
@@ -26,31 +26,31 @@ from groupkit.experiments.explore.models.copies import content, in_cell, seen_ob
 from groupkit.internal.bytecode import global_paths, names_set
 from groupkit.plain.user_code import UserCode, module_of
 
-MAX_OBJECTS_PER_EVENT: Final = 2_000  # objects that are compared after every event; more are compared only at the end
+MAX_OBJECTS_PER_EVENT: Final = 2_000  # with more objects than this, compare only at the end, not after every event
 
 
 class Place(NamedTuple):
-    """A variable or an attribute, with its name for an error. ``read()`` returns its present value, in a list."""
+    """A variable or attribute to watch. ``name`` is for error messages, and ``read()`` returns the value in a list."""
 
     name: str
     read: Callable[[], list[Any]]
 
 
 class Snapshot(NamedTuple):
-    """The values at some places, as they were at one moment."""
+    """The values of some watched variables and attributes at one point in time."""
 
-    contents: list[Any]  # for each place: a key that is equal as long as nothing in its value changes
-    objects: dict[int, Any]  # by id: each object in the values that can change, at any depth
+    contents: list[Any]  # for each ``Place``, a key that stays equal as long as nothing in its value changes
+    objects: dict[int, Any]  # the mutable objects in the values, at any depth, keyed by id
 
 
 class Outside:
-    """The state outside of their arguments that ``functions`` can reach, as it was when this object was made.
+    """Watches the state that ``functions`` can reach other than through their arguments.
 
-    ``common`` has further objects to watch, by name. Without ``variables``, what belongs to the functions themselves is
-    left out: their defaults, and the variables of the functions around them.
+    The initial snapshot is taken when this object is created. ``common`` maps names to additional objects to watch. If
+    ``variables`` is False, the functions' own defaults and closure variables are not watched.
 
-    ``shared`` has the objects that were found, by their ids. ``many`` says that there are too many to call
-    ``changed`` after every event.
+    ``shared`` holds the objects that were found, keyed by id. ``many`` is true if there are so many that calling
+    ``changed`` after every event would be too slow.
     """
 
     def __init__(self, functions: Iterable[Any], common: Mapping[str, Any] = {}, variables: bool = True) -> None:
@@ -59,8 +59,8 @@ class Outside:
         self._variables = variables
         self._visited: dict[int, Any] = {}
         self._classes: set[type] = set()
-        self._set: set[str] = set()  # names of variables and attributes that some function sets
-        self._found: dict[tuple[str, int], Place] = {}  # by name and id of the owner, such as a class or a cell
+        self._set: set[str] = set()  # the names of the variables and attributes that some function assigns to
+        self._found: dict[tuple[str, int], Place] = {}  # keyed by (name, id of the owning class, cell, etc.)
         self.shared: dict[int, Any] = {}
         for function in functions:
             self._visit(function)
@@ -74,13 +74,13 @@ class Outside:
         self.many = len(before.objects) > MAX_OBJECTS_PER_EVENT
 
     def _may_change(self, name: str, place: Place) -> bool:
-        """Whether some function assigns to ``name``, or the value at ``place`` is an object that can change."""
+        """Whether some function assigns to ``name``, or the value at ``place`` is mutable."""
         objects = _snapshot([place]).objects
-        return name in self._set or len(objects) > 1  # one of them is only the list that ``place.read`` returns
+        return name in self._set or len(objects) > 1  # one object is just the list that ``place.read`` returns
 
     @property
     def is_constant(self) -> bool:
-        """Whether the functions reach nothing that can change."""
+        """Whether nothing that the functions can reach is able to change."""
         return not self._places
 
     @property
@@ -97,10 +97,10 @@ class Outside:
                 return place.name
         return ""
 
-    # Finding the places.
+    # Finding the variables and attributes to watch.
 
     def _visit(self, value: Any) -> None:
-        """Looks for places in a function, in what wraps one, or in the class of an object."""
+        """Looks for variables to watch in a function, in a wrapper around a function, or in an object's class."""
         if id(value) in self._visited:
             return
         self._visited[id(value)] = value
@@ -115,7 +115,7 @@ class Outside:
             # ``functools.wraps`` copies the user's ``__module__`` to a library's wrapper. Only ``__globals__`` shows in
             # which module the wrapper was written. ``in self._user_code`` tests the name of a module.
             if hasattr(value, "__wrapped__") and value.__globals__.get("__name__") not in self._user_code:
-                self._visit(value.__wrapped__)  # what a library's decorator keeps is not the user's state
+                self._visit(value.__wrapped__)  # the state of a library's decorator is not the user's state
             elif value.__module__ in self._user_code:
                 self._visit_function(value)
         elif getattr_static(value, "__wrapped__", None) is not None:  # such as a function with functools.cache
@@ -130,11 +130,12 @@ class Outside:
             if owner.__module__ in self._user_code and owner not in self._classes:
                 self._classes.add(owner)
                 for name, value in list(vars(owner).items()):
-                    # Watch only data, such as ``votes = []``. Skip the entries of Python and ``abc``, and descriptors
-                    # such as methods.
+                    # Watch only data, such as ``votes = []``. Skip the entries that Python and ``abc`` add, and
+                    # descriptors such as methods.
                     if not name.startswith("__") and not name.startswith("_abc_") and not hasattr(value, "__get__"):
                         self._add(f"{owner.__name__}.{name}", name, value, partial(_item, owner, name))
-                    # Skip this function of Python 3.14. It refers to the class's dict, which Python itself changes.
+                    # Skip this function, which Python 3.14 adds. It refers to the class's dict, which Python itself
+                    # changes.
                     if name != "__annotate_func__":
                         self._visit(value)
 
@@ -156,7 +157,7 @@ class Outside:
             self._follow(function.__globals__, names)
 
     def _follow(self, owner: Any, names: tuple[str, ...]) -> None:
-        """Adds a global variable, and the attributes of modules and classes behind it, as in ``settings.limits``."""
+        """Watches a global variable, and follows a dotted name such as ``settings.limits`` into modules and classes."""
         for depth, name in enumerate(names, 1):
             if depth == 1 and name not in owner:  # a builtin
                 return
@@ -167,27 +168,27 @@ class Outside:
             owner = value
 
     def _add(self, shown: str, name: str, value: Any, read: Callable[[], list[Any]]) -> None:
-        """Watches a variable unless it holds code, and looks for further places in its ``value``.
+        """Watches a variable unless it holds code, and looks for more variables to watch in its ``value``.
 
-        ``shown`` is for errors, such as "Paxos.votes" for the ``name`` "votes". ``read`` must be a ``partial`` whose
-        first argument is the owner of the variable.
+        ``shown`` is the name to use in errors, such as "Paxos.votes" if ``name`` is "votes". ``read`` must be a
+        ``partial`` whose first argument is the owner of the variable.
         """
         if not isinstance(value, type | FunctionType | BuiltinFunctionType | ModuleType | property):
             self._found[name, id(read.args[0])] = Place(shown, read)  # type: ignore[attr-defined]
             if is_dataclass(value):
-                # A frozen dataclass cannot change, so no snapshot lists it. But it must count as shared: a search
-                # copies all other objects with their node, and ``self.phase is IDLE`` would be false for a copy.
+                # A frozen dataclass is immutable, so no snapshot lists it. It must still count as shared: otherwise a
+                # search would copy it along with its node, and ``self.phase is IDLE`` would be false for the copy.
                 self.shared[id(value)] = value
         self._visit(value)
 
 
 def _snapshot(places: Iterable[Place]) -> Snapshot:
     contents = []
-    seen: dict[Any, Any] = {}  # ``content`` notes here what it has met, so it knows an object that two places hold
+    seen: dict[Any, Any] = {}  # shared between the calls, so that ``content`` detects aliasing between variables
     for place in places:
         try:
             contents.append(content(place.read(), seen))
-        except Exception:  # what cannot be copied, such as a file
+        except Exception:  # the value cannot be copied, for example because it is a file
             contents.append(repr(place.read()))
     return Snapshot(contents, seen_objects(seen))
 
@@ -213,7 +214,7 @@ def _methods(cls: type) -> list[CodeType]:
 
 
 def functions_of(roots: Iterable[Any]) -> list[FunctionType]:
-    """Returns the user's functions and methods that these functions, classes and objects reach."""
+    """Returns the user's functions and methods that are reachable from these functions, classes and objects."""
     return [value for value in Outside(roots).shared.values() if isinstance(value, FunctionType)]
 
 
@@ -225,5 +226,5 @@ def code_of(roots: Sequence[Any]) -> Iterator[CodeType]:
 
 
 def takes_elements(cls: type) -> bool:
-    """Whether a method of ``cls`` may depend on a set's order, as ``votes.pop()`` does. A guess from its names."""
+    """Guesses from the names in its methods whether ``cls`` may depend on a set's order, as ``votes.pop()`` does."""
     return any(not {"pop", "next", "iter", "list", "tuple"}.isdisjoint(code.co_names) for code in _methods(cls))
