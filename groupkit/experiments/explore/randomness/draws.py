@@ -1,8 +1,9 @@
-"""``self.random`` in a search: the search decides the result of each *draw*, a call such as ``self.random.choice``.
+"""A stand-in for ``self.random`` that lets a search choose the result of each *draw*, such as ``self.random.choice``.
 
-A handler runs inside a ``ScriptedEvent``, and its ``self.random`` is then a ``Dice``. Each method of that comes down to
-one question, "a whole number below n", which the peer's ``Script`` answers. ``outcomes.py`` runs the handler again with
-other scripts. All results of a small draw are tried; of a large one, such as a float, only a low and a high sample.
+A handler runs inside a ``ScriptedEvent``, where its ``self.random`` is a ``Dice``. Each method of ``Dice`` is reduced
+to requests for an integer below some n, which the peer's ``Script`` answers. ``outcomes.py`` then reruns the handler
+with other scripts. If a draw has few possible results, all of them are tried. If it has many, as a float does, only a
+low and a high sample are tried.
 """
 
 from __future__ import annotations
@@ -17,51 +18,52 @@ from groupkit.nodes.node import Node, searching
 from groupkit.plain import short_repr
 from groupkit.sim.world import PeerRandom
 
-MAX_ENUMERATED: Final = 12  # results of a draw that are all tried
-MIN_ID_RANGE: Final = 1_000_000  # from so many results on, each peer gets other samples, so that random ids differ
-MAX_COMBINATIONS: Final = 256  # combinations of results in one event; further draws get only one result
-PROBE_COUNT: Final = 16  # equal parts into which ``Samples`` divides a large draw
-RANDOM_METHODS: Final = (  # the methods of ``random.Random`` that draw
+MAX_ENUMERATED: Final = 12  # if a draw has at most this many results, all of them are tried
+MIN_ID_RANGE: Final = 1_000_000  # with at least this many results, peers get different samples, so random ids differ
+MAX_COMBINATIONS: Final = 256  # the maximum combinations of results in one event; further draws get one result
+PROBE_COUNT: Final = 16  # ``Samples.probe`` divides the range of a large draw into this many equal parts
+RANDOM_METHODS: Final = (  # the methods of ``random.Random`` that return random results
     "random", "getrandbits", "randbytes", "randrange", "randint", "choice", "choices", "sample", "shuffle", "uniform",
     "triangular", *(name for name in vars(Random) if name.endswith("variate")), "gauss",
 )  # fmt: skip
 
 
 class Draw(NamedTuple):
-    """One draw of a handler."""
+    """One draw that a handler made."""
 
     result_count: int  # how many of its results the search tries
-    sampled: str  # if these are not all: the method that drew, such as "uniform()"; else ""
-    line: Any  # the place in the user's code that drew
+    sampled: str  # the method's name, such as "uniform()", if only some results are tried; otherwise ""
+    line: Any  # the call site in the user's code
 
 
 class Script:
-    """The results of the draws of one peer in one event.
+    """Supplies and records the results of one peer's draws in one event.
 
-    ``choices`` has for each draw the index of its result among those that are tried. Further draws get index 0.
-    A negative index probes a large range between its two samples: -3 stands for 3/16 of the range.
+    For each draw, ``choices`` holds the index of its result among those that are tried. Any further draws get index 0.
+    A negative index probes a large range between its two samples: for example, -3 selects the value at 3/16 of the
+    range.
     """
 
     def __init__(self, choices: Sequence[int], peer_index: int) -> None:
         self._choices = choices
         self._peer_index = peer_index
         self._combinations = 1
-        self._fallback = Random(peer_index)  # for the draws after ``MAX_COMBINATIONS`` combinations
-        self.draws: list[Draw] = []  # so far
-        self.result_texts: list[str] = []  # what the node's calls have returned, in words
-        self.method = ""  # of ``Dice``, while a node calls it
-        self.line: Any = None  # of that call
+        self._fallback = Random(peer_index)  # for draws that would exceed ``MAX_COMBINATIONS``
+        self.draws: list[Draw] = []  # the draws made so far
+        self.result_texts: list[str] = []  # what the node's calls have returned, as text
+        self.method = ""  # the name of the ``Dice`` method that the node is calling
+        self.line: Any = None  # the site of that call
         self.harmless: list[Any] = []  # the timeouts of the event, and the numbers in ignored attributes
         self.seeded: PeerRandom | None = None  # set by ``Dice.seed(x)``: later draws use it instead of ``choices``
 
     def below(self, count: int) -> int:
         """Returns the result of the next draw, from 0 to ``count - 1``.
 
-        The search tries all of 6 results, but of 100 only 0 and 99. Of a million, the first peer gets 1 and 999,998,
-        and the second peer 2 and 999,997, so that their random ids differ.
+        If ``count`` is 6, the search tries all results, but if it is 100, only 0 and 99. If it is a million, the first
+        peer gets 1 and 999,998, and the second peer gets 2 and 999,997, so that their random ids differ.
 
-        A draw that would exceed ``MAX_COMBINATIONS`` gets one pseudo-random result. Without that, a loop such as
-        ``while self.random.random() < 0.5`` would get the low sample for ever.
+        A draw that would exceed ``MAX_COMBINATIONS`` gets one pseudo-random result. Otherwise, a loop such as ``while
+        self.random.random() < 0.5`` would get the low sample for ever.
         """
         margin = 0 if count < MIN_ID_RANGE else count // MIN_ID_RANGE * (self._peer_index + 1)
         results: Sequence[int] = range(count) if count <= MAX_ENUMERATED else (margin, count - 1 - margin)
@@ -77,18 +79,20 @@ class Script:
 
 
 class ScriptedEvent:
-    """A context manager that scripts the draws of the handlers inside it, and notes how they use timers and the clock.
+    """A context manager that scripts the draws of the handlers inside it, and records their use of timers and clocks.
 
-    It is the ``Searcher`` of ``nodes/node.py``. ``choices`` has the results for the ``Script`` of each peer.
+    It implements the ``Searcher`` interface of ``nodes/node.py``. ``choices`` maps each peer to the choices for its
+    ``Script``.
     """
 
     def __init__(self, peers: Sequence[str], choices: Mapping[str, Sequence[int]]) -> None:
         self._peers = peers
         self._choices = choices
-        self.scripts: dict[str, Script] = {}  # of the peers that have drawn
-        self.clock_readers: set[str] = set()  # names of classes
-        self.timers: dict[Any, tuple[float, float]] = {}  # that were set, by key: the least and the most seconds
-        self.timeouts: list[Any] = []  # the seconds as they were given, also of timers that were set again
+        self.scripts: dict[str, Script] = {}  # only for the peers that have made a draw
+        self.clock_readers: set[str] = set()  # the names of the classes that have read ``self.now``
+        # The timers that were set: key -> (shortest, longest duration).
+        self.timers: dict[Any, tuple[float, float]] = {}
+        self.timeouts: list[Any] = []  # the durations as they were passed, including those of timers that were reset
 
     def __enter__(self) -> ScriptedEvent:
         self._token = searching.set(self)
@@ -108,18 +112,18 @@ class ScriptedEvent:
         return Dice(peer)
 
     def clock_read(self, node: Node) -> None:
-        """Notes that ``node`` has read ``self.now``."""
+        """Records that ``node`` has read ``self.now``."""
         self.clock_readers.add(type(node).__name__)
 
     def timer_set(self, key: Any, seconds: Any) -> None:
-        """Notes that a timer was set, to a number of seconds or to a range."""
+        """Records that a timer was set. ``seconds`` is a number or a range."""
         low, high = seconds if isinstance(seconds, tuple | list) else (seconds, seconds)
         self.timers[key] = float(low), float(high)
         self.timeouts.append(seconds)
 
 
 class _Scripted(PeerRandom):
-    """All methods of ``random.Random``, with the results of a ``Script``."""
+    """A ``random.Random`` whose methods take their results from a ``Script``."""
 
     def __init__(self, script: Script) -> None:
         self._script = script
@@ -135,9 +139,9 @@ class _Scripted(PeerRandom):
         return self._script.below(1 << k)
 
     def choices(self, population: Any, weights: Any = None, *, cum_weights: Any = None, k: int = 1) -> list[Any]:
-        """Draws each element as a small choice. ``Random`` would draw a float, of which only two are tried."""
+        """Draws each element as a discrete choice. ``Random`` would draw a float, which is only sampled."""
         weights = None if weights is None else list(weights)
-        PeerRandom(0).choices(population, weights, cum_weights=cum_weights, k=k)  # refuses wrong arguments
+        PeerRandom(0).choices(population, weights, cum_weights=cum_weights, k=k)  # validates the arguments
         if cum_weights is not None:
             weights = [high - low for low, high in pairwise([0, *cum_weights])]
         if weights is None:
@@ -149,7 +153,8 @@ class _Scripted(PeerRandom):
 class Dice(PeerRandom):
     """The stand-in for ``self.random`` in a search.
 
-    A node may keep it: it follows the script of each later event, and outside an event it draws as usual.
+    A node may keep a reference to it. It follows the script of whichever event is running, and acts as an ordinary
+    generator outside an event.
     """
 
     def __init__(self, peer: str = "") -> None:
@@ -162,7 +167,7 @@ class Dice(PeerRandom):
         return event.script_of(self._peer) if isinstance(event, ScriptedEvent) else None
 
     def seed(self, a: Any = None, version: int = 2) -> None:
-        """Peers that give the same seed draw the same in the rest of the event."""
+        """Seeds the draws for the rest of the event, so that peers that use the same seed get the same results."""
         script = self._script()
         if script is None:
             super().seed(a, version)
@@ -171,11 +176,11 @@ class Dice(PeerRandom):
 
 
 def _following_the_script(name: str) -> Callable[..., Any]:
-    """Returns the method ``name`` of ``Dice``. Its results have one of three sources.
+    """Creates the ``Dice`` method called ``name``. Its results come from one of three sources:
 
     - Outside a ``ScriptedEvent`` there is no script, and the ``Dice`` is an ordinary generator.
-    - After the handler has called ``self.random.seed(x)``, the ordinary generator ``script.seeded`` draws.
-    - Otherwise the script decides. Only these draws are recorded, so only they make the search branch.
+    - After the handler has called ``self.random.seed(x)``, they come from the ordinary generator ``script.seeded``.
+    - Otherwise, they come from the script. Only these draws are recorded, so only they make the search branch.
     """
 
     def draw(self: Dice, *arguments: Any, **named: Any) -> Any:
