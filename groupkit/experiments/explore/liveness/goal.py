@@ -1,4 +1,4 @@
-"""The goal of ``explore(settled=...)``: whether it is true, and who waits for it.
+"""Evaluates the goal of ``explore(settled=...)``, and finds the peers that are waiting for it.
 
 The goal is a liveness condition, such as "all peers have decided". It must stay reachable from every state of a search.
 """
@@ -19,11 +19,12 @@ from groupkit.plain import short_repr
 
 
 class Goal:
-    """The user's function ``settled``, which says of the nodes whether the goal is reached.
+    """Wraps the user's ``settled`` function, which takes the nodes and returns whether the goal has been reached.
 
-    - ``wanted``: its parameters besides the nodes, "messages" and "history".
-    - ``excused``: whether it has asked for a peer that is down. That counts as true, as it does for an invariant.
-    - ``asserts``: whether it returns nothing, so that it is true unless an ``assert`` fails.
+    - ``wanted``: which of the optional parameters "messages" and "history" the function has.
+    - ``excused``: whether the function has ever looked up a peer that was down. Such a call counts as true, as it does
+      for an invariant.
+    - ``asserts``: whether the function returns nothing, in which case it counts as true unless an ``assert`` fails.
     """
 
     def __init__(self, function: Callable[..., Any]) -> None:
@@ -34,12 +35,12 @@ class Goal:
         self.name = name_of(function).replace("<lambda>", "the goal")
         self.excused = False
         self._function = function
-        self._outside = Outside([], {self.name: function})  # notices if the function changes variables outside itself
+        self._outside = Outside([], {self.name: function})  # detects changes to variables outside the function
         # A goal may use ``assert`` in place of a result, unless ``python -O`` has removed the asserts.
         self.asserts = hasattr(function, "__code__") and returns_nothing(function.__code__) and not sys.flags.optimize
 
     def is_reached(self, nodes: Nodes, extra: Mapping[str, Any]) -> bool:
-        """Whether the goal is true of these nodes. ``extra`` has the arguments that it wants besides them."""
+        """Whether the goal is true for these nodes. ``extra`` holds the optional arguments that are in ``wanted``."""
         try:
             reached = self._call(nodes, extra)
         except NodeDown:
@@ -63,10 +64,13 @@ class Goal:
         return bool(result)
 
     def waiting(self, nodes: Nodes, extra: Mapping[str, Any], peers: list[str]) -> list[str]:
-        """Returns the peers for which the goal is false even if it sees only them. If there is none, all peers wait."""
+        """Returns the peers for which the goal is false when it is called with that peer alone.
+
+        If there is no such peer, all of ``nodes`` are reported as waiting.
+        """
         waiting = []
         for node in nodes:
-            with suppress(Exception):  # it needs other nodes
+            with suppress(Exception):  # the goal needs other nodes
                 if not self._call(Nodes([node], [peer for peer in peers if peer != node.id]), extra):
                     waiting.append(node.id)
         return waiting or [node.id for node in nodes]
