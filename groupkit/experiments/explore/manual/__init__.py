@@ -1,7 +1,9 @@
-"""``Stepping``: the states of a search by hand, one event after another. Start with ``stepping.py``.
+"""``Stepping``, which lets the user walk through the model checker's states by choosing each event by hand.
+
+Start with ``stepping.py``.
 
 - ``stepping.py``: the public class, with undo and hints.
-- ``position.py``: one moment of such a run, and the events that can come next.
-- ``effects.py`` and ``raft_effects.py``: what a step did, in sentences.
-- ``cell.py``: the steps as a test in Python.
+- ``position.py``: one point in such a run, and the events that can happen next.
+- ``effects.py`` and ``raft_effects.py``: sentences that describe what a step did.
+- ``cell.py``: exports the steps as a Python test.
 """

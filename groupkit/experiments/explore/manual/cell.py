@@ -1,4 +1,4 @@
-"""Writes the steps of a ``Stepping`` as Python: a test that repeats them."""
+"""Generates the Python source of a test that repeats the steps of a ``Stepping``."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from groupkit.experiments.explore.search import Subject
 
 
 def as_cell(board: Board, steps: Sequence[str], violation: str) -> str:
-    """Returns a test that takes ``steps`` and expects ``violation``, for the user's notebook or a file of tests."""
+    """Returns the source of a test that takes ``steps`` and expects ``violation``, for a notebook or a test file."""
     arguments = _arguments(board)
     preamble = Preamble(arguments.values())
     return "\n".join(

@@ -1,7 +1,8 @@
-"""What one step by hand did, in sentences: messages, timers, replies to clients, printed lines, an exception.
+"""Describes what one step of a ``Stepping`` did: its messages, timers, replies, printed lines and any exception.
 
-A *way* is the list of positions of a ``Stepper``, from its beginning to the present one. A *start* is the first handler
-of a peer. It runs before the first step, unless it makes random choices (``draws``): then it is a step of its own.
+Here, ``way`` is the list of a ``Stepping``'s positions, from the beginning to the current one. A *start* is the event
+in which a peer starts up. It happens before the first step, unless it makes random choices (``draws``), in which case
+it is a step of its own.
 """
 
 from __future__ import annotations
@@ -20,11 +21,11 @@ from groupkit.experiments.explore.models.raft import RaftModel
 from groupkit.plain import short_repr
 
 LIBRARIES: Final = (str(Path(__file__).parents[3]), *map(sysconfig.get_path, ("stdlib", "purelib", "platlib")))
-MAX_TRACEBACK_FRAMES: Final = 4  # of a traceback, the innermost
+MAX_TRACEBACK_FRAMES: Final = 4  # how many of a traceback's innermost frames are shown
 
 
 def effects(way: Sequence[Position]) -> list[Effect]:
-    """Returns what the last step of ``way`` did. Before the first step: what the peers did at their start."""
+    """Returns the effects of the last step of ``way``, or of the peers' starts if no step has been taken yet."""
     now = way[-1]
     model = now.judge.space.model
     if not now.actions:
@@ -77,9 +78,9 @@ def _noted_effects(model: ProtocolModel, peer: str, outcome: StepOutcome) -> Ite
 
 
 def _source_lines(frames: Sequence[tuple[str, int, str]]) -> Iterator[str]:
-    """Yields the lines of a traceback that are the user's code. ``frames`` has (file, line number, function).
+    """Yields the lines of a traceback that are in the user's code. ``frames`` holds (file, line number, function).
 
-    If all frames are in libraries, as for an installed protocol, it yields the outermost frame: that of the handler.
+    If all frames are in libraries, as for an installed protocol, it yields the outermost frame, which is the handler's.
     """
     user_frames = [(file, number, function) for file, number, function in frames if not _is_library(file)]
     without_repeats = [frame for frame, _ in groupby(user_frames or frames[:1])]  # a recursion repeats its frame
@@ -103,11 +104,12 @@ def _message_effects(model: ProtocolModel, peer: str, outcome: StepOutcome, down
 
 
 def _timer_effects(model: ProtocolModel, action: Action, before: int, outcome: StepOutcome) -> Iterator[Effect]:
-    """Yields the timers that a user's node has cancelled, lost or set. ``before`` is its earlier local state."""
+    """Yields the timers that a user's node cancelled, lost or set. ``before`` is its previous local state."""
     if outcome.error:
         return
     peer = action.peer
-    # A timer is represented by the ``Action`` in which it runs out. The one that has just run out was not cancelled.
+    # A timer is represented by the ``Action`` in which it expires. Exclude the one that has just expired, so that it is
+    # not reported as cancelled.
     running = [] if action.kind == "start" else [timer for timer, _ in model.timers(before) if timer != action.event]
 
     def name(timer: Action) -> str:

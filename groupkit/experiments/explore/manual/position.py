@@ -1,13 +1,15 @@
 """Computes the positions of ``Stepping``, in which the user chooses each event of a protocol by hand.
 
-As in a board game, a ``Position`` is immutable: a state, its violations, and the possible next events. ``Stepping``
-calls ``Board.first`` once and ``Board.after`` for each step, and keeps the positions for undo.
+The names come from board games. A ``Position`` is an immutable record of a state, its violations, and the possible next
+events. ``Stepping`` calls ``Board.first`` once and ``Board.after`` for each step, and keeps the positions for undo.
 
 The work is done by parts of the model checker. A ``Space`` encodes each state as one ``int`` and computes its
-successors. A ``Judge`` checks the invariants in it. The *goal* is the user's ``settled``, which must stay reachable.
+successors, and a ``Judge`` checks the invariants in it. The *goal* is the user's ``settled`` function, which must
+remain reachable.
 
-A *draw* is a call of ``self.random``, whose result the user chooses, too. If a peer draws when it starts, that start
-is a step of its own. While such a start is *open* (not chosen yet), no other event is offered and nothing is checked.
+A *draw* is a call to ``self.random``, whose result the user also chooses. If a peer makes a draw when it starts, that
+start is a step of its own. While such a start is *open* (not chosen yet), no other event is offered and nothing is
+checked.
 """
 
 from __future__ import annotations
@@ -27,7 +29,7 @@ from groupkit.experiments.explore.search import Subject, new_judge
 from groupkit.experiments.explore.space import HandlerFailed, Left, State
 from groupkit.invariants import RAFT_SAFETY
 
-PROPERTIES: Final = {  # Raft's invariants, as figure 3 of the paper names them
+PROPERTIES: Final = {  # the names of Raft's invariants in figure 3 of the Raft paper
     "one_leader_a_term": "Election Safety",
     "committed_entries_equal": "State Machine Safety",
     "leader_has_committed_entries": "Leader Completeness",
@@ -35,24 +37,27 @@ PROPERTIES: Final = {  # Raft's invariants, as figure 3 of the paper names them
 
 
 class Effect(NamedTuple):
-    """One thing that a step did, in words. ``kind``: state, message, lost, timer, answer, refusal, print or error."""
+    """A description of one effect of a step.
+
+    ``kind`` is "state", "message", "lost", "timer", "answer", "refusal", "print" or "error".
+    """
 
     kind: str
     text: str
 
 
 class Position(NamedTuple):
-    """One moment of a run by hand: the state after ``actions``."""
+    """One point in a manual run: the state after ``actions``."""
 
-    judge: Judge  # has the space to which ``state`` belongs; there is a new one when a peer stays down
+    judge: Judge  # holds the space to which ``state`` belongs; replaced when a peer is stopped
     state: State
-    # For each invariant: why it does not hold, or ""; and the number of the invariants' memory (``invariants.py``).
+    # For each invariant: (its violation or "", the number of the invariants' memory). See ``invariants.py``.
     verdicts: Sequence[tuple[str, int]]
     actions: tuple[Action, ...] = ()
-    sentence: str = ""  # the last action in words
-    choices: Mapping[str, Action] = {}  # what can happen next, by its sentence
-    violation: str = ""  # the first one on the way here
-    error: str = ""  # the exception that ended the last step; then ``state`` is the one before it
+    sentence: str = ""  # the description of the last action
+    choices: Mapping[str, Action] = {}  # the possible next actions, keyed by their descriptions
+    violation: str = ""  # the first violation on the path to this position
+    error: str = ""  # the exception that ended the last step; if set, ``state`` is the state before that step
 
     def local_state(self, peer: str) -> int:
         """Returns the number of the local state of a peer that is alive."""
@@ -60,10 +65,10 @@ class Position(NamedTuple):
 
 
 class Board:
-    """Makes the positions of a run by hand.
+    """Creates the positions of a manual run.
 
-    ``left`` says how many losses, crashes and timers the run may have, and which requests. Up to ``limits.down`` peers
-    may stay down.
+    ``left`` specifies the requests, and how many losses, crashes and timers the run may have. Up to ``limits.down``
+    peers may stay down.
     """
 
     def __init__(self, model: ProtocolModel, subject: Subject, limits: Limits, left: Left) -> None:
@@ -76,7 +81,7 @@ class Board:
         self._calms: dict[Judge, Calm] = {}  # the cache of ``why_goal_unreachable``
 
     def titled(self, text: str) -> str:
-        """Returns the name of an invariant, or a violation, with the name that Raft's property has in the paper."""
+        """If ``text`` begins with the name of a built-in Raft invariant, replaces that with its name in the paper."""
         name, space, rest = text.partition(" ")
         built_in = [name_of(check) for check in self.checks if check in RAFT_SAFETY]
         return PROPERTIES.get(name, name) + space + rest if name in built_in else text
@@ -86,7 +91,7 @@ class Board:
         return self.model.warnings([*self.limits.invariants, *filter(None, [self.limits.settled])])
 
     def first(self) -> Position:
-        """Returns the position at the beginning."""
+        """Returns the initial position."""
         judge = new_judge(self.model, self.subject, self.limits, ())
         try:
             state = judge.space.started((), self.left)
@@ -100,7 +105,7 @@ class Board:
         sentence = next(text for text, choice in before.choices.items() if choice == action)
         moved = before._replace(actions=(*before.actions, action), sentence=sentence, choices={})
         try:
-            if action.kind == "start":  # build the first state again, with all starts chosen so far
+            if action.kind == "start":  # rebuild the initial state with all the starts chosen so far
                 state = space.started(moved.actions, self.left)
             elif action.kind == "stop":
                 space, state = space.stopped(state, action.peer)
@@ -112,7 +117,7 @@ class Board:
         return self._judged(moved._replace(judge=judge, state=state))
 
     def open_starts(self, position: Position) -> list[Iterable[Action]]:
-        """Returns the possible starts of each peer that draws at its start, if its draws are not chosen yet."""
+        """Returns the possible starts of each peer whose start involves draws and has not been chosen yet."""
         chosen = {action.peer for action in position.actions if action.kind == "start"}
         # ``begun`` has the possible "start" actions of each peer. A start's ``draws`` is empty if no draw matters.
         begun = self.model.begin()
@@ -128,13 +133,13 @@ class Board:
             yield list(starts), position.judge.space.started(all_starts, self.left) if starts else position.state
 
     def _judged(self, position: Position) -> Position:
-        """Returns ``position`` with its verdicts and its choices."""
+        """Returns ``position`` with its verdicts and its choices filled in."""
         if open_starts := self.open_starts(position):
             return position._replace(choices=self._named(action for starts in open_starts for action in starts))
         judge, space = position.judge, position.judge.space
-        reasons, state = judge.check_each(position.state)  # this state also has what the invariants now remember
+        reasons, state = judge.check_each(position.state)  # the returned state includes the invariants' new memory
         actions = [drawn.action for option in space.options(state) for drawn in space.draws(state, option)]
-        # A "stop" takes a peer down for good. ``space.stops`` counts the peers that earlier steps have stopped.
+        # A "stop" takes a peer down permanently. ``space.stops`` counts the peers that earlier steps have stopped.
         if space.stops < self.limits.down:
             actions += [Action("stop", peer) for peer in space.locals(state)]
         # Rewrite "(called 2.0, returned 3.0)" in the texts as "(called in step 3, answered in step 5)".
@@ -149,9 +154,10 @@ class Board:
         return position._replace(state=state, verdicts=verdicts, choices=self._named(actions), violation=violation)
 
     def _named(self, actions: Iterable[Action]) -> dict[str, Action]:
-        """Returns the actions by their sentences.
+        """Returns the actions keyed by their descriptions.
 
-        Equal sentences are numbered: long values are cut short, and a request may be made twice.
+        Duplicate descriptions are numbered. They can occur because long values are truncated, or because the same
+        request is made twice.
         """
         named: dict[str, Action] = {}
         for action in actions:
@@ -162,11 +168,11 @@ class Board:
         return named
 
     def why_goal_unreachable(self, position: Position, most: int) -> str | None:
-        """Returns why the goal cannot be reached any more; "" if it can; None if ``most`` states do not show it.
+        """Returns why the goal is unreachable, "" if it is reachable, or None if ``most`` states are too few to tell.
 
-        It asks a ``Calm``, the system after all faults have ended. The goal is lost if no order of events reaches it
-        (``is_stuck``), or if several runs with real timer lengths all end in an endless cycle (``certain_trap``).
-        It also returns None without a goal, after an exception, and while a start is open.
+        It asks a ``Calm``, which is the system after all faults have ended. The goal is unreachable if no order of
+        events reaches it (``is_stuck``), or if several runs with real timer durations all end in an endless cycle
+        (``certain_trap``). The result is also None if there is no goal, after an exception, and while a start is open.
         """
         if self.goal is None or position.error or self.open_starts(position):
             return None

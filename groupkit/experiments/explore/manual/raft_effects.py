@@ -1,10 +1,10 @@
-"""Sentences for what a peer of groupkit's Raft did in one step, and for what became of its clients' requests.
+"""Describes what a peer of the built-in Raft did in one step, and what became of its clients' requests.
 
-They are shown when a user steps through a search by hand, and the replies also in sequence diagrams. The model has no
-clients, so the replies are derived from the peer's states before and after the step. A *way* is the list of all
-positions (states of the whole system) from the beginning to the present one.
+These sentences are shown when a user steps through a protocol by hand, and the replies also appear in sequence
+diagrams. The model has no clients, so the replies are derived from the peer's states before and after the step. Here,
+``way`` is the list of all positions (states of the whole system) from the beginning to the current one.
 
-A log entry is ``(term, command, identity)``. The identity names its request as ``(asked peer, number)``, or is None.
+A log entry is ``(term, command, identity)``. The identity is ``(peer that the client asked, request number)``, or None.
 ``sentence`` takes a row of a timeline, ``(time, kind, peer, *details)``, and ignores the time.
 """
 
@@ -22,12 +22,16 @@ from groupkit.timeline.short_texts import command_text
 
 
 class Reply(NamedTuple):
-    """What became of a client's request. ``step`` is that of the request, or 0 if it came from another peer."""
+    """The outcome of a client's request.
+
+    ``step`` is the number of the step in which the request was made, or 0 if it is unknown because the request was
+    forwarded.
+    """
 
     kind: Literal["answer", "refusal", "lost"]
     step: int
     text: str  # the answer, or the reason
-    sentence: str  # the same with the peer and the request
+    sentence: str  # a full sentence that describes the same outcome
 
 
 def raft_effects(model: ProtocolModel, way: Sequence[Position], outcome: StepOutcome) -> Iterator[Effect]:
@@ -73,9 +77,9 @@ def _state_changes(old: Raft, new: Raft) -> Iterator[str]:
 
 
 def raft_replies(model: ProtocolModel, actions: Sequence[Action], states: Sequence[int]) -> Iterator[Reply]:
-    """Yields what becomes of requests in the last of ``actions``.
+    """Yields the outcomes of the requests that are resolved in the last of ``actions``.
 
-    ``states`` has the local states of the peer of that step: at the beginning, and after each step.
+    ``states`` holds the local states of that step's peer, at the beginning and after each step.
     """
     rafts: list[Raft] = [model.states.values[state].peer for state in states]
     yield from _lost_requests(model, actions, rafts[-2], model.outcome(states[-2], actions[-1]))
@@ -90,7 +94,7 @@ def _lost_requests(model: ProtocolModel, actions: Sequence[Action], old: Raft, o
         yield Reply("lost", len(actions), why, f"{why}, so the request for {model.describe(action)} is lost")
     elif action.sender:  # a message arrives
         message = model.under_way((action.sender, action.peer), action.number)
-        # A follower passes its client's request on to the leader. A leader that takes a "forward" always replies.
+        # A follower forwards its client's request to the leader. A leader that accepts a "forward" always replies.
         ignores_command = message.kind == "forward" and not outcome.sent
         ignores_change = message.kind == "change_voters" and old.role != LEADER
         if ignores_command or ignores_change:
@@ -106,8 +110,9 @@ def _lost_requests(model: ProtocolModel, actions: Sequence[Action], old: Raft, o
 def _replies(model: ProtocolModel, actions: Sequence[Action], rafts: Sequence[Raft]) -> Iterator[Reply]:
     """Yields the answers and refusals that the peer gives to its clients in the last step.
 
-    A client gets its answer when the peer that it has asked commits the entry, unless that peer has crashed since.
-    So this goes back through the peer's requests until its last restart. ``rafts[n]`` is the peer after step n.
+    A client gets its answer when the peer that it asked commits the entry, unless that peer has crashed in the
+    meantime. This function therefore scans the peer's requests backwards, as far as its last restart. ``rafts[n]`` is
+    the peer after step n.
     """
     old, new = rafts[-2:]
     peer = new.id
@@ -120,7 +125,7 @@ def _replies(model: ProtocolModel, actions: Sequence[Action], rafts: Sequence[Ra
         request = f"the request for {model.describe(action)}"
         # This must match ``RaftModel``, which adds 1 in ``_request_voters``, but not for a command.
         identity = (peer, action.number + 1 if changes_voters else action.number)
-        # A command that a leader got from its own client has no identity, so its index and term stand for it.
+        # A command that a leader received from its own client has no identity, so it is matched by index and term.
         own_index = when_asked.log.last + 1 if when_asked.role == LEADER and not changes_voters else None
         for index, (term, _, entry_identity) in enumerate(new.log.entries[old.commit : new.commit], old.commit + 1):
             if entry_identity == identity or (index, term) == (own_index, when_asked.term):

@@ -1,13 +1,14 @@
-"""``Stepping``: a protocol by hand, one event after another, with undo and hints.
+"""``Stepping``: runs a protocol one event at a time, as chosen by the user, with undo and hints.
 
-It keeps a list of positions and its place in that list, so undo and redo only move the place. A ``Board`` makes the
-next position. A hint is a ``Search`` from the present one. The widget ``Stepper`` is a subclass, which also uses the
-private methods.
+A ``Stepping`` keeps a list of positions and its current index in that list (``_place``), so undo and redo only change
+the index. A ``Board`` computes the next position. A hint is a ``Search`` from the current position. The ``Stepper``
+widget is a subclass, and also uses the private methods.
 
-The user plays the adversary, and tries to reach a violation: a broken invariant, or a state from which the *goal*
-(``settled``) is unreachable. A *dead end* is a position from which no violation can be reached. To show dead ends, the
-widget calls ``_look_ahead`` again and again. That runs a *glance*: a search in short slices, so that clicks get their
-turn. A ``way`` is a list of steps. ``Left`` has the faults, timers and requests that the limits still allow.
+The user plays the adversary, and tries to reach a violation: either a broken invariant, or a state from which the
+*goal* (``settled``) is unreachable. A *dead end* is a position from which no violation can be reached. To show dead
+ends, the widget calls ``_look_ahead`` repeatedly. That method runs a *glance*: a background search that is split into
+short time slices, so that the widget stays responsive. A ``way`` is a list of steps. ``Left`` holds the faults, timers
+and requests that the limits still allow.
 """
 
 from __future__ import annotations
@@ -49,16 +50,17 @@ from groupkit.raft.config import Rules
 from groupkit.timeline.sentences import counted
 from groupkit.timeline.timeline import Timeline
 
-GLANCE: Final = 1.0  # processor seconds for all calls of ``_look_ahead`` in one position
-GLANCE_SLICE: Final = 0.02  # processor seconds for one of these calls, for which a click may have to wait
-GLANCE_BATCH: Final = 4  # states that it expands between two looks at the clock
+GLANCE: Final = 1.0  # the total CPU seconds that ``_look_ahead`` may spend on one position
+GLANCE_SLICE: Final = 0.02  # the CPU seconds for one call to it, during which a click has to wait
+GLANCE_BATCH: Final = 4  # how many states it expands between two checks of the clock
 
 
 @dataclass(frozen=True, repr=False)
 class Hint:
     """The result of ``Stepping.hint()``.
 
-    ``text`` says how far the nearest violation is away. ``steps`` lead there; None if no way is known.
+    ``text`` is the hint itself, which typically says how many steps away the nearest violation is. ``steps`` lists the
+    steps that lead there, or is None if no violation was found.
     """
 
     text: str
@@ -69,16 +71,16 @@ class Hint:
 
 
 class _Paused(Exception):
-    """The present slice of a ``_Glance`` is over."""
+    """The current time slice of a ``_Glance`` is over."""
 
 
 class _Glance:
-    """A search that the user has not asked for, from the position after ``actions``. It runs in short slices."""
+    """A background search from the position after ``actions``, which runs in short time slices."""
 
     def __init__(self, actions: tuple[Action, ...]) -> None:
         self.actions = actions
-        self.searches: dict[tuple[Action, ...], Search] = {}  # the one that is paused, by the steps before it
-        self.seconds = 0.0  # of all slices that have ended
+        self.searches: dict[tuple[Action, ...], Search] = {}  # the paused search, keyed by the steps that precede it
+        self.seconds = 0.0  # the total duration of the completed slices
         self._resumed = 0.0
 
     def resume(self) -> None:
@@ -86,14 +88,15 @@ class _Glance:
         self._resumed = time.process_time()
 
     def pause_in_time(self, states: int, walks: int) -> None:
-        """Raises ``_Paused`` at the end of the slice. The search calls it often."""
+        """Raises ``_Paused`` if the slice is over. The search calls this frequently, as its progress callback."""
         passed = time.process_time() - self._resumed
         if passed > GLANCE_SLICE:
             self.seconds += passed
             raise _Paused
 
 
-# How a ``Stepping`` begins: its board, how many steps are already taken, and all steps. The others are for ``redo``.
+# How a ``Stepping`` begins: (its board, how many steps have already been taken, all steps). The steps that have not
+# been taken are available to ``redo``.
 Opening = tuple[Board, int, Sequence[Action]]
 
 
@@ -110,42 +113,50 @@ class Story:
 
 
 class Stepping:
-    """A protocol by hand: you choose which message arrives, which timer runs out, and who crashes.
+    """Step through a protocol by hand, choosing which message arrives, which timer expires, and which peer crashes.
 
-    As the last value of a cell, it shows the diagram of ``plot()``. ``groupkit_widgets.Stepper`` adds buttons.
+    ``choices`` lists the events that can happen next, and ``take`` performs them. If the object is the last expression
+    in a notebook cell, it is displayed as the sequence diagram that ``plot()`` draws. For an interactive version with
+    buttons, use ``groupkit_widgets.Stepper``.
 
     Parameters
     ----------
     node : type, Situation, Exploration or Answer, optional
-        A protocol of your own, as for ``explore``; without it, groupkit's own Raft. Or a result of ``explore`` or the
-        answer of a ``Situation``, which brings its protocol and its limits: then ``redo()`` follows its steps.
+        The protocol, as for ``explore``. By default, groupkit's built-in Raft is used. You can also pass a result of
+        ``explore``, or an answer from a ``Situation``. Its protocol and limits are then used, and ``redo()`` follows
+        its steps.
     peers, rules, ordered, ignore
-        The system, as for ``explore``.
+        These define the system, as for ``explore``.
     invariants, settled
-        What is checked, as for ``explore``.
+        These specify what to check, as for ``explore``.
     requests, voters
-        What clients may ask for, as for ``explore``.
+        The requests and membership changes that clients may send, as for ``explore``.
     losses, duplicates, crashes, timers, down : int, default 0
-        How often each of these may happen, as for ``explore``.
+        How many events of each kind are allowed, as for ``explore``.
     start : Exploration, optional
-        A result of ``explore``, whose steps are already taken. The limits given here count from its last step.
+        A result of ``explore`` to continue from. Its steps have already been taken, and the limits that you pass here
+        apply from its last step onwards.
     most_states : int, default 200_000
-        The search for a hint gives up after so many states.
+        The search for a hint gives up after this many states.
     seconds : float, default 10
-        The search for a hint gives up after so many seconds. A step that takes longer raises ``TimeoutError``.
+        The search for a hint gives up after this many seconds of real time. A step that takes longer than this raises
+        ``TimeoutError``.
     progress : bool, default False
-        Has no effect: a hint never shows a progress bar. It is there so that all arguments of ``explore`` fit.
+        Has no effect, because hints never show a progress bar. It exists so that you can pass the same arguments as to
+        ``explore``.
 
     Notes
     -----
-    With ``settled``, a hint leads to the nearest state from which the goal cannot be reached. Unlike ``explore``, it
-    does not repeat a violation in a live cluster.
+    With ``settled``, a hint leads to the nearest state from which the goal cannot be reached. Unlike ``explore``, a
+    hint does not confirm its violation by replaying it in a live cluster.
 
-    If a ``Situation`` names a leader, that leader sends heartbeats at once, and an answer may begin by losing them.
-    The widget ``Stepper`` opens after these losses, but ``steps`` lists them.
+    If a ``Situation`` specifies a leader, that leader sends heartbeats immediately, so the steps of an answer may begin
+    with the loss of those heartbeats. The ``Stepper`` widget opens after these losses, but ``steps`` still lists them.
 
     Examples
     --------
+    Let ``a`` start an election in a Raft whose peers may vote twice in a term, and then ask for a hint:
+
     >>> play = Stepping(timers=2, rules=Rules().without("one_vote_a_term", "pre_vote"))
     >>> play.take("the election timeout runs out at a")
     >>> play.nodes["a"].role
@@ -188,10 +199,11 @@ class Stepping:
             raise TypeError("a result of explore has its own limits: for others, give start=result")
         self._board, earlier, way = _from_result(result) if result is not None else _from_start(start, subject, limits)
         self._turn = RLock()  # clicks may arrive on another thread
-        self._hints: dict[tuple[Action, ...], Hint] = {}  # that lead to a violation, by the steps so far
-        self._is_shortest: dict[tuple[Action, ...], bool] = {}  # for each of them; a random walk may find a longer way
-        self._safe: set[tuple[Action, ...]] = set()  # after these steps no violation can be reached
-        self._glance: _Glance | None = None  # of ``_look_ahead``, while it is paused
+        self._hints: dict[tuple[Action, ...], Hint] = {}  # hints that lead to a violation, keyed by the steps so far
+        # Whether each hint's path is the shortest one. A random walk may find a longer path.
+        self._is_shortest: dict[tuple[Action, ...], bool] = {}
+        self._safe: set[tuple[Action, ...]] = set()  # step sequences after which no violation can be reached
+        self._glance: _Glance | None = None  # the paused search of ``_look_ahead``, if there is one
         with self._in_time():
             self._positions = [self._board.first()]  # those after the index ``_place`` are for ``redo``
         for action in way:
@@ -199,7 +211,7 @@ class Stepping:
                 self._positions.append(self._board.after(self._positions[-1], action))
         self._place = earlier
         self._story = result.story if isinstance(result, Story) else []
-        self._start = 0  # ``undo`` stops at this index; ``Stepper`` raises it to skip lost heartbeats
+        self._start = 0  # ``undo`` stops at this index; ``Stepper`` increases it to skip lost heartbeats
         self._opened()
 
     @contextmanager
@@ -224,23 +236,23 @@ class Stepping:
 
     @property
     def choices(self) -> list[str]:
-        """The steps that can happen next, as sentences."""
+        """The steps that can be taken next, as sentences that you can pass to ``take``."""
         return list(self._now.choices)
 
     @property
     def steps(self) -> list[str]:
-        """The steps that were taken, as sentences."""
+        """The steps that have been taken so far, as sentences."""
         return [position.sentence for position in self._positions[1 : self._place + 1]]
 
     @property
     def effects(self) -> list[str]:
-        """The effects of the last step, as sentences: messages, timers, replies, printed lines, an exception."""
+        """The effects of the last step, as sentences: messages, timers, responses, printed lines and any exception."""
         with self._turn:
             return [effect.text for effect in effects(self._positions[: self._place + 1])]
 
     @property
     def nodes(self) -> Nodes:
-        """Copies of the nodes that are alive: ``nodes["a"].term``."""
+        """Read-only copies of the nodes that are alive. Look one up by name, as in ``nodes["a"].term``."""
         now, copier = self._now, Copier(self._board.model.shared)
         copies = [
             ReadOnly(node.id, {"id": node.id, **copier.copy(attributes(node), {id(node): node})}, type(node))
@@ -250,7 +262,11 @@ class Stepping:
 
     @property
     def violation(self) -> str:
-        """The first invariant that the steps have broken, or why the goal cannot be reached; else an empty text."""
+        """A description of the first violation that the steps have caused, or an empty string if there is none.
+
+        A violation is a broken invariant, an exception in a handler, or a goal (``settled``) that has become
+        unreachable.
+        """
         why = self._violation()
         if why is None:
             text = (
@@ -263,14 +279,19 @@ class Stepping:
     def _violation(self) -> str | None:
         """Returns the text of ``violation``, or None if it is not known whether the goal can be reached."""
         now, board = self._now, self._board
-        # ``open_starts``: the user has yet to choose what a peer draws at its start. The goal is checked after that.
+        # ``open_starts`` means that the user has yet to choose the draws of a peer's start. The goal is checked only
+        # after that.
         if now.violation or board.goal is None or board.open_starts(now):
             return now.violation
         with self._in_time():
             return board.why_goal_unreachable(now, MIN_STATES_TRIED)
 
     def take(self, *steps: str) -> None:
-        """Let these steps happen. Each is one of the ``choices``, or a beginning that only one of them has."""
+        """Take these steps, in order.
+
+        Each step is one of the sentences in ``choices``, or a prefix that matches only one of them. If a prefix matches
+        the delivery of a message as well as its loss or duplication, the message is delivered.
+        """
         with self._in_time():
             positions = self._positions[: self._place + 1]
             for step in steps:
@@ -283,11 +304,11 @@ class Stepping:
         self._moved()
 
     def undo(self, steps: int = 1) -> None:
-        """Take back so many steps, or all that there are."""
+        """Undo this many steps, or all of them if there are fewer."""
         self._go(-whole(steps, "steps"))
 
     def redo(self, steps: int = 1) -> None:
-        """Take steps again that were taken back, or the next ones of the result of ``explore``."""
+        """Redo this many undone steps. If you passed a result of ``explore``, this follows its counterexample."""
         self._go(whole(steps, "steps"))
 
     def _go(self, steps: int) -> None:
@@ -296,16 +317,19 @@ class Stepping:
         self._moved()
 
     def hint(self) -> Hint:
-        """Return how many steps the nearest violation is away. ``hint().steps`` has them."""
+        """Search for the nearest violation, and return a hint that says how many steps away it is.
+
+        ``hint().steps`` lists the steps that lead there, or is None if no violation was found.
+        """
         with self._turn:
             if why := self._violation():
                 return Hint(f"You have found a violation: {self._board.titled(why)}.", [])
             return self._hints.get(self._now.actions) or self._search(self._now)
 
     def _search(self, now: Position, glance: _Glance | None = None) -> Hint:
-        """Searches for the nearest violation from ``now``, and keeps what it finds out.
+        """Searches for the nearest violation from ``now``, and caches the result.
 
-        With a ``glance``, it may raise ``_Paused``. The next call with that glance goes on from there.
+        With a ``glance``, this may raise ``_Paused``. The next call with the same glance resumes the search.
         """
         board = self._board
         if glance is not None and now.actions in glance.searches:
@@ -335,13 +359,13 @@ class Stepping:
         return "".join(f" But {text}." for text in self._board.warnings())
 
     def _dead_end(self) -> int | None:
-        """Returns the first step after which no violation can be reached, as far as is known; 0 is the beginning."""
+        """Returns the first step after which no violation is reachable, as far as is known. Step 0 is the beginning."""
         return next((place for place in range(self._place + 1) if self._positions[place].actions in self._safe), None)
 
     def _look_ahead(self) -> bool:
-        """Searches for a moment whether a violation can still be reached, and if not, since which step.
+        """Runs one slice of the search for whether a violation is still reachable, and if not, since which step.
 
-        Returns whether another call may find out more. Between two calls the kernel can answer a click.
+        Returns whether another call may find out more. Between two calls, the kernel can handle clicks.
         """
         with self._turn:
             glance, self._glance = self._glance, None
@@ -362,10 +386,10 @@ class Stepping:
             return self._glance is not None
 
     def _keep_hints(self, now: Position, way: Sequence[Action], shortest: bool) -> Hint:
-        """Keeps a hint for each position on ``way``, so that these need no search. Returns the one for ``now``."""
+        """Caches a hint for each position along ``way``, to save searching again. Returns the hint for ``now``."""
         positions = [now]
         for action in way:
-            if action not in positions[-1].choices.values():  # the check of the goal may take steps beyond the limits
+            if action not in positions[-1].choices.values():  # the liveness check may take steps beyond the limits
                 break
             positions.append(self._board.after(positions[-1], action))
         for place, position in enumerate(positions):
@@ -379,18 +403,18 @@ class Stepping:
         return self._hints[now.actions]
 
     def as_cell(self) -> str:
-        """Return a test that repeats the steps, as Python."""
+        """Return the Python source of a test that repeats the steps taken so far."""
         return as_cell(self._board, self.steps, self._violation() or "")
 
     @property
     def timeline(self) -> Timeline:
-        """The steps as a recorded run."""
+        """The steps taken so far, as a recorded run."""
         now = self._now
         cluster = run_live(self._board.model, now.actions, now.judge.invariants.fresh())
         return cluster.timeline.until(STEP * len(now.actions))  # type: ignore[no-any-return]
 
     def plot(self, **options: Any) -> Any:
-        """Draw the steps as a sequence diagram. ``Exploration.plot`` explains it, and the ``options``."""
+        """Draw the steps as a sequence diagram. See ``Exploration.plot`` for the details and the ``options``."""
         if options:
             return plot_steps(self.timeline, self._place, options)
         return as_figure(*self._diagram())
@@ -399,7 +423,7 @@ class Stepping:
         """Returns the sequence diagram, and the steps for its text alternative."""
         with self._turn:
             model, now, why = self._board.model, self._now, ""
-            with suppress(TimeoutError):  # of the search for the goal: the steps can be drawn without its result
+            with suppress(TimeoutError):  # if the search for the goal times out, draw the steps without its result
                 why = self._board.titled(self._violation() or "")
             first = next((place for place, position in enumerate(self._positions) if position.violation), self._place)
             if first < self._place:
@@ -422,7 +446,7 @@ class Stepping:
 
 
 def _chosen(position: Position, step: Any) -> Action:
-    """Returns the choice that is ``step``, or begins with it. A delivery comes before its loss or repetition."""
+    """Returns the choice that equals ``step`` or begins with it, preferring a delivery to a loss or a duplicate."""
     if not isinstance(step, str):
         raise TypeError(f"take takes sentences from choices, not {short_repr(step)}: for a list, write take(*steps)")
     if step in position.choices:
@@ -439,15 +463,16 @@ def _chosen(position: Position, step: Any) -> Action:
 
 
 def _begins_as(choice: str, step: str) -> bool:
-    """Whether ``choice`` begins with ``step``, if both are read without the words that versions differ in."""
+    """Whether ``choice`` begins with ``step``, ignoring wording that differs between versions of groupkit."""
     return _in_common_wording(choice).startswith(_in_common_wording(step))
 
 
 def _in_common_wording(step: str) -> str:
-    """Returns a step without the words that differ between versions.
+    """Normalises a step by removing the wording that differs between versions of groupkit.
 
-    Tests that ``as_cell`` wrote in version 0.3 must still run. They say "1 entries" and "1 commands". Their granted
-    votes end in "is up to date" even with the rule ``log_up_to_date`` off, where a step now ends in "not compared".
+    Tests that ``as_cell`` generated in version 0.3 must still run. They contain "1 entries" and "1 commands". Their
+    granted votes also end in "is up to date" even if the rule ``log_up_to_date`` is off, whereas current steps end in
+    "not compared" in that case.
     """
     step = re.sub(r"its log \(.*\) is up to date$|the logs were not compared$", "", step)
     return step.replace(": 1 entries", ": 1 entry").replace(": 1 commands", ": 1 command")
@@ -457,15 +482,16 @@ def _from_result(result: Exploration | Story) -> Opening:
     """Opens ``Stepping(result)``: at step 0, with the limits of the result, and with its steps ready for ``redo``."""
     if isinstance(result, Story):
         return result._opening()
-    # ``_earlier``: the steps that ``explore(start=...)`` took before its search. ``_left``: what it allowed after them.
-    # ``_actions``: the whole path to the violation, with the earlier steps; empty if there is no violation.
+    # ``_earlier`` holds the steps that ``explore(start=...)`` took before its search, and ``_left`` what it allowed
+    # after them. ``_actions`` is the whole path to the violation, including the earlier steps, or is empty if there is
+    # no violation.
     left = result._left or allowed(result._model, result._limits)
     way = result._actions or result._earlier
     return _board_for(result, result._limits, left, earlier=result._earlier, way=way), 0, way
 
 
 def _from_start(start: Any, subject: Subject, limits: Limits) -> Opening:
-    """Opens a new ``Stepping``, or with ``start`` one after the steps of that result. ``limits`` count from there."""
+    """Opens a new ``Stepping``. With ``start``, it opens after that result's steps, and ``limits`` apply from there."""
     if start is not None and not isinstance(start, Exploration):
         raise TypeError(f"start takes an earlier result of explore, not {short_repr(start)}")
     model = model_of(subject) if start is None else start._model
@@ -480,11 +506,11 @@ def _from_start(start: Any, subject: Subject, limits: Limits) -> Opening:
 def _board_for(
     result: Exploration, limits: Limits, left: Left, earlier: Sequence[Action], way: Sequence[Action]
 ) -> Board:
-    """Returns a board on which ``left`` may happen after the ``earlier`` steps, and on which ``way`` is possible."""
+    """Returns a board that allows the events in ``left`` after the ``earlier`` steps, and all steps of ``way``."""
     model = result._model
-    # A board counts from step 0, so each limit is raised by what the earlier steps have used: losses=1 after two
-    # earlier losses becomes 3. ``way`` may need still more, since the check of the goal takes steps beyond the limits.
-    # ``free`` has the timers that count towards no limit.
+    # A board counts from step 0, so each limit is increased by what the earlier steps have used: losses=1 after two
+    # earlier losses becomes 3. ``way`` may need even more, because the liveness check takes steps beyond the limits.
+    # ``free`` holds the timers that do not count towards the limit.
     free = {action for state in model.states.values for action, cost in state.due if not cost}
     before, needed = [Counter(action.kind for action in steps if action not in free) for steps in (earlier, way)]
     kinds = {"losses": "lose", "duplicates": "repeat", "crashes": "restart", "timers": "timer", "down": "stop"}
