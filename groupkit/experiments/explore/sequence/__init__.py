@@ -1,11 +1,11 @@
-"""The sequence diagram of the steps of an ``Exploration`` or a ``Stepping``: time runs down, a row for each step.
+"""Draws the steps of an ``Exploration`` or a ``Stepping`` as a sequence diagram, with one row per step.
 
-It is made in three stages. Start with ``rows.py``.
+Time runs downwards. The diagram is built in three stages. Start with ``rows.py``.
 
-- ``rows.py``: what happens in each step, as texts. ``values.py`` has the attributes of the peers, and chooses those
-  that are shown. ``differences.py`` compares users' values.
-- ``layout.py``: where each text and arrow stands, as the shapes of ``pictures/shapes.py``.
-- ``picture.py``: paints the shapes, as SVG for the output of a cell, or with matplotlib for ``plot()``.
+- ``rows.py``: describes what happens in each step. It uses ``values.py``, which selects and formats the peers'
+  attributes, and ``differences.py``, which compares users' values.
+- ``layout.py``: positions each label and arrow, producing the shapes of ``pictures/shapes.py``.
+- ``picture.py``: renders the shapes, as SVG for the output of a cell, or with matplotlib for ``plot()``.
 
-Everything is read from the outcomes that the model has kept. No handler and no invariant runs again.
+Everything is read from the outcomes that the model has cached, so no handler or invariant runs again.
 """

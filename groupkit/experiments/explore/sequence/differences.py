@@ -1,7 +1,7 @@
-"""A user's value in a sequence diagram: its text, and the keys, indexes or attributes at which it differs from others.
+"""Formats users' values for a sequence diagram, and finds the keys, indexes or attributes in which they differ.
 
-A ``repr`` does not show whether two objects are equal: both may be ``<Log object>``. So values are compared by their
-``content``, and are shortened only after that.
+A ``repr`` does not show whether two objects are equal: both might be displayed as ``<Log object>``. Values are
+therefore compared by their ``content``, and are shortened only afterwards.
 """
 
 from __future__ import annotations
@@ -23,29 +23,29 @@ from groupkit.plain import attributes, full_repr, stable_repr
 from groupkit.plain.pickles import Packed
 from groupkit.plain.text import PLAIN, container_text
 
-MAX_DEPTH: Final = 20  # of the parts of parts that are read
+MAX_DEPTH: Final = 20  # the maximum nesting depth that is inspected
 OPAQUE: Final = (Node, Request, Packed, Dice, Random, Enum, Logger, ModuleType, type)  # their attributes are not read
 ADDRESS: Final = re.compile(r" at 0x[0-9a-fA-F]+(?=>)")
 
 
 class Value(str):
-    """The whole text of a value, together with that ``value``."""
+    """The full text of a value. The ``value`` attribute holds the value itself."""
 
     value: Any = None
-    error = ""  # what a property has raised in place of a value
+    error = ""  # the name of the exception, if a property raised one instead of returning a value
 
     @classmethod
     def of(cls, value: Any) -> Self:
-        """Returns the text of ``value``. An object without a ``repr`` of its own shows its attributes."""
+        """Returns the text of ``value``. An object without a custom ``repr`` is shown with its attributes."""
         text = cls(_text(value, set()))
         text.value = value
         return text
 
     @cached_property
     def content(self) -> tuple[str, ...]:
-        """What is equal for equal values: the text, and the attributes that the ``repr`` of an object may hide."""
+        """A key for comparing values. It consists of the text, and any attributes that a ``repr`` may hide."""
         texts, parts, seen = [str(self)], [self.value], set()
-        for part in parts:  # grows while it is read
+        for part in parts:  # the list grows during the loop
             if type(part) in PLAIN:
                 continue
             if own := _attributes(part):
@@ -57,7 +57,7 @@ class Value(str):
 
     @cached_property
     def parts(self) -> dict[str, Value]:
-        """The items and attributes of the value, by the way to them, such as ``[3]`` or ``.items``."""
+        """The items and attributes of the value, keyed by their access path, such as ``[3]`` or ``.items``."""
         return {path: Value.of(part) for path, part in _parts(self.value).items()}
 
 
@@ -70,7 +70,7 @@ def are_equal(values: Sequence[Value]) -> bool:
 
 
 def differing_parts(values: Sequence[Value]) -> Iterator[tuple[str, list[Value]]]:
-    """Yields each part in which values of one type differ: the way to it, and what each value has there."""
+    """Yields each part in which values of the same type differ, as (access path, that part of each value)."""
     if len({type(value.value) for value in values}) == 1:
         for path in dict.fromkeys(path for value in values for path in value.parts):
             parts = [value.parts.get(path, NOT_SET) for value in values]
@@ -81,7 +81,7 @@ def differing_parts(values: Sequence[Value]) -> Iterator[tuple[str, list[Value]]
 def hide_a_difference(values: Sequence[Value]) -> bool:
     """Whether two of the values, or two of their parts at any depth, differ although their texts are equal."""
     groups, seen = [values], set()
-    for group in groups:  # grows while it is read
+    for group in groups:  # the list grows during the loop
         if len(set(group)) < len({value.content for value in group}):
             return True
         if (ids := tuple(id(value.value) for value in group)) not in seen:
@@ -103,7 +103,7 @@ def _parts(value: Any) -> dict[str, Any]:
 
 
 def _text(value: Any, seen: set[int], depth: int = 0) -> str:
-    """Returns the text of a value. ``seen`` has the ids of the containers around it, and of all objects so far."""
+    """Returns the text of a value. ``seen`` holds the ids of the enclosing containers and of objects already shown."""
     kind: Any = type(value)
     if kind in PLAIN:
         return full_repr(value)
@@ -115,14 +115,14 @@ def _text(value: Any, seen: set[int], depth: int = 0) -> str:
         seen.remove(id(value))
         return text
     if kind.__repr__ is object.__repr__:
-        seen.add(id(value))  # it is written only once, since objects may all refer to each other
+        seen.add(id(value))  # show each object only once, because objects may all refer to each other
         fields = [f"{name}={_text(part, seen, depth + 1)}" for name, part in _attributes(value).items()]
         return f"{kind.__name__}({', '.join(fields)})"
     try:
         text = stable_repr(value)
     except Exception:  # a dataclass lacks a field, or contains itself
         text = full_repr(value)
-    if ADDRESS.search(text):  # it has objects without a ``repr``, as a ``deque`` or a dataclass may
+    if ADDRESS.search(text):  # it contains objects without a custom ``repr``, as a ``deque`` or dataclass can
         seen.add(id(value))
         for part in _parts(value).values():
             if ADDRESS.search(inner := full_repr(part)):

@@ -1,7 +1,7 @@
-"""Lays out a sequence diagram: a vertical line for each peer, and the rows of the steps from top to bottom.
+"""Lays out a sequence diagram, with a vertical lifeline for each peer and one row per step, from top to bottom.
 
-No two labels can collide: each has a line of the picture to itself, and a long one is wrapped. Only the names and the
-values of the peers stand side by side, each within the column of its peer. Lengths are pixels, and y goes down.
+Labels cannot overlap, because each gets its own line of text, and long labels are wrapped. Only the peers' names and
+values are placed side by side, each in its peer's column. Lengths are in pixels, and y increases downwards.
 """
 
 from __future__ import annotations
@@ -18,19 +18,20 @@ from groupkit.plain import cut
 from groupkit.plain.text import valid_xml
 
 WIDTH: Final = 750
-LEFT: Final = 40  # the room for the numbers of the steps
+LEFT: Final = 40  # the left margin, which holds the step numbers
 RIGHT: Final = WIDTH - 4
 LINE: Final = 17  # the height of a line of text
-PAD: Final = 4  # beside a label, and above and below a row
-WRAP: Final = 480  # the width of a label, unless its arrow is longer
+PAD: Final = 4  # the padding beside a label, and above and below a row
+WRAP: Final = 480  # the maximum width of a label, unless its arrow is longer
 LEAST_WRAP: Final = 290
-COLUMN: Final = 130  # in a narrower column, the place of a text does not show whose it is, so it gets the name
-NAMES_AFTER: Final = 440  # the names return after this height, so that they are in view on a small screen
+COLUMN: Final = 130  # in narrower columns, position does not show whose a label is, so the peer's name is added
+NAMES_AFTER: Final = 440  # the names are repeated after this height, to stay in view on a small screen
 TINT: Final = 0.22  # the opacity of the colour behind values
 LONGEST_NAME: Final = 24  # characters
 LONGEST_VIOLATION: Final = 1000
 
-# A text that is too wide breaks before a remark, after words such as "to itself:", at commas, at spaces, or anywhere.
+# Where to wrap a text that is too wide, in order of preference: before a remark, after a prefix such as "to itself:",
+# at commas, at spaces, or anywhere.
 BREAKS: Final = (r".+ (?=– )|.+", r"^[\w ]+: |.+", r".*?, |.+", r"\S+ *| +", ".")
 STYLES: Final = {  # the colour and the size of the text, and whether it is bold
     "event": ("ink", FONT, False),
@@ -43,16 +44,16 @@ STYLES: Final = {  # the colour and the size of the text, and whether it is bold
 
 
 class Layout:
-    """The ``shapes`` of a diagram in the order of painting, and its ``height``. It is ``WIDTH`` wide."""
+    """The ``shapes`` of a diagram in drawing order, and its ``height``. The width is always ``WIDTH``."""
 
     def __init__(self, diagram: Diagram, measure: Measure) -> None:
         self._measure = measure
         self._column = (RIGHT - LEFT) / len(diagram.peers)
         self._x = {peer: LEFT + self._column * (place + 0.5) for place, peer in enumerate(diagram.peers)}
-        self._y: float = PAD  # all above it is laid out
-        self._names_end = 0.0  # where the names have stood last
+        self._y: float = PAD  # everything above this y has been laid out
+        self._names_end = 0.0  # the y at which the most recent row of names ends
         self._lifelines: list[Shape] = []
-        self._patches: list[tuple[float, float, float]] = []  # left, right and top of each label of the newest row
+        self._patches: list[tuple[float, float, float]] = []  # (left, right, top) of each label in the current row
         self._stripes: list[Shape] = []
         self._front: list[Shape] = []
 
@@ -71,10 +72,10 @@ class Layout:
     # The parts of a diagram, each below the one before.
 
     def _names(self) -> None:
-        """Adds the names of the peers. If they are wider than their columns, they take turns on several lines."""
+        """Adds the names of the peers. Names that are wider than their columns are staggered over several lines."""
         names = {peer: cut(_printable(peer), LONGEST_NAME) for peer in self._x}
         widths = {peer: self._width(name, "client") for peer, name in names.items()}
-        ends: list[float] = []  # of the last name in each line
+        ends: list[float] = []  # for each line, the right edge of its last name
         for peer, name in names.items():
             left = _inside(self._x[peer], widths[peer], least=0)
             line = next((line for line, end in enumerate(ends) if end <= left), len(ends))
@@ -83,7 +84,7 @@ class Layout:
         self._y = self._names_end = self._y + LINE * len(ends) + PAD
 
     def _values(self, values: Mapping[str, Values], down: Collection[str]) -> None:
-        """Adds the values of the peers. What they all have in common stands once."""
+        """Adds the peers' attribute values. Values that all peers have in common are shown only once."""
         shared, own = shared_and_own(values)
         own = {peer: ["down"] if peer in down else own.get(peer, []) for peer in self._x}
         if self._column >= COLUMN:
@@ -94,7 +95,7 @@ class Layout:
                 bottom = max(bottom, self._y)
             self._y = bottom
         else:
-            alike: list[list[str]] = []  # texts that were shortened may be equal for different values
+            alike: list[list[str]] = []  # groups of peers with equal values; equal shortened texts are not enough
             for peer in own:
                 for peers in alike:
                     if own[peer] == own[peers[0]] and not changed(values.get(peer, {}), values.get(peers[0], {})):
@@ -104,7 +105,7 @@ class Layout:
                     alike.append([peer])
             for peers in alike:
                 self._write_values_of(", ".join(peers), own[peers[0]])
-        if shared:  # across all columns, or it would look like the values of the peer in the middle
+        if shared:  # span all columns, so that these do not look like the values of the middle peer
             who = "each running peer" if down else "each peer"
             top = self._y
             self._write([f"{who} has {shared[0]}", *shared[1:]], (LEFT + RIGHT) / 2, "event", RIGHT - LEFT)
@@ -116,7 +117,7 @@ class Layout:
             self._write([f"{who}: {', '.join(texts)}"], (LEFT + RIGHT) / 2, "values", RIGHT - LEFT)
 
     def _row(self, row: Row, down: Collection[str]) -> None:
-        """Adds a step with its number. ``down``: the peers that were down before it, which have no line."""
+        """Adds a step with its number. ``down`` lists the peers that were already down, which get no lifeline."""
         if not row.parts:
             return
         top, self._patches = self._y, []
@@ -136,20 +137,20 @@ class Layout:
                 self._lifeline(x, top, top + PAD if peer in row.down else self._y)
 
     def _lifeline(self, x: float, top: float, bottom: float) -> None:
-        """Adds the line of a peer in one row, with a gap at each label."""
+        """Adds a peer's lifeline in one row, leaving a gap for each label."""
         gaps = [y for left, right, y in self._patches if left <= x <= right and y < bottom]
         for start, end in zip([top, *[y + LINE for y in gaps]], [*gaps, bottom]):
             if start < end:
                 self._lifelines.append(Line([(x, start), (x, end)], "faint", 1.0))
 
     def _words(self, words: Words, with_name: bool) -> None:
-        """Adds texts on the line of their peer. Near an edge they wrap early, to stay close to that line."""
+        """Adds labels on their peer's lifeline. Near an edge, they wrap earlier to stay close to the lifeline."""
         x, (first, *rest) = self._x[words.peer], words.texts
         room = min(WRAP, max(LEAST_WRAP, 2 * min(x - LEFT, RIGHT - x)))
         self._write([f"{words.peer}: {first}" if with_name else first, *rest], x, words.style, room)
 
     def _arrow(self, arrow: Arrow) -> None:
-        """Adds a message below its label. If it has not arrived, it is dashed, and ends before each receiver."""
+        """Adds a message's label and arrow. Unless the message arrives, the arrow is dashed and stops short."""
         start, arrives = self._x[arrow.sender], arrow.fate == "arrives"
         short = 0 if arrives else min(24, self._column / 3)
         tips = [self._x[peer] - math.copysign(short, self._x[peer] - start) for peer in arrow.receivers]
@@ -175,14 +176,14 @@ class Layout:
         self._y += PAD
         if diagram.violation:
             self._write([cut(diagram.violation, LONGEST_VIOLATION)], (LEFT + RIGHT) / 2, "error", RIGHT - LEFT)
-        if len(diagram.rows) > 1:  # without a step, they stand just above
+        if len(diagram.rows) > 1:  # if there are no steps, the same values are already shown just above
             self._names()
             self._values(diagram.last, down)
 
     # Text.
 
     def _write(self, texts: Sequence[str], middle: float, style: str, room: float) -> None:
-        """Adds texts around ``middle``, on as many lines as they need to be at most ``room`` wide."""
+        """Adds texts centred on the x coordinate ``middle``, wrapped to a width of at most ``room``."""
         colour, size, bold = STYLES[style]
         for line in self._wrapped(texts, style, room):
             width, y = self._width(line, style), self._y
@@ -195,7 +196,7 @@ class Layout:
             self._y += LINE
 
     def _wrapped(self, texts: Sequence[str], style: str, room: float) -> list[str]:
-        """Returns the texts with commas between them, as lines. A line ends after a whole text if it can."""
+        """Joins the texts with commas, and wraps them into lines. Where possible, lines break between two texts."""
         pieces = [f"{_printable(text)}, " for text in texts[:-1]] + [_printable(text) for text in texts[-1:]]
         for pattern in BREAKS:
             smaller: list[str] = []
@@ -211,16 +212,16 @@ class Layout:
         return [line.strip() for line in lines]
 
     def _width(self, text: str, style: str) -> float:
-        """Returns the width of a label, with the space beside it."""
+        """Returns the width of a label, including its padding."""
         _, size, bold = STYLES[style]
         return self._measure(text, size) * (BOLD if bold else 1) + 2 * PAD
 
 
 def _inside(middle: float, width: float, least: float) -> float:
-    """Returns the left edge of a label around ``middle``, which is moved aside if it would leave the picture."""
+    """Returns the left edge of a label that is centred on ``middle``, shifted if necessary to fit into the diagram."""
     return max(least, min(middle - width / 2, RIGHT - width))
 
 
 def _printable(text: str) -> str:
-    """Returns a text for one line, without control characters."""
+    """Replaces line breaks and other unprintable characters with spaces, so that the text fits on one line."""
     return "".join(letter if letter.isprintable() else " " for letter in valid_xml(text))

@@ -1,4 +1,4 @@
-"""Paints a sequence diagram: as an image for the output of a cell, or as a matplotlib figure."""
+"""Renders a sequence diagram, either as an SVG image for the output of a cell or as a matplotlib figure."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 
 
 def as_html(diagram: Diagram, steps: Sequence[str]) -> str:
-    """Returns the diagram as an ``img`` element, whose text alternative has the ``steps``. It needs no matplotlib.
+    """Returns the diagram as an ``img`` element whose alt text lists the ``steps``. This does not need matplotlib.
 
-    The image follows the light or dark theme of the page. It has its own background, in case it cannot know that theme.
+    The image follows the page's light or dark theme. It has its own background, in case it cannot detect the theme.
     """
     layout = Layout(diagram, svg.text_width)
     size = f'width="{WIDTH}" height="{layout.height}"'
@@ -35,7 +35,7 @@ def as_html(diagram: Diagram, steps: Sequence[str]) -> str:
 
 
 def as_figure(diagram: Diagram, steps: Sequence[str]) -> Axes:
-    """Draws the diagram into a new figure, whose text alternative has the ``steps``."""
+    """Draws the diagram in a new figure whose alt text lists the ``steps``."""
     from groupkit.plot import drawing  # matplotlib is loaded only when a figure is needed
 
     layout = Layout(diagram, drawing.text_width)

@@ -1,15 +1,16 @@
-"""What a sequence diagram says: a row of texts and arrows for each step, and the values before and after all steps.
+"""The content of a sequence diagram: a row of labels and arrows per step, and the peers' initial and final values.
 
 How it works
 ------------
-``_Run`` follows the steps through the model. It notes the local state of each peer after each step, and for each
-message the step that sent it. A message is drawn in the step in which it arrives or is lost. One that has no such step
-is drawn in the step that sent it, as an arrow that ends before its receiver. A *late* message is drawn in both steps:
-it takes ``LATE_STEPS`` steps or more, or a message of a later step overtakes it on its link.
+``_Run`` follows the steps through the model. It records each peer's local state after each step, and the step in which
+each message was sent. A message is drawn in the step in which it arrives or is lost. If there is no such step, it is
+drawn in the step that sent it, as an arrow that stops short of its receiver. A *late* message is drawn in both steps. A
+message is late if it is in flight for at least ``LATE_STEPS`` steps, or if a message from a later step overtakes it on
+its link.
 
-A step is an ``Action``. Three kinds of steps *take* a message, and only they have a ``sender``. In "deliver" the
-message arrives, and in "lose" it is lost. In "repeat" it arrives, and a copy stays on its way.
-In a step of the kind "stop", the peer crashes and stays down.
+A step is an ``Action``. Three kinds of step *take* a message, and only these have a ``sender``. In "deliver" the
+message arrives, and in "lose" it is lost. In "repeat" it arrives, and a copy stays in flight. In a "stop" step, the
+peer crashes and stays down.
 """
 
 from __future__ import annotations
@@ -25,15 +26,15 @@ from groupkit.experiments.explore.sequence.differences import Value
 from groupkit.experiments.explore.sequence.values import Values, changes, shortened, values_along
 from groupkit.plain import MOST, cut
 
-LONGEST: Final = 300  # characters of a printed line or an error
-MOST_PRINTED: Final = 5  # lines of one step
-MOST_NAMED: Final = 4  # receivers of a message that has not arrived
-LATE_STEPS: Final = 4  # from the sending of a message to its arrival
-MOST_TO_ITSELF: Final = 4  # messages of one step
+LONGEST: Final = 300  # the maximum length of a printed line or an error, in characters
+MOST_PRINTED: Final = 5  # the maximum number of printed lines that are shown per step
+MOST_NAMED: Final = 4  # the maximum number of receivers that are named for an undelivered message
+LATE_STEPS: Final = 4  # a message is late if at least this many steps pass between sending and arrival
+MOST_TO_ITSELF: Final = 4  # the maximum number of a peer's messages to itself that are shown per step
 
 
 class Words(NamedTuple):
-    """Texts on the line of a peer. They share a line of the picture as far as they fit."""
+    """Labels on a peer's lifeline. As many as fit are placed on the same line of text."""
 
     peer: str
     texts: Sequence[str]
@@ -41,7 +42,7 @@ class Words(NamedTuple):
 
 
 class Arrow(NamedTuple):
-    """A message with its label. Only one that has not arrived has several receivers."""
+    """A message with its label. Only a message that has not arrived can have several receivers."""
 
     sender: str
     receivers: Sequence[str]
@@ -50,7 +51,11 @@ class Arrow(NamedTuple):
 
 
 class Row(NamedTuple):
-    """One step. ``number`` is 0 for what the peers sent at their start. ``down``: the peers that are down after it."""
+    """The row for one step.
+
+    ``number`` is 0 for the messages that the peers sent when they started. ``down`` lists the peers that are down after
+    the step.
+    """
 
     number: int
     parts: Sequence[Words | Arrow]
@@ -58,7 +63,7 @@ class Row(NamedTuple):
 
 
 class Diagram(NamedTuple):
-    """All that a sequence diagram says. ``first`` and ``last`` have the values of the peers that run."""
+    """The whole content of a diagram. ``first`` and ``last`` hold the initial and final values of the running peers."""
 
     peers: Sequence[str]
     first: Mapping[str, Values]
@@ -78,7 +83,7 @@ def diagram_of(model: ProtocolModel, actions: Sequence[Action], ignore: Collecti
 
 
 def failing_property(model: ProtocolModel, actions: Sequence[Action]) -> str:
-    """Returns a sentence about a shown property that raises an exception during these steps; "" if there is none."""
+    """Returns a sentence about a displayed property that raises an exception during these steps, or "" if none does."""
     for peer, along in _Run(model, actions, ()).values.items():
         for values in along:
             for name, value in values.items():
@@ -91,16 +96,17 @@ def failing_property(model: ProtocolModel, actions: Sequence[Action]) -> str:
 
 
 class _Run:
-    """The steps, followed through the model. Steps count from 1, and index 0 of a list is the beginning."""
+    """Follows the steps through the model. Steps are numbered from 1, and index 0 of a list is the initial state."""
 
     def __init__(self, model: ProtocolModel, actions: Sequence[Action], ignore: Collection[str]) -> None:
         self._model, self._actions = model, actions
         self._states: dict[str, list[int | None]] = {peer: [None] for peer in model.peers}
-        self._outcomes: dict[int, StepOutcome] = {}  # of the steps in which a handler runs
+        self._outcomes: dict[int, StepOutcome] = {}  # keyed by step, for the steps in which a handler runs
         self._sent_in: dict[int, int] = {}  # the step that takes a message -> the step that sent it
-        self._under_way: list[tuple[int, Action]] = []  # the step that sent a message, and its delivery
-        self._repeated: dict[tuple[int, Action], int] = {}  # those of them that have arrived, with the last such step
-        self._copy_of: dict[int, int] = {}  # the step that takes a copy -> the step in which it has last arrived
+        self._under_way: list[tuple[int, Action]] = []  # messages in flight, as (step that sent it, its delivery)
+        # The entries of ``_under_way`` that have already arrived, each mapped to the step of its latest arrival.
+        self._repeated: dict[tuple[int, Action], int] = {}
+        self._copy_of: dict[int, int] = {}  # the step that takes a duplicate -> the step of the previous arrival
         for start in model.starts(actions):
             if not start.draws and start not in actions:  # a start with random choices is a step with its own row
                 self._states[start.peer] = [self._handle(0, None, start)]
@@ -116,7 +122,7 @@ class _Run:
             delivery = action.event._replace(kind="deliver")
             sent = next(sent for sent, other in self._under_way if other == delivery)
             self._sent_in[step] = sent
-            if (sent, delivery) in self._repeated:  # an equal message of another step is no copy
+            if (sent, delivery) in self._repeated:  # an equal message from a different step is not a duplicate
                 self._copy_of[step] = self._repeated.pop((sent, delivery))
             if action.kind == "repeat":
                 self._repeated[sent, delivery] = step
@@ -127,7 +133,7 @@ class _Run:
             self._states[action.peer][step] = self._handle(step, before, action)
 
     def _handle(self, step: int, before: int | None, action: Action) -> int | None:
-        """Notes what a peer does in an event. Returns its next local state; after an exception, the earlier one."""
+        """Records what a peer does in an event. Returns its next local state, or the old one after an exception."""
         # The model numbers the local states. Before its start a peer has none, and the model ignores the -1.
         outcome = self._outcomes[step] = self._model.outcome(-1 if before is None else before, action)
         self._under_way += [(step, Action("deliver", to, number, action.peer)) for to, number in outcome.sent]
@@ -146,7 +152,7 @@ class _Run:
         return Row(step, parts, self._down_after(step))
 
     def _event(self, action: Action) -> Words:
-        """Returns the words for a step that is no message."""
+        """Returns the label for a step that does not take a message."""
         peer, model = action.peer, self._model
         match action.kind:
             case "request" if isinstance(model, NodeModel):
@@ -173,7 +179,7 @@ class _Run:
         return Arrow(action.sender, [action.peer], text, "lost" if action.kind == "lose" else "arrives")
 
     def late(self, step: int) -> Iterator[Arrow]:
-        """Yields the late messages of a step."""
+        """Yields an arrow for each late message that was sent in this step."""
         for taken, sent in self._sent_in.items():
             if sent == step and taken not in self._copy_of and self._is_late(taken):
                 action = self._actions[taken - 1]
@@ -182,7 +188,7 @@ class _Run:
                 yield Arrow(action.sender, [action.peer], text, "on its way")
 
     def _is_late(self, taken: int) -> bool:
-        """Whether the message that the step ``taken`` takes is late."""
+        """Whether the message that arrives or is lost in step ``taken`` is late."""
         sent, action = self._sent_in[taken], self._actions[taken - 1]
         for step, other in enumerate(self._actions[sent : taken - 1], sent + 1):
             if (other.sender, other.peer) == (action.sender, action.peer) and self._sent_in[step] > sent:
@@ -190,7 +196,7 @@ class _Run:
         return taken - sent >= LATE_STEPS
 
     def not_arrived(self, step: int) -> Iterator[Arrow]:
-        """Yields the messages of a step that no later step takes. Those of a broadcast share an arrow."""
+        """Yields arrows for this step's messages that no later step takes. A broadcast gets a single arrow."""
         down = self._down_after(len(self._actions))
         waiting = [delivery for sent, delivery in self._under_way if sent == step]
         for sent, delivery in self._repeated:
@@ -208,7 +214,7 @@ class _Run:
                 yield Arrow(sender, names, f"{text} – still on its way to {to}", "on its way")
 
     def _message(self, action: Action) -> str:
-        """Returns the kind and the fields of a message. groupkit's Raft has its fields as a sentence."""
+        """Returns a message's label: its kind and its fields. For the built-in Raft, the fields form a sentence."""
         message = self._model.under_way((action.sender, action.peer), action.number)
         if isinstance(self._model, RaftModel):
             text = self._model.describe(action.event)
@@ -216,7 +222,7 @@ class _Run:
         return _call(message.kind, message.fields)
 
     def _effects(self, step: int, action: Action) -> Iterator[Words]:
-        """Yields what the peer did in a step, except for its messages to others. Some of the words have no text."""
+        """Yields what the peer did in a step, except for its messages to others. Some of the labels may be empty."""
         peer, outcome = action.peer, self._outcomes[step]
         # The notes that are shown here: ("own", message to itself), ("print", line), ("raised", text, traceback).
         notes: dict[str, list[str]] = {"own": [], "print": [], "raised": []}
@@ -243,7 +249,7 @@ class _Run:
             yield Words(peer, ["changes nothing"], "aside")
 
     def _replies(self, step: int, action: Action) -> Iterator[str]:
-        """Yields what the peer replies to clients. A reply to an earlier request names its step."""
+        """Yields the peer's replies to clients. A reply to an earlier request mentions that request's step."""
         replies: list[tuple[str, int, str]] = []  # the kind, the step of the request, and the value or the reason
         if isinstance(self._model, RaftModel):
             states = [state for state in self._states[action.peer][: step + 1] if state is not None]

@@ -1,4 +1,4 @@
-"""The attributes of the peers in a sequence diagram: which ones are shown, and their values as text."""
+"""Selects the peers' attributes to show in a sequence diagram, and formats their values."""
 
 from __future__ import annotations
 
@@ -20,23 +20,23 @@ from groupkit.nodes.mistakes import attribute_names
 from groupkit.nodes.recording import STANDARD_ATTRIBUTES
 
 Values = dict[str, Value]  # the attributes of one peer
-States = Sequence[int | None]  # the local states of one peer, at the beginning and after each step; None: not started
-LONGEST: Final = 120  # characters of a value in the picture
+States = Sequence[int | None]  # a peer's local state at the beginning and after each step; None until it starts
+LONGEST: Final = 120  # the maximum length of a value in the diagram, in characters
 CONTEXT: Final = LONGEST // 4  # characters that a shortened value keeps before its first difference
-MOST_PARTS: Final = 8  # that are listed of one value
+MOST_PARTS: Final = 8  # the maximum number of parts that are listed for one value
 
 
 def values_along(
     model: ProtocolModel, actions: Sequence[Action], states: Mapping[str, States], ignore: Collection[str]
 ) -> dict[str, list[Values]]:
-    """Returns the shown attributes of each peer: at the beginning, and after each of ``actions``.
+    """Returns each peer's displayed attributes, at the beginning and after each of ``actions``.
 
-    An attribute in ``ignore`` is left out: the search merges states that differ only in it, so its stored value may
-    come from another path than ``actions``.
+    Attributes in ``ignore`` are omitted. The search merges states that differ only in such an attribute, so its stored
+    value may come from a different path than ``actions``.
 
-    A node class may list the attributes to draw in ``shows``. Other attributes are then hidden, except the standard
-    ones (role, term, ...) and those that the last step or a restart has changed. These may explain the violation: with
-    ``shows = ("term",)``, a ``vote`` that a restart has erased is still drawn.
+    A node class may list the attributes to display in ``shows``. Other attributes are then hidden, except for the
+    standard ones (role, term, ...) and those that the last step or a restart has changed, which may explain the
+    violation. For example, with ``shows = ("term",)``, a ``vote`` that a restart has erased is still displayed.
     """
     started = dict.fromkeys(state for own in states.values() for state in own if state is not None)
     assigned = list(dict.fromkeys(name for state in started for name in model.attributes(state)))
@@ -60,7 +60,8 @@ def _shows(model: ProtocolModel, state: int | None) -> tuple[str, ...]:
 def _all_values(model: ProtocolModel, states: States, ignore: Collection[str], assigned: Sequence[str]) -> list[Values]:
     """Returns the attributes of one peer in each of its ``states``, always in the same order.
 
-    ``assigned`` are the attributes that any peer has set. This one may still have the default of its class for them.
+    ``assigned`` lists the attributes that any peer has set. This peer may still have the class default for some of
+    them.
     """
     started = [state for state in dict.fromkeys(states) if state is not None]
     names: list[str] = []
@@ -75,7 +76,7 @@ def _all_values(model: ProtocolModel, states: States, ignore: Collection[str], a
 
 
 def _texts(model: ProtocolModel, state: int, names: Sequence[str]) -> Values:
-    """Returns those of the attributes that the node has. They may also be properties, or defaults of its class."""
+    """Returns the values of those ``names`` that the node has, including properties and class defaults."""
     node, texts = model.view(state), {}
     for name in names:
         if (value := _attribute(node, name)) is not NOT_SET:
@@ -90,7 +91,7 @@ def _attribute(node: object, name: str) -> Value:
         value = getattr(node, name)
     except AttributeError:
         return NOT_SET
-    except Exception as error:  # of a property
+    except Exception as error:  # raised by a property
         failed = Value(f"(raises {type(error).__name__})")
         failed.error = type(error).__name__
         return failed
@@ -103,9 +104,9 @@ def changed(old: Values, new: Values) -> list[str]:
 
 
 def changes(old: Values, new: Values, with_old: bool) -> list[str]:
-    """Returns a text for each change: ``vote=None``, or ``with_old`` ``vote=None (was 'a')``.
+    """Returns a text for each change, such as ``vote=None``, or ``vote=None (was 'a')`` if ``with_old`` is true.
 
-    Of a long value it lists the parts that have changed: ``accounts['b']=90``.
+    For a long value, only the parts that have changed are listed, as in ``accounts['b']=90``.
     """
     texts = []
     for name in changed(old, new):
@@ -121,7 +122,7 @@ def changes(old: Values, new: Values, with_old: bool) -> list[str]:
 
 
 def shared_and_own(values: Mapping[str, Values]) -> tuple[list[str], dict[str, list[str]]]:
-    """Returns the texts of the values that all peers have in common, and for each peer those of its other values."""
+    """Returns the texts of the values that all peers have in common, and the texts of each peer's remaining values."""
     shared: list[str] = []
     texts: dict[tuple[str, str], list[str]] = {}  # by peer and attribute
     for name in dict.fromkeys(name for own in values.values() for name in own):
@@ -139,21 +140,21 @@ def shared_and_own(values: Mapping[str, Values]) -> tuple[list[str], dict[str, l
 
 
 def _beside(text: str, others: Sequence[str]) -> str:
-    """Returns ``text`` shortened, with its difference from the most similar of the other texts."""
+    """Shortens ``text``, keeping the part in which it differs from the most similar of the other texts."""
     different = [other for other in others if other != text]
     return shortened(text, max(different, key=lambda other: _common_start([text, other]), default=""))
 
 
 def _listed(name: str, values: list[Value]) -> tuple[list[tuple[str, list[Value]]], list[str]]:
-    """Returns the first ``MOST_PARTS`` of ``_places``, and a remark if there are more."""
+    """Returns the first ``MOST_PARTS`` results of ``_places``, and a remark if there are more."""
     places = list(islice(_places(name, values), MOST_PARTS + 1))
     return places[:MOST_PARTS], [f"… more in {name}"] if len(places) > MOST_PARTS else []
 
 
 def _places(path: str, values: list[Value], outer: tuple[int, ...] = ()) -> Iterator[tuple[str, list[Value]]]:
-    """Yields the values with their name if their texts show how they differ, and otherwise the parts that differ.
+    """Yields ``(path, values)`` if the values' texts show how they differ, and otherwise the parts that differ.
 
-    ``outer`` has the ids of the values that the first one is a part of.
+    ``outer`` holds the ids of the values that contain the first one, to detect cycles.
     """
     first = id(values[0].value)
     is_whole = first in outer or len(outer) > MAX_DEPTH or _show_differences(values)
@@ -165,26 +166,26 @@ def _places(path: str, values: list[Value], outer: tuple[int, ...] = ()) -> Iter
 
 
 def _show_differences(values: Sequence[Value]) -> bool:
-    """Whether the texts of these values have all their differences, also when they are shortened."""
+    """Whether the texts of these values show all their differences, even after they have been shortened."""
     if hide_a_difference(values):
         return False
     longest = max(map(len, values))
     if longest <= LONGEST:
         return True
-    # If a list loses its first item, each index has another item. Its text differs at one place only.
+    # If a list loses its first item, the item at every index changes, but its text differs in only one place.
     start = _common_start(values)
     end = _common_start([value[start:][::-1] for value in values])
     return isinstance(values[0].value, list | tuple) and longest - start - end < CONTEXT - 2
 
 
 def _common_start(texts: Sequence[str]) -> int:
-    """Returns the number of characters with which all texts begin."""
+    """Returns the length of the texts' common prefix."""
     differences = (place for place, letters in enumerate(zip(*texts)) if len(set(letters)) > 1)
     return next(differences, min(map(len, texts)))
 
 
 def shortened(text: str, other: str = "") -> str:
-    """Returns a value in about ``LONGEST`` characters. It keeps the place where it begins to differ from ``other``."""
+    """Shortens ``text`` to about ``LONGEST`` characters, keeping the point at which it first differs from ``other``."""
     if len(text) <= LONGEST:
         return text
     same = _common_start([text, other]) - CONTEXT
