@@ -1,4 +1,4 @@
-"""Checks of the arguments that ``explore`` and ``Stepping`` share."""
+"""Validates the arguments that ``explore`` and ``Stepping`` have in common."""
 
 from __future__ import annotations
 
@@ -19,7 +19,10 @@ from groupkit.raft.config import ALL_RULES, Rules
 
 
 def checked_subject(node: Any, peers: Any, rules: Any, ignore: Any, ordered: Any) -> Subject:
-    """Returns these arguments as a ``Subject``. It checks ``ignore`` and ``ordered``; ``model_of`` checks the rest."""
+    """Bundles these arguments into a ``Subject``.
+
+    ``ignore`` and ``ordered`` are validated here, and ``model_of`` validates the rest.
+    """
     check_switch(ordered, "ordered")
     peers, node = peers_and_node(peers, node, default=Subject().peers)
     return Subject(node, peers, rules, _checked_names(ignore), ordered)
@@ -28,9 +31,12 @@ def checked_subject(node: Any, peers: Any, rules: Any, ignore: Any, ordered: Any
 def checked_limits(
     subject: Subject, invariants: Any, requests: Any, voters: Any, settled: Any, **counts: Any
 ) -> Limits:
-    """Returns these arguments as ``Limits``. ``counts`` are losses, duplicates, crashes, timers and down."""
+    """Validates these arguments and returns them as ``Limits``.
+
+    ``counts`` holds ``losses``, ``duplicates``, ``crashes``, ``timers`` and ``down``.
+    """
     if settled is not None:
-        Goal(settled)  # raises an error if it is no function of the nodes
+        Goal(settled)  # raises an error if it is not a function of the nodes
     checks = [check for check, _ in checked_invariants(invariants)]
     is_users_protocol = subject.node is not None or isinstance(subject.peers, Mapping)  # else groupkit's own Raft
     # The default ``invariants=()`` checks the protocol's default invariants. An explicit ``[]`` turns them off.
@@ -45,7 +51,7 @@ def checked_limits(
 
 
 def check_down(limits: Limits, model: ProtocolModel) -> None:
-    """Raises an error for a ``down`` without a goal, or that leaves no peer."""
+    """Raises an error if ``down`` is used without a goal, or would leave no peer running."""
     if limits.down and limits.settled is None:
         raise TypeError(
             f"down={limits.down} needs settled=goal. To check only invariants, give settled=lambda nodes: True. "
@@ -56,7 +62,10 @@ def check_down(limits: Limits, model: ProtocolModel) -> None:
 
 
 def model_of(subject: Subject) -> ProtocolModel:
-    """Returns a new model of the protocol. Raises ``TypeError`` for arguments that belong to the other kind."""
+    """Returns a new model of the protocol.
+
+    Raises ``TypeError`` if ``rules`` is passed for a user's protocol, or ``ignore`` for the built-in Raft.
+    """
     node, peers, rules, ignore, _ = subject
     if isinstance(node, Mapping):
         raise TypeError("a dict of classes is given as peers: explore(peers={...})")
@@ -94,7 +103,7 @@ def _checked_requests(requests: Any) -> Mapping[str, Any] | list[tuple[str, Any]
 
 
 def _checked_voters(voters: Any, subject: Subject) -> dict[str, Wanted]:
-    """Returns the voters that a client asks each peer for."""
+    """Validates ``voters``, which maps a peer to the set of voters that a client requests from it."""
     if not voters:
         return {}
     if subject.node is not None or isinstance(subject.peers, Mapping):

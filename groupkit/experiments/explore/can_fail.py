@@ -1,7 +1,9 @@
-"""Guesses from its bytecode whether a check can fail. The usual reason why it cannot is a forgotten ``return``.
+"""Guesses from its bytecode whether a check can fail. If it cannot, the usual cause is a forgotten ``return``.
 
-A check can fail if it may return False, or if it or anything that it calls has a ``raise`` or an ``assert``. The class
-of ``node`` in ``node.verify()`` is unknown, so each of the user's methods with that name counts as called."""
+A check can fail if it may return False, or if it or anything that it calls contains a ``raise`` or an ``assert``. For a
+call such as ``node.verify()``, the class of ``node`` is unknown, so all of the user's methods with that name are
+assumed to be called.
+"""
 
 from __future__ import annotations
 
@@ -18,23 +20,26 @@ from groupkit.experiments.explore.models.global_state import functions_of
 from groupkit.internal.bytecode import attributes_read, global_paths, may_return_false, raises, returns_false
 from groupkit.plain.user_code import UserCode, module_of, package_of, under_test
 
-ASSERTING: Final = re.compile(r"assert.*|fail|raises|validate")  # how libraries name what raises: self.assertEqual
+ASSERTING: Final = re.compile(r"assert.*|fail|raises|validate")  # library names that suggest raising: self.assertEqual
 
 
 def can_fail(check: Any, *subjects: Any, returned_none: bool = False) -> bool:
-    """Whether ``check`` seems able to return False or to raise. This is a guess: callers may warn, but not refuse.
+    """Whether ``check`` appears able to return False or to raise an exception.
+
+    This is only a guess, so callers may warn about the check, but must not reject it.
 
     Parameters
     ----------
     check
         An invariant, or the check of a storm's ``setup``.
     *subjects
-        The classes or functions under test, whose methods it may call.
+        The classes or functions under test, whose methods the check may call.
     returned_none
-        Whether the check was called and has returned None. Then ``return helper()`` alone is no sign that it can
-        fail. A literal ``return False`` is one, in the check or in a function that it calls.
+        Whether the check has been called and returned None. If so, ``return helper()`` alone is not evidence that it
+        can fail. A literal ``return False`` still is, whether in the check or in a function that it calls.
     """
-    # What is not analysed counts as able to fail, to avoid a false warning: here a callable object, below a library.
+    # To avoid false warnings, code that is not analysed is assumed to be able to fail. This applies to callable objects
+    # here, and to library functions below.
     if type(check) is not FunctionType or raises(check.__code__):
         return True
     if not returned_none and may_return_false(check.__code__):
@@ -42,13 +47,13 @@ def can_fail(check: Any, *subjects: Any, returned_none: bool = False) -> bool:
     user_code = UserCode([check, *subjects])
     user_functions = functions_of([check, *_with_neighbours(subjects)])
     reached = [check]
-    for function in reached:  # grows while it is read
+    for function in reached:  # the list grows during the loop
         code = function.__code__
         if function.__module__ not in user_code or raises(code) or (returned_none and returns_false(code)):
             return True
         names, used = set(attributes_read(code)), list(_values_used(function))
         methods = [method for method in user_functions if method.__name__ in names]
-        # The user's methods are judged by their code, in a later iteration. All other names are judged as names.
+        # The user's methods are judged by their code in a later iteration. Everything else is judged by its name.
         other_names = names - {method.__name__ for method in methods}
         other_names |= {getattr(value, "__name__", "") for value in used}
         if any(ASSERTING.fullmatch(str(name)) for name in other_names):
@@ -58,7 +63,7 @@ def can_fail(check: Any, *subjects: Any, returned_none: bool = False) -> bool:
 
 
 def _with_neighbours(subjects: Iterable[Any]) -> Iterator[Any]:
-    """Yields the subjects, and the classes in their modules, whose objects they may hold."""
+    """Yields the subjects, and the user's classes in their modules, since a subject may hold instances of those."""
     tested = list(under_test(subjects))
     yield from tested
     user_code = UserCode(tested)
@@ -68,7 +73,7 @@ def _with_neighbours(subjects: Iterable[Any]) -> Iterator[Any]:
 
 
 def _values_used(function: FunctionType) -> Iterator[Any]:
-    """Yields the values of a function's defaults, of its outer variables, and of names such as ``numpy.testing``."""
+    """Yields the values of a function's defaults, closure variables, and global names such as ``numpy.testing``."""
     yield from function.__defaults__ or ()
     yield from (function.__kwdefaults__ or {}).values()
     for cell in function.__closure__ or ():
@@ -98,10 +103,11 @@ def _called(values: Iterable[Any], user_code: UserCode) -> Iterator[FunctionType
 
 
 def _special_methods(kind: type, user_code: UserCode) -> Iterator[FunctionType]:
-    """Yields the user's methods of ``kind`` that run without being named, such as ``__call__``."""
+    """Yields the special methods that the user has defined for ``kind``, which run implicitly, as ``__call__`` does."""
     for owner in kind.__mro__:
         for name, method in vars(owner).items() if owner.__module__ in user_code else ():
-            # Python writes methods that raise: for the annotations of a class, and without a source for a dataclass.
+            # Skip the methods that Python generates, which contain ``raise``: the one for a class's annotations, and
+            # those of a dataclass, which have no source file.
             is_special = name.startswith("__") and name != "__annotate_func__"
             if is_special and isinstance(method, FunctionType) and method.__code__.co_filename != "<string>":
                 yield from _called([method], user_code)

@@ -1,4 +1,4 @@
-"""Ends a computation after some time, even inside a user's function that never returns."""
+"""Interrupts a computation after a time limit, even inside a user's function that never returns."""
 
 from __future__ import annotations
 
@@ -7,18 +7,19 @@ from typing import Final
 
 from groupkit.runtime.asyncio_internals import raise_in_thread
 
-GRACE_SECONDS: Final = 0.5  # that a search may take longer, since it polls the clock itself
+GRACE_SECONDS: Final = 0.5  # extra time that lets a search notice the time limit itself and stop cleanly
 
 
 class TooLate(BaseException):
-    """Raised in the thread that computes when its ``Deadline`` has passed. ``except Exception`` does not catch it."""
+    """Raised in the computing thread when its ``Deadline`` has passed. ``except Exception`` does not catch it."""
 
 
 class Deadline:
     """``with Deadline(seconds):`` raises ``TooLate`` inside the block, once, after ``seconds + GRACE_SECONDS``.
 
-    It works in every thread and on every system with threads, so not in the browser. Functions of C that compute for
-    long, such as ``sum(range(10**12))``, cannot be interrupted."""
+    It can be used in any thread. It relies on a timer thread, so it has no effect in the browser, which has no threads.
+    Long-running C functions, such as ``sum(range(10**12))``, cannot be interrupted.
+    """
 
     def __init__(self, seconds: float) -> None:
         self._thread = threading.get_ident()
@@ -35,15 +36,16 @@ class Deadline:
     def __enter__(self) -> None:
         try:
             self._timer.start()
-        except RuntimeError:  # there are no threads
+        except RuntimeError:  # threads are not available
             pass
-        except BaseException:  # an interrupt: no block follows, and ``TooLate`` would hit other code
+        except BaseException:  # interrupted: the block will not run, so ``TooLate`` would hit unrelated code
             self.__exit__()
             raise
 
     def __exit__(self, *error: object) -> None:
-        # An exception that was set a moment ago arrives in the call of ``cancel`` at the latest. Do not take it back:
-        # after that, Python 3.11 hangs in the next function that a debugger or a profiler traces.
+        # If the timer has just scheduled the exception, it is raised during the call to ``cancel`` at the latest. Do
+        # not clear the pending exception: Python 3.11 would then hang in the next function that a debugger or a
+        # profiler traces.
         with self._lock:
             self._over = True
         self._timer.cancel()

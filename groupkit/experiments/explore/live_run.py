@@ -1,7 +1,7 @@
-"""Repeats the steps of a search in a live cluster: to confirm a violation, and to record, draw or continue it.
+"""Replays the steps of a search in a live cluster, to confirm a violation or to record, draw or continue the run.
 
-Meanwhile, no timer fires and no message arrives by itself. For step n, ``run_live`` sets the time to ``n * STEP``, and
-``model.repeat`` causes just that event, such as the delivery of one message.
+During the replay, timers do not fire and messages do not arrive on their own. For step n, ``run_live`` sets the time to
+``n * STEP``, and ``model.repeat`` triggers just that event, such as the delivery of one message.
 """
 
 from __future__ import annotations
@@ -24,13 +24,16 @@ from groupkit.sim import links
 from groupkit.sim.world import World
 
 STEP: Final = 0.0125  # virtual seconds between two steps
-STUCK_EVENTS: Final = 5_000  # in which a live cluster must not reach the goal, to count as stuck
-STUCK_SECONDS: Final = 2.0  # of wall time that these events may take
+STUCK_EVENTS: Final = 5_000  # a live cluster counts as stuck if it does not reach the goal within this many events
+STUCK_SECONDS: Final = 2.0  # the limit on the real time that those events may take
 
 
 def run_live(model: ProtocolModel, actions: Sequence[Action], invariants: Sequence[Callable[..., Any]]) -> Any:
-    """Returns a live cluster that has taken these steps, with its clock paused. Raises ``LookupError`` if it cannot."""
-    # What nodes print was not printed during the search either. What goes wrong is in the result of the search.
+    """Returns a live cluster that has taken these steps, with its clock paused.
+
+    Raises ``LookupError`` if a step cannot be replayed.
+    """
+    # Suppress the nodes' output, as the search did. Also suppress errors, which the search's result already reports.
     with silence(), pending_errors():
         cluster = model.live(invariants, [action for action in actions if action.kind == "start"])
         cluster.clock.pause()
@@ -41,14 +44,14 @@ def run_live(model: ProtocolModel, actions: Sequence[Action], invariants: Sequen
             run_of(cluster).touched()
     unread_violations.read(run_of(cluster).violations)
     links.not_before(world, world.now + STEP)
-    # Mark the run as one that ``replay`` must refuse: the steps are not recorded as calls, so it could not repeat them.
+    # Mark the run so that ``replay`` rejects it. The steps are not recorded as API calls, so it could not repeat them.
     cluster.recorder.meta["cluster"] = False
     run_of(cluster).pump.set_pace(default_pace())
     return cluster
 
 
 def lose_messages_to_down_peers(cluster: Any) -> None:
-    """Drops the messages to peers that are down. A search loses them at once, a cluster only when they arrive."""
+    """Drops the messages to peers that are down. A search drops them immediately, but a cluster only on arrival."""
     run = run_of(cluster)
     with silence(), pending_errors():
         for message in links.in_flight(run.world):
@@ -59,9 +62,10 @@ def lose_messages_to_down_peers(cluster: Any) -> None:
 
 
 def stays_stuck(cluster: Any, goal: Goal) -> bool:
-    """Whether the goal stays false while the cluster runs normally, for at most ``STUCK_EVENTS`` or ``STUCK_SECONDS``.
+    """Runs the cluster normally, and returns whether the goal stays false.
 
-    Unlike in the search, timers fire when they are due, and ``self.random`` gives random numbers, not chosen samples.
+    The run is limited by ``STUCK_EVENTS`` and ``STUCK_SECONDS``. Unlike in the search, timers fire when they are due,
+    and ``self.random`` returns ordinary random numbers rather than chosen samples.
     """
     world = run_of(cluster).world
     protocol: Any = protocol_of(cluster)
@@ -81,7 +85,7 @@ def stays_stuck(cluster: Any, goal: Goal) -> bool:
 
 
 def _live_number(model: ProtocolModel, world: World, action: Action) -> int:
-    """Returns the number that the message of ``action`` has in a live cluster."""
+    """Returns the live cluster's number for the message of ``action``."""
     for message in links.in_flight(world):
         if (message.src, message.dst) == (action.sender, action.peer) and model.find(message) == action.number:
             return message.number

@@ -1,10 +1,10 @@
-"""The sentences in a result of ``explore`` besides its verdict: assumptions, notes and warnings.
+"""Produces the assumptions, notes and warnings that accompany the verdict of ``explore``.
 
-The verdict "holds" of the model checker covers only what it has tried. After a search, its result stores
-``assumptions`` and ``notes`` for printing. After "holds", ``explore`` also issues each of the ``doubts`` as a warning.
+The verdict "holds" covers only what the model checker has tried. After a search, the result stores ``assumptions`` and
+``notes`` for printing. If the verdict is "holds", ``explore`` also issues each of the ``doubts`` as a warning.
 
-The *goal* is the user's ``settled``. A *way* is a list of steps. *Walks* are the random walks of a search that gave up.
-``search.earlier`` has the steps of the result that ``explore(start=...)`` continues.
+The *goal* is the user's ``settled`` function. A ``way`` is a list of steps. *Walks* are the random walks that follow a
+search that gave up. ``search.earlier`` holds the steps of the result that ``explore(start=...)`` continues.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ from groupkit.invariants import RAFT_SAFETY
 from groupkit.sim.links import USUAL
 from groupkit.timeline.sentences import counted
 
-INSTANT: Final = 1e-9  # seconds that a message takes at least
-MOST_HISTORIES: Final = 200  # the shortest ones, in which ``_only_writes`` looks for the kinds of requests
-ROUND_TRIP: Final = 2 * max(USUAL)  # seconds that an answer takes at most with the default latency
+INSTANT: Final = 1e-9  # the minimum latency of a message, in seconds
+MOST_HISTORIES: Final = 200  # how many of the shortest histories ``_only_writes`` inspects
+ROUND_TRIP: Final = 2 * max(USUAL)  # the longest round trip with the default latency, in seconds
 
 
 def assumptions(search: Search) -> Iterator[str]:
-    """Yields what the search took for granted, such as its limits and the order on links."""
+    """Yields the search's assumptions, such as its limits and that links deliver messages in order."""
     limits, model, goal = search.limits, search.model, search.goal
     names = ("losses", "duplicates", "crashes", "timers", *(["down"] if goal else []))
     sizes = [counted(len(model.peers), "peer"), counted(len(limits.requests) + len(limits.voters), "request")]
@@ -58,7 +58,7 @@ def assumptions(search: Search) -> Iterator[str]:
 
 
 def notes(search: Search, verdict: str) -> Iterator[str]:
-    """Yields what was not tried, what keeps a search from ending, and what the way to a violation needs."""
+    """Yields notes on what was not tried, why the search did not finish, and what a counterexample depends on."""
     walks, model = search.walks, search.model
     if walks is not None:
         tried = f"{search.states:,} states were tried completely up to step {search.depth}"
@@ -85,7 +85,7 @@ def notes(search: Search, verdict: str) -> Iterator[str]:
 
 
 def _broken_by_stop(search: Search) -> Iterator[str]:
-    """Yields a note if an invariant has held until a peer stayed down, with no other step in between."""
+    """Yields a note if an invariant was violated by the very step that took a peer down permanently."""
     way = search.way()
     if way and way[-1].kind == "stop" and not search.waiting:
         peer, count = way[-1].peer, len(search.model.peers) - len(search.model.down)
@@ -97,23 +97,25 @@ def _broken_by_stop(search: Search) -> Iterator[str]:
 
 
 def doubts(search: Search, used_modules: Sequence[str]) -> Iterator[str]:
-    """Yields the warnings of "holds": what was not tried and can hide a violation, unless the caller excluded it.
+    """Yields the warnings for the verdict "holds".
 
-    ``used_modules`` names the modules from which random numbers were drawn during the search."""
+    Each describes something that was not tried and could hide a violation, unless the caller excluded it on purpose.
+    ``used_modules`` names the modules whose global random generators were used during the search.
+    """
     limits = search.limits
     for text, way_out in search.model.warnings([*limits.invariants, *filter(None, [limits.settled])]).items():
         yield f"{text}. {way_out}"
     for module in used_modules:
         yield f"the module {module} was used, and only one result of each draw was tried. Use self.random"
-    # ``chose_timers``: the caller has passed ``timers=``, if only as 0.
+    # ``chose_timers`` is true if the caller passed ``timers=`` explicitly, even as 0.
     if not search.chose_timers:
         yield from (f"{text}. Write timers=0 if you mean that" for text in _unused_timers(search))
     if search.goal is not None and search.goal.excused:
         yield "the goal asked for a peer that was down, and counted as reached. Write all(... for node in nodes)"
     for name in search.invariants.without_effect():
         yield f"{name} cannot fail. Let it return True or False, or use assert"
-    # ``goal.asserts``: the goal returns nothing, so it counts as reached unless an ``assert`` fails. ``model.shared``
-    # has the user's objects that the nodes can reach, among them their methods.
+    # ``goal.asserts`` means that the goal returns nothing, so it counts as reached unless an ``assert`` fails.
+    # ``model.shared`` holds the user's objects that the nodes can reach, including their methods.
     handlers = filter(isfunction, search.model.shared.values())
     if search.goal is not None and search.goal.asserts and not can_fail(limits.settled, *handlers):
         yield f"{search.goal.name} cannot fail, so it counted as reached everywhere. Let it return True or False"
@@ -131,7 +133,7 @@ def doubts(search: Search, used_modules: Sequence[str]) -> Iterator[str]:
 
 
 def _only_writes(search: Search) -> bool:
-    """Whether histories were checked, but each kind of request in them is a write whose answer shows nothing."""
+    """Whether histories were checked, but every kind of request in them is a write whose effect no response shows."""
     models = [check.model for check in search.invariants.of_history if isinstance(check, Linearizable)]
     if not models:
         return False
@@ -139,7 +141,7 @@ def _only_writes(search: Search) -> bool:
     requests = search.limits.requests
     values = [value for _, value in (requests.items() if isinstance(requests, Mapping) else requests)]
     asked = set(map(kind_of_call, [*values, *[operation.input for history in histories for operation in history]]))
-    unread = [  # for each model: the kinds of writes, such as "put", whose effect no answer has shown
+    unread = [  # for each model: the kinds of writes, such as "put", whose effect no response has shown
         {kind_of_call(one.input) for history in histories for one in unread_writes(history, model)} for model in models
     ]
     return bool(asked) and all(asked <= kinds for kinds in unread)
@@ -151,20 +153,20 @@ def _unused_timers(search: Search) -> Iterator[str]:
 
 
 class _TimerBounds(NamedTuple):
-    """A running timer on a way without times, and how much time must have passed since it was set."""
+    """A running timer on a path without a clock, with lower bounds on the time that has passed since it was set."""
 
-    step: int  # in which it was set
-    least: float  # seconds for which it was set
+    step: int  # the step in which it was set
+    least: float  # ``least`` and ``most`` are the bounds of its duration, in seconds
     most: float
-    passed: dict[int, float]  # for that step and each later one, the seconds that have passed at least
+    passed: dict[int, float]  # for that step and each later one, the minimum seconds since it was set
 
 
 def overtaken(model: ProtocolModel, way: Sequence[Action]) -> Iterator[str]:
-    """Yields a note about the first step in which a timer runs out while one that is due earlier still waits.
+    """Yields a note about the first step in which a timer expires while another that was due earlier is still running.
 
-    A search has no clock, and lets timers run out in any order. So its ``way`` may need a drifting clock. For example,
-    step 1 sets timer A to 1-2 s, and step 2 sets timer B to 3-4 s. If B runs out, at least 3 s have passed since A was
-    set. If A is still running then, B has overtaken it.
+    A search has no clock and lets timers expire in any order, so its path may be possible only with clock drift. For
+    example, suppose that step 1 sets timer A to 1-2 s, and step 2 sets timer B to 3-4 s. When B expires, at least 3 s
+    have passed since A was set. If A is still running at that point, B has overtaken it.
     """
     starts = [(0, action) for action in model.starts(way)]
     states: dict[str, int] = {}
@@ -173,11 +175,11 @@ def overtaken(model: ProtocolModel, way: Sequence[Action]) -> Iterator[str]:
     for step, action in [*starts, *later]:
         peer, fired = action.peer, timers.pop(action.event, None)
         for other, timer in timers.items():
-            # ``passed`` is a lower bound of the age of ``timer``. A message from its peer adds ``INSTANT``. So if a
-            # peer sets a timer of 1 s and sends a message, a timer of 1 s that the receiver then sets is due strictly
+            # ``passed`` is a lower bound on the age of ``timer``. A message from the timer's peer adds ``INSTANT``. So
+            # if a peer sets a 1 s timer and sends a message, a 1 s timer that the receiver then sets is due strictly
             # later.
             passed = max(timer.passed.values()) + (INSTANT if action.sender == other.peer else 0)
-            # ``fired`` runs out in this step (B in the example), and was set no earlier than ``timer`` (A).
+            # ``fired`` expires in this step (B in the example), and was set no earlier than ``timer`` (A).
             if fired is not None and fired.step >= timer.step:
                 passed = max(passed, timer.passed[fired.step] + fired.least)
                 if passed > timer.most + INSTANT / 2:

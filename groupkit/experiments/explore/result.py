@@ -1,4 +1,4 @@
-"""``Exploration``, the result of ``explore``: its verdict, its steps, its picture, and how a search continues it."""
+"""``Exploration``, the result of ``explore``, and the code that lets a later search continue from it."""
 
 from __future__ import annotations
 
@@ -18,27 +18,35 @@ from groupkit.timeline.timeline import Timeline
 
 
 def check_same(given: Any, before: Any, defaults: Any) -> None:
-    """Raises ``ValueError`` for a field of ``given`` that differs from the earlier search, unless it is the default."""
+    """Raises ``ValueError`` if a field of ``given`` differs from both its value in ``before`` and its default."""
     for name, now, earlier, default in zip(given._fields, given, before, defaults):
         if now not in (earlier, default):
             raise ValueError(f"{name} is not the same as in start, which this search continues: leave out {name}")
 
 
 class Exploration:
-    """The result of ``explore``. True only if everything within the limits was tried and no invariant was broken.
+    """The result of ``explore``: a verdict, and a counterexample if a violation was found.
 
-    - ``verdict``: "broken", "holds" or "gave up"; ``why`` says more.
-    - ``states``: how many different ones were seen, in so many ``seconds``.
-    - ``steps``: the shortest way to the violation, as sentences. ``print`` adds what the clients were answered.
-    - ``waiting``: the peers that wait, if the goal of ``settled`` cannot be reached.
-    - ``assumptions``: what the search took for granted, such as its limits and the order on links.
-    - ``unused``: handlers that never ran.
-    - ``notes``: what else was tried, and why the result may mean little.
+    The result is truthy only if everything within the limits was tried and no violation was found. It has these
+    attributes:
 
-    As the last value of a cell, it shows its steps as the sequence diagram of ``plot()``.
+    - ``verdict``: "broken" if a violation was found, "holds" if the search was completed without finding one, or "gave
+      up".
+    - ``why``: a sentence that explains the verdict.
+    - ``states``: the number of distinct states that were visited.
+    - ``seconds``: how long the search took, in real time.
+    - ``steps``: the counterexample, as a list of sentences. It is as short as possible, unless a random walk found it.
+      Printing the result also shows the responses that clients received.
+    - ``waiting``: the peers that are stuck, if the goal passed as ``settled`` cannot be reached.
+    - ``assumptions``: what the search assumed, such as its limits and that links deliver messages in order.
+    - ``unused``: the names of the handlers that never ran.
+    - ``notes``: further details about the search, including reasons not to rely on the result.
+
+    If the result is the last expression in a notebook cell, its counterexample is displayed as a sequence diagram, like
+    the one that ``plot()`` draws.
     """
 
-    _replies: Mapping[int, str] = {}  # to clients, by the number of the step. Pickles of earlier versions lack them
+    _replies: Mapping[int, str] = {}  # responses to clients, by step number; missing from older pickles
 
     def __init__(self, search: Search, verdict: str, why: str, seconds: float) -> None:
         self.verdict = verdict
@@ -57,8 +65,8 @@ class Exploration:
         self.steps = [self._model.sentence(action) for action in self._actions]
         self._replies = self._model.replies(self._actions) if self._actions else {}
         self.why = self._model.with_steps(why, self._actions, self._invariants.of_history, search.space.exact_order)
-        self._search = search if verdict == "gave up" else None  # for ``start=``, which lets it go on
-        self._stopped = search.stopped  # a handler has raised an exception
+        self._search = search if verdict == "gave up" else None  # kept so that ``start=`` can resume it
+        self._stopped = search.stopped  # whether the violation is an exception in a handler
 
     def __bool__(self) -> bool:
         return self.verdict == "holds"
@@ -69,29 +77,34 @@ class Exploration:
 
     @cached_property
     def cluster(self) -> Any:
-        """A live cluster at the last step, to continue by hand. Its clock is paused."""
+        """A live cluster in the state after the counterexample's last step, from which you can continue by hand.
+
+        Its clock is paused. It is available only if the verdict is "broken".
+        """
         self._check_broken()
         return run_live(self._model, self._actions, self._invariants.fresh() if self._limits.invariants else [])
 
     @cached_property
     def timeline(self) -> Timeline:
-        """The steps as a recorded run."""
+        """The counterexample as a recorded run. It is available only if the verdict is "broken"."""
         return self.cluster.timeline.until(STEP * len(self._actions))  # type: ignore[no-any-return]
 
     def plot(self, **options: Any) -> Any:
-        """Draw the steps as a sequence diagram: time runs down, and each step has a numbered row.
+        """Draw the counterexample as a sequence diagram, with time running downwards and a numbered row per step.
 
-        An arrow has the kind and the fields of its message. Below it stands what has changed at the receiver. A message
-        that has not arrived by the last step is dashed. The foot has the violation, and the last values of the peers.
+        Each arrow is labelled with the kind and the fields of its message, and the text below it shows what changed at
+        the receiver. A message that has not arrived by the last step is drawn as a dashed arrow. The bottom of the
+        diagram shows the violation and the final values of the peers' attributes.
 
-        If a class has ``shows``, the diagram keeps to these attributes, those of Raft's pictures, and those that the
-        last step or a crash has changed. Otherwise it has all. It never has those in ``ignore``.
+        By default, all attributes are shown. If the node class defines ``shows``, the diagram shows only the attributes
+        listed there, the standard ones (``role``, ``term``, ``leader``, ``log`` and ``committed``), and any that were
+        changed by the last step or by a crash. Attributes listed in ``ignore`` are never shown.
 
         Parameters
         ----------
         **options
-            With ``ax``, ``start``, ``end``, ``around`` or ``messages``, it draws ``groupkit.plot.spacetime`` instead,
-            with the numbers of the steps on its axis.
+            If you pass ``ax``, ``start``, ``end``, ``around`` or ``messages``, the steps are drawn with
+            ``groupkit.plot.spacetime`` instead, and the time axis is labelled with step numbers.
 
         Returns
         -------
@@ -129,12 +142,15 @@ class Exploration:
 
 
 def with_replies(steps: Sequence[str], replies: Mapping[int, str]) -> list[str]:
-    """Returns ``steps`` as they are shown. The attribute stays without replies, so that ``Stepping`` can take them."""
+    """Returns ``steps`` for display, with the responses to clients appended.
+
+    ``Exploration.steps`` itself omits the responses, so that its sentences can be passed to ``Stepping.take``.
+    """
     return ["; ".join(filter(None, [step, replies.get(number)])) for number, step in enumerate(steps, 1)]
 
 
 def plot_steps(timeline: Timeline, steps: int, options: dict[str, Any]) -> Any:
-    """Draws a space-time diagram of so many steps, with their numbers on its axis."""
+    """Draws a space-time diagram of a run with this many ``steps``, labelling the time axis with step numbers."""
     from groupkit import plot
     from groupkit.plot.spacetime_diagram import number_steps
 
@@ -146,8 +162,8 @@ def plot_steps(timeline: Timeline, steps: int, options: dict[str, Any]) -> Any:
 def continued(start: Exploration, subject: Subject, limits: Limits) -> Search:
     """Returns the search for ``explore(start=...)``. Raises ``ValueError`` if ``start`` cannot be continued.
 
-    - After "broken", ``start._search`` is None. A new search begins at the violation, and may have other ``limits``.
-    - After "gave up", ``start._search`` is the unfinished search. It goes on, so its limits cannot change.
+    - After "broken", ``start._search`` is None. A new search begins at the violation, and may use different ``limits``.
+    - After "gave up", ``start._search`` is the unfinished search. It is resumed, so its limits cannot change.
     """
     if start.verdict == "holds":
         raise ValueError("start holds, so nothing is left to continue: leave out start, and give larger limits")

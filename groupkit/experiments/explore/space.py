@@ -1,18 +1,19 @@
-"""The states of the whole system, each as one whole number, and which states follow each of them.
+"""Encodes each state of the whole system as one integer, and computes its successors.
 
 How it works
 ------------
-A state has few parts, and each part takes few different values. So each value gets a number when it first appears, and
-the numbers stand side by side in the bits of one ``int``. These parts are the *components*, of 24 bits each:
+A state has only a few parts, and each part takes relatively few distinct values. Each value is therefore given a number
+when it first appears, and these numbers are packed into the bits of one ``int``. The parts are called *components*, and
+each takes 24 bits:
 
-- for each peer its *local state*: its node and its timers, numbered by the model;
-- for each peer its *outbox*: the messages that it has sent and that have not arrived yet;
-- ``Left``: how many more losses, crashes and timers the limits allow, and the requests still to come;
-- ``Past``: the history of requests, and what the invariants remember;
-- the *step's violation*: 0, unless the step to this state has changed an entry that its peer had committed. So that
-  check adds no state to a right protocol. ``checked_step`` removes it before the next step.
+- each peer's *local state*: its node and its timers, numbered by the model;
+- each peer's *outbox*: the messages that it has sent and that are still in flight;
+- ``Left``: how many more losses, crashes and timers the limits allow, and the requests that are still to come;
+- ``Past``: the history of requests, and the invariants' *memory* (the data that they keep between calls);
+- the *step violation*: 0, unless the step to this state changed a log entry that its peer had committed. This check
+  therefore adds no states for a correct protocol. ``checked_step`` clears the component before the next step.
 
-An example with two peers: ``a`` has sent "ping" at its start, and ``b`` answers with "pong"::
+In this example with two peers, ``a`` sent "ping" when it started, and ``b`` responds with "pong"::
 
     component    past   left   b: local   b: outbox    a: local   a: outbox    noise
     lowest bit    150    126        102          78          54          30        0
@@ -22,23 +23,24 @@ An example with two peers: ``a`` has sent "ping" at its start, and ``b`` answers
     after = before + (1 << 30)                  # "ping" leaves the outbox of a
                    + (1 << 102) + (1 << 78)     # b reacts: a new local state, and "pong" in its outbox
 
-The first summand depends only on the outbox of ``a``. The second, the *reaction*, depends only on the message and on
-the two components of ``b``. Both are computed once, and kept in tables. After that, this delivery takes two look-ups
-and two additions in every state that has these components, and no handler runs.
+The first term depends only on the outbox of ``a``. The second term, called the *reaction*, depends only on the message
+and on the two components of ``b``. Both terms are computed once and cached. From then on, this delivery costs two
+lookups and two additions in any state with the same components, and no handler has to run.
 
-The lowest 30 bits are *noise*, which the example leaves out. Each component of a peer adds a hash of its number there,
-since a ``set`` is slow if its numbers end alike.
+The lowest 30 bits are *noise*, which the example omits. Each of a peer's components adds a hash of its number to these
+bits, because a ``set`` of integers is slow if their lowest bits are alike.
 
-A handler may call ``self.random``; that is a *draw*. Its event then has one reaction for each result of its draws.
+A *draw* is a handler's call to ``self.random``. An event with draws has one reaction for each of their outcomes.
 
 What must always hold
 ---------------------
-- Equal states are equal numbers. So a peer's component is added and removed only with ``_encode``, which has its noise.
-- A number keeps its meaning: the tables only grow, and an interrupt may come between any two lines.
+- Equal states are encoded as equal integers. A peer's component must therefore be added and removed only through
+  ``_encode``, which includes the noise.
+- A number never changes its meaning. The tables only grow, and an interrupt may occur between any two lines.
 - A reaction depends only on its event and on ``_key``.
-- A state has a meaning only in its own ``Space``. ``adopt`` translates it for another one.
-- ``options`` and ``expand`` have the same events in the same order. ``expand`` is the fast form, in which a search
-  spends most of its time: measure a change with ``python3 dev.py bench --only explore``.
+- A state is meaningful only in its own ``Space``. ``adopt`` translates it into another space.
+- ``options`` and ``expand`` produce the same events in the same order. ``expand`` is the optimised version, in which a
+  search spends most of its time, so measure any change to it with ``python3 dev.py bench --only explore``.
 """
 
 from __future__ import annotations
@@ -61,12 +63,12 @@ from groupkit.experiments.explore.models.model import (
 from groupkit.internal.bases import GroupkitError
 from groupkit.invariants import changed_entry, committed_entries
 
-State = int  # of the whole system
-Queues = tuple[tuple[int, ...], ...]  # an outbox: for each receiver, the numbers of the messages on their way to it
+State = int  # an encoded state of the whole system
+Queues = tuple[tuple[int, ...], ...]  # an outbox: the numbers of the messages in flight to each receiver
 
 
 class Left(NamedTuple):
-    """The events that the limits still allow. ``timers`` is None for any number."""
+    """The events that the limits still allow. ``timers`` is None if any number of timers may expire."""
 
     requests: tuple[Action, ...]
     losses: int
@@ -76,26 +78,26 @@ class Left(NamedTuple):
 
 
 class Past(NamedTuple):
-    """The part of a state that depends on the way to it."""
+    """The part of a state that depends on the path that led to it."""
 
-    history: NumberedHistory = ()  # of requests and replies; empty unless an invariant or the goal asks for it
-    memory: int = 0  # the number of what the invariants remember
+    history: NumberedHistory = ()  # requests and responses; empty unless an invariant or the goal needs them
+    memory: int = 0  # the number that identifies the invariants' memory
 
 
-WIDTH: Final = 24  # bits of a component
+WIDTH: Final = 24  # bits per component
 MASK: Final = (1 << WIDTH) - 1
 PEER_MASK: Final = (1 << 2 * WIDTH) - 1  # the two components of one peer
 NOISE: Final = 30  # bits below the components
-SLEEP_BITS: Final = 20  # deliveries to one peer that can sleep, see ``expand``
-Reactions = dict[int, tuple[int, ...]]  # of one event: ``_key`` -> what it adds to the state, for each draw
-Delivery = tuple[int, tuple[int, int, Reactions, Action, int]]  # its sleep bit; its ``Option`` as a faster, plain tuple
+SLEEP_BITS: Final = 20  # how many different deliveries to one peer can sleep; see ``expand``
+Reactions = dict[int, tuple[int, ...]]  # for one event: ``_key`` -> the amount to add to the state, per outcome
+Delivery = tuple[int, tuple[int, int, Reactions, Action, int]]  # (sleep bit, ``Option`` as a plain tuple for speed)
 
 
 class HandlerFailed(GroupkitError):
-    """A handler raised an exception in the event ``action``. The text names that exception.
+    """A handler raised an exception during the event ``action``. The message describes that exception.
 
-    ``place`` is the place in the ``Tree`` of the state in which it ran, or -1 at the start. Only ``expand`` knows
-    places; after a single step it is 0.
+    ``place`` is the index in the ``Tree`` of the state in which the handler ran, or -1 if the peer was starting. Only
+    ``expand`` knows these indexes, so ``place`` is 0 if the error comes from taking a single step.
     """
 
     def __init__(self, error: str, place: int, action: Action) -> None:
@@ -105,13 +107,13 @@ class HandlerFailed(GroupkitError):
 
 
 class Option(NamedTuple):
-    """An event that can happen next, with what is needed to compute the state after it.
+    """An event that can happen next, with the data needed to compute the resulting state.
 
-    That state is ``state + change + reaction``. A lost message has no reaction.
+    The resulting state is ``state + change + reaction``. A lost message has no reaction.
     """
 
-    change: int  # takes a message off its link, or uses up a limit
-    shift: int  # where the components of the reacting peer begin
+    change: int  # adding this removes a message from its link, or uses up part of a limit
+    shift: int  # the bit offset of the reacting peer's components
     reactions: Reactions
     action: Action
     elsewhere: int  # the sleep bits of the deliveries to all other peers
@@ -120,8 +122,8 @@ class Option(NamedTuple):
 class EventPlan(NamedTuple):
     """The events that one value of ``Left`` allows.
 
-    ``lose``, ``repeat`` and ``timer`` are added to the state to use up one such event; None forbids it. ``timer`` is 0
-    if timers have no limit.
+    ``lose``, ``repeat`` and ``timer`` are the amounts to add to a state to use up one such event, or None if the event
+    is not allowed. ``timer`` is 0 if there is no limit on timers.
     """
 
     lose: int | None
@@ -131,35 +133,35 @@ class EventPlan(NamedTuple):
     restarts: list[Option]
 
 
-Plan = EventPlan  # the name in pickles of 0.4.0
+Plan = EventPlan  # the name used in pickles from version 0.4.0
 
 
 class Side:
-    """The tables of one peer: where its components stand in a state, and which events follow from each of them."""
+    """One peer's lookup tables: the bit offset of its components, and the events that each component's value allows."""
 
     __slots__ = ("adopted", "bits", "deliveries", "elsewhere", "outboxes", "peer", "shift", "timers")
 
     def __init__(self, peer: str, place: int, peers: int) -> None:
         self.peer = peer
-        self.shift = NOISE + 2 * WIDTH * place  # of the outbox; the local state follows
+        self.shift = NOISE + 2 * WIDTH * place  # the outbox's bit offset; the local state comes next
         self.outboxes = Numbers()
-        self.deliveries: dict[int, tuple[Delivery, ...]] = {}  # by the number of the outbox
-        # By the number of the local state. Their ``change`` is a *cost*: 1 if the timer counts towards the limit,
-        # else 0. It is multiplied by ``EventPlan.timer``.
+        self.deliveries: dict[int, tuple[Delivery, ...]] = {}  # keyed by outbox number
+        # Keyed by local state number. In these options, ``change`` holds a *cost*: 1 if the timer counts towards the
+        # limit, and 0 otherwise. The cost is multiplied by ``EventPlan.timer``.
         self.timers: dict[int, list[Option]] = {}
         self.bits = Numbers()  # the sleep bit of each delivery to this peer
         all_bits, own_bits = (1 << SLEEP_BITS * peers) - 1, ((1 << SLEEP_BITS) - 1) << SLEEP_BITS * place
         self.elsewhere = all_bits - own_bits
-        self.adopted: dict[tuple[Side, int], int] = {}  # components in another space -> what they add to a state here
+        self.adopted: dict[tuple[Side, int], int] = {}  # a cache for ``Space.adopt``
 
 
 class Tree:
-    """The states that a search has found, in that order. The *place* of a state is its index in the three lists."""
+    """The states that a search has found, in order. A state's ``place`` is its index in the three parallel lists."""
 
     def __init__(self) -> None:
         self.states: list[State] = []
-        self.parents = array("I")  # the place of the state from which each was first reached
-        self.asleep: list[int] = []  # the deliveries that sleep in each, as bits; see ``Space.expand``
+        self.parents = array("I")  # for each state, the index of the state from which it was first reached
+        self.asleep: list[int] = []  # for each state, a bitmask of its sleeping deliveries; see ``Space.expand``
         self.seen: set[State] = set()
 
     def add(self, state: State, parent: int, asleep: int) -> None:
@@ -167,24 +169,26 @@ class Tree:
         self.parents.append(parent)
         self.asleep.append(asleep)
         self.states.append(state)
-        self.seen.add(state)  # last, so that an interrupt between two lines loses no state
+        self.seen.add(state)  # this comes last, so that an interrupt between two lines cannot lose a state
 
     def repair(self) -> None:
-        """Removes what an interrupt in ``add`` has left behind."""
+        """Removes the partial entries that an interrupted ``add`` may have left."""
         del self.parents[len(self.states) :], self.asleep[len(self.states) :]
 
 
 class Space:
-    """The states of the whole system, and the events that can happen in each, while the peers in ``down`` stay down.
+    """The states of the whole system and the events that are possible in each, while the peers in ``down`` stay down.
 
-    ``ordered``: links keep the order of messages. ``with_history``: the history of requests is part of a state.
-    ``checks_steps``: so is the violation of the step that led to it. ``exact_order``: see ``with_event``.
+    - ``ordered``: whether links deliver messages in order.
+    - ``with_history``: whether the history of requests is part of a state.
+    - ``checks_steps``: whether the step violation is part of a state (see the module docstring).
+    - ``exact_order``: whether the history keeps the exact order of its events (see ``with_event``).
 
-    ``state & nodes_mask`` is equal for states with equal nodes. ``past_mask`` selects ``Past``, ``rest_mask`` both
-    ``Left`` and ``Past``, and ``step_mask`` the step's violation.
+    ``state & nodes_mask`` is equal for states whose nodes are equal. ``past_mask`` selects ``Past``, ``rest_mask``
+    selects both ``Left`` and ``Past``, and ``step_mask`` selects the step violation.
     """
 
-    checks_steps = exact_order = False  # pickles of earlier versions lack them
+    checks_steps = exact_order = False  # defaults for older pickles, which lack these attributes
 
     def __init__(
         self,
@@ -213,28 +217,28 @@ class Space:
         self._step_violations.number_of("", "")
         self._left = Numbers()
         self._past = Numbers()
-        self._plans: list[EventPlan | None] = []  # by the number of ``Left``; None until it is needed
+        self._plans: list[EventPlan | None] = []  # indexed by the number of a ``Left``; None until first needed
         self._reactions: dict[Action, Reactions] = {}
-        self._free_timers = False  # some timer does not count towards the limit
+        self._free_timers = False  # whether any timer is exempt from the limit
 
     @property
     def stops(self) -> int:
-        """The number of peers that steps have stopped. Others may be down from the start."""
+        """The number of peers that "stop" steps have taken down, excluding those that were down from the start."""
         return len(self.down) - len(self.model.down)
 
     def with_down(self, down: Sequence[str]) -> Space:
         """Returns a new space with the same settings, in which the peers in ``down`` stay down."""
         return Space(self.model, self.ordered, self.with_history, down, self.checks_steps, self.exact_order)
 
-    # The first states.
+    # Initial states.
 
     def beginnings(self, left: Left) -> Iterator[tuple[list[Action], State]]:
-        """Yields each first state, with the starts in which peers drew something. Raises ``HandlerFailed``."""
+        """Yields each initial state, preceded by the "start" actions that involved draws. Raises ``HandlerFailed``."""
         for starts in product(*self.model.begin().values()):
             yield [start for start in starts if start.draws], self.started(starts, left)
 
     def started(self, starts: Sequence[Action], left: Left) -> State:
-        """Returns the first state after the starts among ``starts``. Other peers draw the first of their results."""
+        """Returns the initial state after the "start" actions in ``starts``. Other peers use their first outcome."""
         state, calls = 0, list[tuple[int, int]]()
         for side, start in zip(self._sides, self.model.starts(starts)):
             outcome = self.model.outcome(-1, start)
@@ -245,9 +249,10 @@ class Space:
         return state + self.rest(left, self._with_calls(Past(), calls))  # all peers start at the same moment
 
     def along(self, steps: Sequence[Action]) -> Iterator[tuple[Space, State, str]]:
-        """Yields the first state, and the state after each of ``steps``.
+        """Yields the initial state, and the state after each of ``steps``.
 
-        Each comes with a new space that it belongs to, and with the violation of its step, or "".
+        Each item is ``(space, state, why)``. ``space`` is the temporary space to which the state belongs, and ``why``
+        is the step violation, or "" if there is none.
         """
         space, count = self.with_down(()), len(steps)
         requests = tuple(step.event for step in steps if step.kind == "request")
@@ -264,18 +269,18 @@ class Space:
             yield space, state, why
 
     def stopped(self, state: State, peer: str) -> tuple[Space, State]:
-        """Returns a new space in which ``peer`` stays down, too, and ``state`` as a state of that space."""
+        """Returns a new space in which ``peer`` also stays down, and ``state`` translated into that space."""
         space = self.with_down((*self.down, peer))
         return space, space.adopt(self, state) + space.rest(self.left(state), self.past(state))
 
     def rest(self, left: Left, past: Past) -> int:
-        """Returns what ``left`` and ``past`` add to a state: all but its nodes and messages."""
+        """Returns the encoding of ``left`` and ``past``: the part of a state besides its nodes and messages."""
         return self._encode_left(left) + self._encode_past(past)
 
     def adopt(self, other: Space, state: State) -> int:
-        """Translates the nodes and messages of a state of another space. Add ``rest(...)`` to get a whole state.
+        """Translates the nodes and messages of a state from another space. Add ``rest(...)`` to get a complete state.
 
-        The local states of the peers that are down here are left out, and so are the messages to them.
+        The local states of peers that are down in this space are dropped, and so are the messages to those peers.
         """
         adopted = 0
         for side, other_side in zip(self._sides, other._sides):
@@ -292,13 +297,16 @@ class Space:
     # One step.
 
     def next(self, state: State) -> Iterator[tuple[Action, State]]:
-        """Yields each event that can happen, with the state after it. Raises ``HandlerFailed``."""
+        """Yields each possible event with its resulting state. Raises ``HandlerFailed``."""
         for option in self.options(state):
             for drawn in self.draws(state, option):
                 yield drawn.action, self.take(state, drawn)
 
     def options(self, state: State) -> list[Option]:
-        """Returns the events that can happen in ``state``: messages, requests, timers, restarts. Runs no handler."""
+        """Returns the events that are possible in ``state``, without running any handler.
+
+        Messages come first, followed by requests, timers and restarts.
+        """
         number = state >> self._left_shift & MASK
         plan = self._plans[number] or self._make_plan(number)
         options = []
@@ -322,7 +330,7 @@ class Space:
         return options + plan.restarts
 
     def draws(self, state: State, option: Option) -> list[Option]:
-        """Returns ``option`` once for each result of what the peer draws in it."""
+        """Returns a variant of ``option`` for each distinct outcome of the draws that the peer makes in this event."""
         action = option.action
         if action.kind == "lose" or len(option.reactions.get(self._key(state, option), ())) == 1:
             return [option]
@@ -335,7 +343,7 @@ class Space:
         action, key = option.action, self._key(state, option)
         if action.kind == "lose":
             return state + option.change
-        if action.draws:  # the table has the reactions to all draws, and does not say which one is this draw's
+        if action.draws:  # the cache holds the reactions to all draws, but does not say which is which
             return state + option.change + self._react(key, action, 0)[0]
         return state + option.change + (option.reactions.get(key) or self._react(key, action, 0))[0]
 
@@ -345,7 +353,7 @@ class Space:
         return self.take(state, option._replace(action=action))
 
     def checked_step(self, state: State) -> tuple[str, State]:
-        """Returns the violation of the step that led to ``state``, or ""; and ``state`` without it."""
+        """Returns the step violation in ``state`` ("" if there is none), and ``state`` with that component cleared."""
         shift = self._past_shift + WIDTH
         number = state >> shift
         return (self._step_violations.values[number], state - (number << shift)) if number else ("", state)
@@ -353,23 +361,26 @@ class Space:
     def _key(self, state: State, option: Option) -> int:
         """Returns the bits of ``state`` on which a reaction depends.
 
-        From the lowest bit, with ``WIDTH`` bits each: the peer's outbox, its local state, and with a history ``Past``.
+        Starting at the lowest bit, these are the peer's outbox, its local state and, if the history is tracked,
+        ``Past``. Each takes ``WIDTH`` bits.
         """
         key = state >> option.shift & PEER_MASK
         return key | state >> self._past_shift << 2 * WIDTH if self.with_history else key
 
     def expand(self, states: Iterable[State], first: int, tree: Tree, any_order: bool) -> None:
-        """Adds the new states that follow ``states`` to ``tree``. Raises ``HandlerFailed``.
+        """Adds the unseen successors of ``states`` to ``tree``. Raises ``HandlerFailed``.
 
-        ``first`` is the place of the first of ``states`` in the tree. A state of -1 is skipped: the search
-        puts that in place of a state that it has seen before with the same memory of the invariants.
+        ``first`` is the tree index of the first of ``states``. Entries of -1 are skipped: the search uses -1 to mark a
+        state that it has already seen with the same memory of the invariants.
 
-        ``any_order`` says that two events at different peers lead to the same state in either order. Take a delivery to
-        ``a``, and an event at ``b`` that is tried after it. In the state after that event, the delivery *sleeps*: it is
-        not tried, since the other order finds the same state first. It sleeps until an event happens at ``a``. This is
-        known as sleep sets. It skips most events, and no state.
+        ``any_order`` means that two events at different peers lead to the same state in either order. This enables an
+        optimisation known as *sleep sets*. Suppose that a delivery to ``a`` is tried first, and an event at ``b``
+        second. In the state after the event at ``b``, the delivery *sleeps*: it is not tried, because the opposite
+        order reaches the same state first. It sleeps until an event happens at ``a``. This skips most events without
+        missing any state.
         """
-        # Local names and no calls, for speed. ``key`` is ``_key``, and ``after`` is what ``take`` returns.
+        # For speed, this loop uses local variables and inlines its calls: ``key`` is the result of ``_key``, and
+        # ``after`` is the result of ``take``.
         left_shift, plans, with_history, past_key = self._left_shift, self._plans, self.with_history, 0
         sides = [(side.shift, side.deliveries, side) for side in self._sides]
         seen, reached, parents, sleeping = tree.seen, tree.states, tree.parents, tree.asleep
@@ -395,7 +406,7 @@ class Space:
                     key = state >> peer_shift & PEER_MASK | past_key if past_key else state >> peer_shift & PEER_MASK
                     for reaction in reactions.get(key) or react(key, action, place):
                         if (after := state + removed + reaction) not in seen:
-                            parents.append(place)  # ``add`` without its call: nearly all states are found here
+                            parents.append(place)  # ``add``, inlined because nearly all states are found here
                             sleeping.append(asleep & elsewhere)
                             reached.append(after)
                             seen.add(after)
@@ -419,10 +430,10 @@ class Space:
                             if (after := state + cost * factor + reaction) not in seen:
                                 add(after, place, asleep & elsewhere)
 
-    # Components, which are found when they are needed.
+    # Components, which are numbered on first use.
 
     def _encode_peer(self, side: Side, local: int, queues: Queues) -> int:
-        """Returns what the two components of a peer add to a state. Also notes the timers of a new local state."""
+        """Returns the encoding of a peer's two components. For a new local state, also caches its timers."""
         if local not in side.timers:
             due = () if side.peer in self.down else self.model.timers(local)
             self._free_timers |= any(not cost for _, cost in due)
@@ -432,11 +443,14 @@ class Space:
         )
 
     def _encode(self, number: int, shift: int) -> int:
-        """Returns what one component of a peer adds to a state. The noise of all of them fits into ``NOISE`` bits."""
+        """Returns the encoding of one of a peer's components, including its noise.
+
+        The noise is scaled so that its sum over all components fits into ``NOISE`` bits.
+        """
         return (number << shift) + hash((number, shift, number)) % ((1 << NOISE - 1) // len(self._sides))
 
     def _find_deliveries(self, side: Side, outbox: int) -> tuple[Delivery, ...]:
-        """Returns the messages of an outbox that can arrive next, and keeps them in ``side.deliveries``."""
+        """Returns the messages in an outbox that can arrive next, and caches them in ``side.deliveries``."""
         queues, before = side.outboxes.values[outbox], self._encode(outbox, side.shift)
         deliveries: list[Delivery] = []
         for to, queue in enumerate(queues):
@@ -449,18 +463,21 @@ class Space:
         return side.deliveries.setdefault(outbox, tuple(deliveries))
 
     def _sleep_bit(self, delivery: Action, receiver: int) -> int:
-        """Returns the bit of a delivery to the peer at this place. If its bits are used up: 0, so it never sleeps."""
+        """Returns the sleep bit for a delivery to the peer with the index ``receiver``.
+
+        If that peer has no bits left, the result is 0, and the delivery never sleeps.
+        """
         bits = self._sides[receiver].bits
         used = len(bits.values)
         free_bit = 1 << SLEEP_BITS * receiver + used if used < SLEEP_BITS else 0
-        key = delivery.sender if self.ordered else delivery  # only one message of an ordered link can arrive next
+        key = delivery.sender if self.ordered else delivery  # on an ordered link, only one message can arrive next
         bit: int = bits.values[bits.number_of(key, free_bit)]
         return bit
 
     def _react(self, key: int, action: Action, place: int) -> tuple[int, ...]:
-        """Computes the reactions of a peer to ``action``, one for each draw, and keeps them. Raises ``HandlerFailed``.
+        """Computes and caches a peer's reactions to ``action``, one per outcome. Raises ``HandlerFailed``.
 
-        If ``action`` names its draws, only that reaction is returned, and it is not kept.
+        If ``action`` specifies its draws, only the matching reaction is returned, and it is not cached.
         """
         side, local = self._sides[self._places[action.peer]], key >> WIDTH & MASK
         queues = side.outboxes.values[key & MASK]
@@ -481,14 +498,14 @@ class Space:
         return tuple(changes)
 
     def _encode_step(self, before: int, after: int) -> int:
-        """Returns what the violation of a step between two local states adds to a state; 0 if it has none."""
+        """Returns the encoded step violation for a step between two local states, or 0 if there is no violation."""
         changed = changed_entry(committed_entries(self.model.view(before)), self.model.view(after))
         if changed is None:
             return 0
         return self._step_violations.number_of(changed.why, changed.why) << self._past_shift + WIDTH
 
     def _with_sent(self, queues: Queues, outcome: StepOutcome) -> Queues:
-        """Returns an outbox with the messages of ``outcome`` added. Links without an order keep theirs sorted."""
+        """Returns the outbox with the messages of ``outcome`` added. The queues of unordered links are kept sorted."""
         if not outcome.sent:
             return queues
         outbox = list(queues)
@@ -499,7 +516,7 @@ class Space:
         return tuple(outbox)
 
     def _with_calls(self, past: Past, calls: Sequence[tuple[int, int]]) -> Past:
-        """Returns ``past`` with the requests and replies of one event added, if the history is kept."""
+        """Returns ``past`` with one event's requests and responses added, if the history is tracked."""
         return past._replace(history=with_event(past.history, calls, self.exact_order)) if self.with_history else past
 
     def _encode_past(self, past: Past) -> int:
@@ -514,7 +531,7 @@ class Space:
         return number << self._left_shift
 
     def _make_plan(self, number: int) -> EventPlan:
-        """Computes the events that the ``Left`` with this number allows, and keeps them."""
+        """Computes and caches the events that the ``Left`` with this number allows."""
         left: Left = self._left.values[number]
 
         def cost(**fewer: Any) -> int:
@@ -539,14 +556,14 @@ class Space:
         side = self._sides[self._places[action.peer]]
         return Option(change, side.shift, self._reactions.setdefault(action, {}), action, side.elsewhere)
 
-    # What a state consists of.
+    # Access to the parts of a state.
 
     def locals(self, state: State) -> dict[str, int]:
         """Returns the number of the local state of each peer that is alive."""
         return {side.peer: state >> side.shift + WIDTH & MASK for side in self._sides if side.peer not in self.down}
 
     def messages(self, state: State) -> list[tuple[Link, int]]:
-        """Returns the link and the number of each message on its way."""
+        """Returns the link and the number of each message in flight."""
         return [
             ((side.peer, to), message)
             for side in self._sides
@@ -559,17 +576,17 @@ class Space:
         return self._left.values[state >> self._left_shift & MASK]  # type: ignore[no-any-return]
 
     def past(self, state: State) -> Past:
-        """Returns the history in ``state``, and what the invariants remember in it."""
+        """Returns the history and the invariants' memory in ``state``."""
         return self._past.values[state >> self._past_shift & MASK]  # type: ignore[no-any-return]
 
     def remembering(self, state: State, memory: int) -> State:
-        """Returns ``state`` with another ``memory`` of the invariants."""
+        """Returns ``state`` with the invariants' memory replaced by ``memory``."""
         past = self.past(state)
         return state + self._encode_past(past._replace(memory=memory)) - self._encode_past(past)
 
 
 def allowed(model: ProtocolModel, limits: Limits) -> Left:
-    """Returns the events that ``limits`` allow at the beginning. The model gives each request its number."""
+    """Returns the events that ``limits`` allow at the beginning. This registers each request with the model."""
     asked = limits.requests.items() if isinstance(limits.requests, Mapping) else limits.requests
     asked = [*asked, *limits.voters.items()]
     for peer, _ in asked:

@@ -1,10 +1,12 @@
 """Checks the invariants while peers stay down, for ``explore(down=...)``.
 
-To the other peers, one that stays down looks like a slow one, so ``Search`` needs no such event. But invariants get
-only the nodes that are alive. So ``Stops`` takes each state of the search, stops peers in it, and checks it again.
+To the other peers, a peer that stays down is indistinguishable from a slow one, so ``Search`` needs no event for this.
+Invariants do notice the difference, because they receive only the nodes that are alive. ``Stops`` therefore takes each
+state of the search, stops peers in it, and checks it again.
 
-For most invariants that is all: a stop with further steps leads to the same state as these steps with a stop at their
-end. An invariant with memory can tell the two orders apart. Only for those, the steps after a stop are tried, too.
+This is sufficient for most invariants, because stopping a peer and then taking further steps leads to the same state as
+taking those steps first. However, an invariant with memory (one that keeps data between calls) can tell the two orders
+apart. The steps after a stop are explored only if there is such an invariant.
 """
 
 from __future__ import annotations
@@ -20,7 +22,7 @@ from groupkit.experiments.explore.space import HandlerFailed, State
 
 
 class _Reached(NamedTuple):
-    """A state that has passed its check. ``way`` leads to it from the state of the search at ``place``."""
+    """A state that has passed its check. ``way`` is the path to it from the main search's state at index ``place``."""
 
     judge: Judge
     state: State
@@ -29,24 +31,25 @@ class _Reached(NamedTuple):
 
 
 class Stops:
-    """A breadth-first search through the states in which up to ``down`` more peers are down than for ``judge``."""
+    """A breadth-first search through states in which up to ``down`` more peers are down than in ``judge``'s space."""
 
     def __init__(self, judge: Judge, down: int) -> None:
         self._judge = judge
         self._most_down = min(len(judge.space.down) + down, len(judge.space.model.peers) - 1)
-        self._judges: dict[frozenset[str], Judge] = {}  # by the peers that are down
-        self._next = 0  # the place of the first state of the search in which no peer was stopped yet
-        self._waiting: deque[_Reached] = deque()  # states with a stop, whose successors are not checked yet
-        self._done: set[tuple[Judge, int]] = set()  # states whose successors are checked, as ``state & _mask``
+        self._judges: dict[frozenset[str], Judge] = {}  # keyed by the peers that are down
+        self._next = 0  # the index of the next state of the main search in which to stop peers
+        self._waiting: deque[_Reached] = deque()  # states after a stop whose successors have not been checked
+        self._done: set[tuple[Judge, int]] = set()  # states whose successors have been checked, as ``state & _mask``
         sees_more = judge.invariants.remember or "messages" in judge.invariants.wanted
-        self._mask = -1 if sees_more else judge.mask  # -1 has all bits
+        self._mask = -1 if sees_more else judge.mask  # -1 selects all bits
 
     def run(
         self, states: Sequence[State], steps_to: Callable[[int], int], most_steps: float, poll: Callable[[], None]
     ) -> Ending | None:
-        """Returns the nearest violation within ``most_steps``, or None. After an interrupt, the next call goes on.
+        """Returns the nearest violation within ``most_steps``, or None. After an interrupt, the next call resumes.
 
-        ``states`` are those that the search has checked. ``steps_to(place)`` is the number of steps to one of them.
+        ``states`` are the states that the main search has checked. ``steps_to(place)`` returns the number of steps to
+        the state at that index.
         """
 
         def steps(reached: _Reached) -> int:
@@ -60,7 +63,7 @@ class Stops:
             if steps(nearest) >= most_steps:
                 break
             key = nearest.judge, nearest.state & self._mask
-            if nearest.state >= 0 and key not in self._done:  # the search has -1 in place of a duplicate
+            if nearest.state >= 0 and key not in self._done:  # the main search marks duplicates with -1
                 if ending := self._check_successors(nearest):
                     return ending
                 self._done.add(key)

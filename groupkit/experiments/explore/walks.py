@@ -1,8 +1,8 @@
-"""Random walks through the states, for a search that cannot try all of them.
+"""Random walks through the states, used when there are too many states to search exhaustively.
 
-A breadth-first search that gives up has seen only short paths (*ways*). A walk goes deep instead. It gives each link a
-random rank, and delivers the messages of the highest one first. So some links are slow for a long time while others go
-on. A walk that finds a violation is then shortened.
+A breadth-first search that gives up has seen only short paths, whereas a walk goes deep. Each walk gives every link a
+random rank, and delivers the messages on the highest-ranked link first. As a result, some links are delayed for a long
+time while others make progress. If a walk finds a violation, its path (``way``) is then shortened.
 """
 
 from __future__ import annotations
@@ -17,17 +17,17 @@ from groupkit.experiments.explore.models.model import Action
 from groupkit.experiments.explore.space import HandlerFailed, Option, Space, State
 from groupkit.nodes.roles import node_leads
 
-MAX_STEPS: Final = 120  # steps of a walk
-RANK_CHANGES: Final = 4  # how often the links get new ranks in one walk
-NON_DELIVERY_CHANCES: Final = (0.02, 0.1, 0.3)  # each walk has one of these chances of an event that is no delivery
-SHORTENING_STATES: Final = 20_000  # states that are tried to find a shorter way
-RARE_CHANCE: Final = 0.1  # the chance that a message is lost or repeated, and that a client asks a follower
+MAX_STEPS: Final = 120  # the maximum length of a walk
+RANK_CHANGES: Final = 4  # how many times the links are ranked anew during a walk
+NON_DELIVERY_CHANCES: Final = (0.02, 0.1, 0.3)  # the chance of a request, timer or restart; one is picked per walk
+SHORTENING_STATES: Final = 20_000  # the maximum number of states in ``_search_shorter``
+RARE_CHANCE: Final = 0.1  # the chance that a message is lost or duplicated, or that a client asks a follower
 
 
 class Walks:
-    """Random walks from each of the states ``firsts`` in turn.
+    """Random walks that start from each of the states in ``firsts`` in turn.
 
-    ``check`` returns what is broken in a state, and that state with what the invariants remember.
+    ``check`` takes a state. It returns the violation in it (or ""), and the state with the invariants' updated memory.
     """
 
     def __init__(self, space: Space, firsts: Sequence[State], check: Callable[[State], tuple[str, State]]) -> None:
@@ -36,13 +36,13 @@ class Walks:
         self._first, self.origin = firsts[0], 0  # where the latest walk began, and its index in ``firsts``
         self._check = check
         self._random = Random(0)
-        self.count = self.steps = 0  # the walks so far, and their steps
+        self.count = self.steps = 0  # the number of walks so far, and their total steps
         self.why = ""  # the violation, if one was found
-        self.failed = False  # an exception in a handler is the violation
+        self.failed = False  # whether the violation is an exception in a handler
         self.way: list[Action] = []  # the steps to the violation
 
     def run(self, max_steps: int, until: float, poll: Callable[[], None]) -> None:
-        """Walks until something is broken, ``max_steps`` steps were taken, or ``time.monotonic()`` reaches ``until``.
+        """Walks until it finds a violation, has taken ``max_steps`` steps, or ``time.monotonic()`` reaches ``until``.
 
         ``poll`` is called after each walk.
         """
@@ -78,10 +78,11 @@ class Walks:
     def _choose(
         self, state: State, options: list[Option], ranks: dict[tuple[str, str], float], rate: float
     ) -> list[Option]:
-        """Returns the candidates for the next step: mostly the messages of the fastest link, else other events.
+        """Returns the candidates for the next step: usually the messages on the fastest link, otherwise other events.
 
-        ``rate`` is the chance of those other events (requests, timers, restarts), which have no ``sender``. ``ranks``
-        maps (sender, receiver) to the rank of that link, and the highest is the fastest. Missing ranks are added here.
+        ``rate`` is the probability of choosing those other events (requests, timers and restarts), which have no
+        ``sender``. ``ranks`` maps (sender, receiver) to the rank of that link; the highest rank is the fastest. This
+        method fills in missing ranks.
         """
         random = self._random
         messages = [option for option in options if option.action.sender]
@@ -99,7 +100,7 @@ class Walks:
         return [option for option in messages if ranks[option.action.sender, option.action.peer] == fastest]
 
     def _is_useful(self, state: State, action: Action) -> bool:
-        """Whether a walk considers this event. If nodes have roles, clients mostly ask a leader."""
+        """Whether the walk should consider this event. If nodes have roles, requests mostly go to a leader."""
         if action.kind != "request" or self._random.random() < RARE_CHANCE:
             return True
         model = self._space.model
@@ -107,10 +108,11 @@ class Walks:
         return not hasattr(node, "role") or node_leads(node)
 
     def _take(self, state: State, option: Option, way: Sequence[Action]) -> State | None:
-        """Returns the next state, or None if the step causes a violation. ``way`` has led to ``state``.
+        """Returns the next state, or None if the step causes a violation. ``way`` is the path to ``state``.
 
-        A violation overwrites ``self.why``, ``self.failed`` and ``self.way``. This is also how shortening stores its
-        result, so it may call this method only if ``way`` plus one step is shorter than ``self.way``.
+        A violation overwrites ``self.why``, ``self.failed`` and ``self.way``. The shortening methods store their
+        results in the same way, so they must call this method only if ``way`` plus one step is shorter than
+        ``self.way``.
         """
         failed = False
         try:
@@ -122,10 +124,10 @@ class Walks:
         self.why, self.failed, self.way = why, failed, [*way, option.action]
         return None
 
-    # A way to a violation becomes shorter.
+    # Shortening the path to a violation.
 
     def _shorten(self) -> None:
-        """Leaves out steps as long as something is still broken, and then searches with the events that are left."""
+        """Removes steps for as long as a violation remains, and then searches among the remaining events."""
         while True:
             before = len(self.way)
             for index in reversed(range(len(self.way))):
@@ -136,7 +138,7 @@ class Walks:
         self._search_shorter()
 
     def _search_shorter(self) -> None:
-        """Searches breadth first for a shorter way that has only events of the present one."""
+        """Searches breadth first for a shorter path that uses only events from the current one."""
         events = {action.event for action in self.way}
         ways: dict[State, list[Action]] = {self._first: []}
         waiting = deque([self._first])
@@ -150,20 +152,20 @@ class Walks:
                     continue
                 for option in self._space.draws(state, event):  # one for each result of the handler's random calls
                     after = self._take(state, option, way)
-                    if after is None:  # ``_take`` has stored the shorter way
+                    if after is None:  # ``_take`` has stored the shorter path
                         return
                     if after not in ways:
                         ways[after] = [*way, option.action]
                         waiting.append(after)
 
     def _try(self, way: Sequence[Action]) -> None:
-        """Takes the steps of ``way`` that are possible. Keeps them if they break something sooner than before."""
+        """Replays ``way``, skipping impossible steps. If this reaches a violation sooner, it replaces ``self.way``."""
         state = self._first
         taken: list[Action] = []
         for action in way:
             options = self._space.options(state)
             same = [option for option in options if option.action == action.event]
-            if not same:  # without an earlier step, the message may have other contents
+            if not same:  # removing an earlier step may have changed the contents of the message
                 same = [option for option in options if self._is_similar(option.action, action)]
             if same and len(taken) + 1 < len(self.way):
                 draws = self._space.draws(state, same[0])
@@ -175,7 +177,7 @@ class Walks:
                 taken.append(option.action)
 
     def _is_similar(self, action: Action, other: Action) -> bool:
-        """Whether both events do the same to a message of the same kind on the same link."""
+        """Whether both actions do the same thing to the same kind of message on the same link."""
         if not other.sender or (action.kind, action.peer, action.sender) != (other.kind, other.peer, other.sender):
             return False
         link, model = (action.sender, action.peer), self._space.model
