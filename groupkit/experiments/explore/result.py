@@ -30,13 +30,14 @@ class Exploration:
     The result is truthy only if everything within the limits was tried and no violation was found. It has these
     attributes:
 
-    - ``verdict``: "broken" if a violation was found, "holds" if the search was completed without finding one, or "gave
-      up".
+    - ``verdict``: "broken" if a violation was found and reproduced in a live cluster, "holds" if the search was
+      completed without finding one, and "gave up" otherwise.
     - ``why``: a sentence that explains the verdict.
     - ``states``: the number of distinct states that were visited.
     - ``seconds``: how long the search took, in real time.
-    - ``steps``: the counterexample, as a list of sentences. It is as short as possible, unless a random walk found it.
-      Printing the result also shows the responses that clients received.
+    - ``steps``: the counterexample, as a list of sentences. It is usually as short as possible, but may be longer if a
+      random walk or the liveness check (``settled``) found it. With ``start``, it begins with the steps of the earlier
+      result. Printing the result also shows the responses that clients received.
     - ``waiting``: the peers that are stuck, if the goal passed as ``settled`` cannot be reached.
     - ``assumptions``: what the search assumed, such as its limits and that links deliver messages in order.
     - ``unused``: the names of the handlers that never ran.

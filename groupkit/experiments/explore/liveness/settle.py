@@ -59,7 +59,7 @@ MAX_EVENTS_NAMED: Final = 6  # how many of a trap's events are listed in the res
 MIN_STATES_TRIED: Final = 1_000  # the minimum budget of states for reaching the goal from one state
 STATES_PER_POLL: Final = 256  # states between two checks of the deadline
 TIMED_RUNS_FROM_START: Final = 4  # how many timed runs start from initial states
-RUNS_TO_CONFIRM: Final = 8  # this many timed runs must all miss the goal before ``Stepping`` calls it unreachable
+RUNS_TO_CONFIRM: Final = 8  # how many timed runs ``certain_trap`` performs; all must end in a livelock
 Steps = dict[State, list[tuple[Action, State]]]  # for each state, its possible events and their resulting states
 
 

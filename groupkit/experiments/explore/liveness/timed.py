@@ -27,7 +27,7 @@ MAX_LATENCY: Final = 0.0125  # the maximum latency of a message in seconds; redu
 EVENTS_BEFORE_SKIP: Final = 50  # after this many events without a new one, the run skips ahead to a long timer
 EVENTS_IN_A_TRAP: Final = 2_000  # after this many events without a new one, the run counts as a livelock
 EVENTS_BEFORE_GIVING_UP: Final = 50_000  # after this many without a new one, the run stops waiting for a lucky draw
-MIN_EVENTS_FROM_START: Final = 300  # a run from an initial state lasts this many events even if the goal is true
+MIN_EVENTS_FROM_START: Final = 300  # a run from an initial state may last this many events even if the goal is true
 Predecessors = Mapping[State, tuple[State, Action] | None]  # the step that first led to each state
 
 
@@ -132,8 +132,8 @@ class TimedRun:
     def _endless_trap(self, first: int) -> Trap | None:
         """Returns the events since ``first`` as a trap, or None if they may yet end.
 
-        They may end if there have been too few of them, if a timer is still due to expire, or if a different draw could
-        lead to the goal.
+        They may end if there have been too few of them, if a timer has been running since before them, or if a
+        different draw could lead to the goal.
         """
         if len(self._steps) - first < EVENTS_IN_A_TRAP:
             return None

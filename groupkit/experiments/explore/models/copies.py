@@ -94,9 +94,9 @@ def content(value: Any, seen: dict[Any, Any] | None = None, shared: SharedObject
     each mutable object as ``id -> (number, object)``. ``seen`` also receives the keys ``LARGEST_SET`` and
     ``HAS_ORDERED_DICT``. Objects in ``shared`` are compared by identity.
 
-    Most keys have the form ``(type, *keys of the parts)``. An object that was seen before becomes ``("again", its
-    number)``, which also handles cycles. With ``x = [7]``, the key of ``[x, x]`` is ``(list, (list, 7), ("again",
-    1))``.
+    Most keys have the form ``(type, *keys of the parts)``. An object that was seen before becomes
+    ``("again", its number)``, which also handles cycles. With ``x = [7]``, the key of ``[x, x]`` is
+    ``(list, (list, 7), ("again", 1))``.
     """
     kind = type(value)
     if kind in PLAIN:

@@ -202,8 +202,7 @@ class ProtocolModel(Protocol):
     def outcomes_along(self, way: Sequence[Action]) -> Iterator[tuple[int, Action, StepOutcome]]:
         """Yields (step number, action, outcome) for each step of ``way`` that a peer handles, until a handler raises.
 
-        Steps are numbered from 1. The starts of all peers come first, and a start that is not in ``way`` has the number
-        0.
+        Steps are numbered from 1. The starts of all peers come first, and a start that is not in ``way`` is step 0.
         """
         states: dict[str, int] = {}
         steps = [(way.index(start) + 1 if start in way else 0, start) for start in self.starts(way)]

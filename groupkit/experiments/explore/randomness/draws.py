@@ -62,8 +62,8 @@ class Script:
         If ``count`` is 6, the search tries all results, but if it is 100, only 0 and 99. If it is a million, the first
         peer gets 1 and 999,998, and the second peer gets 2 and 999,997, so that their random ids differ.
 
-        A draw that would exceed ``MAX_COMBINATIONS`` gets one pseudo-random result. Otherwise, a loop such as ``while
-        self.random.random() < 0.5`` would get the low sample for ever.
+        A draw that would exceed ``MAX_COMBINATIONS`` gets one pseudo-random result. Without this rule, a loop such as
+        ``while self.random.random() < 0.5`` would get the low sample for ever.
         """
         margin = 0 if count < MIN_ID_RANGE else count // MIN_ID_RANGE * (self._peer_index + 1)
         results: Sequence[int] = range(count) if count <= MAX_ENUMERATED else (margin, count - 1 - margin)
@@ -79,7 +79,7 @@ class Script:
 
 
 class ScriptedEvent:
-    """A context manager that scripts the draws of the handlers inside it, and records their use of timers and clocks.
+    """A context manager that scripts the draws of the handlers inside it, and records their use of timers and time.
 
     It implements the ``Searcher`` interface of ``nodes/node.py``. ``choices`` maps each peer to the choices for its
     ``Script``.
