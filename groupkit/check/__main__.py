@@ -96,8 +96,8 @@ def _check(options: argparse.Namespace) -> int:
         status, verdict = NOT_KNOWN, str(result).replace("budget=", "--budget or --seconds")
     else:
         status, verdict = LINEARIZABLE if result.linearizable else NOT_LINEARIZABLE, str(result)
-    # ``other_start`` has at most one value: an initial value that would explain the failure. The verdict suggests it
-    # as Python, such as RegisterModel(3). A user of this command needs --initial=3 instead.
+    # ``other_start`` holds at most one value: an initial value that would explain the failure. The verdict suggests it
+    # as Python code, such as RegisterModel(3), but a command-line user needs --initial=3 instead.
     for value in result.other_start:
         in_python = start_hint(result, f"{result.model}({short_repr(value)})")
         verdict = verdict.replace(in_python, start_hint(result, f"--initial={_as_argument(value)}"))
@@ -106,13 +106,16 @@ def _check(options: argparse.Namespace) -> int:
 
 
 def _as_argument(value: object) -> str:
-    """Returns a value as a shell passes it to ``--initial``."""
+    """Formats a value so that it can be pasted into a shell as the argument of ``--initial``."""
     is_word = isinstance(value, str) and value.isidentifier() and value_of(value) == value
     return shlex.quote(str(value) if is_word else repr(value))
 
 
 def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
-    """Returns the name of the model that takes all calls. Failed calls help to choose it, if no option does."""
+    """Returns the name of the built-in model that supports all the calls, or raises ``ValueError``.
+
+    Failed calls are taken into account only if the user did not pass ``--model``.
+    """
     calls = history.operations if options.model else history.operations + history.failed
     name = options.model or model_for(calls[0].input)
     for operation in calls:
@@ -124,8 +127,9 @@ def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
             )
         if fitting != name:
             raise ValueError(f"{operation} is a call of the {fitting} model, not of the {name} model; {OWN_MODEL}")
-    # Reads alone look like calls of a register. If they return lists or dicts, the workload may be another one, and
-    # "not linearizable" would mislead. With --model or --initial, the user has confirmed the register.
+    # A history that contains only reads looks like that of a register. But if the reads return lists or dicts, it may
+    # come from a different workload, and "not linearizable" would be misleading. By passing --model or --initial, the
+    # user confirms that it is a register.
     is_guessed = not options.model and options.initial is None
     if is_guessed and all(operation.input[0] == "read" for operation in calls):
         for operation in calls:
@@ -137,7 +141,7 @@ def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
 
 
 def _summary(history: ParsedHistory, model: Model) -> Iterator[str]:
-    """Yields sentences on what was read, and on what the verdict does not cover."""
+    """Yields sentences that describe what was read, and what the verdict does not cover."""
     returned = [operation for operation in history.operations if operation.ret is not None]
     calls, unknown = len(history.operations) + len(history.failed), len(history.operations) - len(returned)
     yield (
@@ -145,15 +149,15 @@ def _summary(history: ParsedHistory, model: Model) -> Iterator[str]:
         f"{len(history.failed):,} failed, {unknown:,} unknown."
     )
     yield from filter(None, [*history.notes, coarse_times(returned)])
-    # For each client and time: the first call that ends then. A call without duration may find itself here, which
-    # does not count.
+    # Maps (client, time) to the first call of that client that ends at that time. A call of zero duration may find
+    # itself in this dict, which does not count.
     ends = {(operation.client, operation.ret): operation for operation in reversed(returned)}
     if any(ends.get((operation.client, operation.call), operation) is not operation for operation in returned):
         yield "Some calls start at the time at which another of the same client ends. They count as concurrent."
 
 
 class ProgressPrinter:
-    """Reports a long search on standard error: after two seconds, and then every five."""
+    """Reports the progress of a long search on standard error, after two seconds and then every five seconds."""
 
     def __init__(self, summary: str) -> None:
         self._introduction = f"{summary}\nThis search may take long; --seconds or --budget sets a limit.\n"
@@ -168,7 +172,7 @@ class ProgressPrinter:
 
 
 def _print(text: str, stream: TextIO) -> None:
-    """Prints the text. Escapes characters that the stream cannot encode: on Windows, a pipe is not UTF-8."""
+    """Prints the text, escaping characters that the stream cannot encode. On Windows, a pipe may not use UTF-8."""
     encoding = getattr(stream, "encoding", None) or "utf-8"
     print(text.encode(encoding, "backslashreplace").decode(encoding), file=stream, flush=True)
 

@@ -1,4 +1,4 @@
-"""The label of a bar in the plot of a history. This module needs matplotlib, so it is imported only for a plot."""
+"""The label of a bar in a history plot. This module needs matplotlib, so it is imported only when plotting."""
 
 from __future__ import annotations
 
@@ -10,18 +10,18 @@ if TYPE_CHECKING:
     from matplotlib.backend_bases import RendererBase
 
 POINTS_PER_INCH: Final = 72
-MIN_BAR_WIDTH: Final = 0.5  # in font sizes. A narrower bar ends before the first letter can be read.
+MIN_BAR_WIDTH: Final = 0.5  # as a multiple of the font size; a narrower bar cannot show even the first letter
 
 
 class BarLabel(Text):
-    """A text that begins with a space, and is clipped to its bar.
+    """A label that starts with a space and is clipped to its bar.
 
-    Text is slow to measure and to draw, and in a long history most bars are too narrow to show any. Such a label is
-    skipped. Each drawing decides that again, so it appears after a zoom.
+    Measuring and drawing text is slow, and in a long history most bars are too narrow to show any text, so their labels
+    are skipped. This is decided on every redraw, so a label appears when the user zooms in.
     """
 
     def draw(self, renderer: RendererBase) -> None:
-        """Draws the label, unless its bar hides it."""
+        """Draws the label, unless its bar is too narrow to show it."""
         if not self._is_hidden():
             super().draw(renderer)
 

@@ -1,4 +1,8 @@
-"""The checker's warnings, and the reasons why the verdict "linearizable" may say little about a history."""
+"""The checker's warning classes, and heuristics that detect when a linearizable history proves little.
+
+For example, a history without reads is linearizable even if the system stores nothing. A message that points out such a
+weakness is called a *doubt*.
+"""
 
 from __future__ import annotations
 
@@ -16,31 +20,31 @@ from groupkit.history.operation import model_input
 from groupkit.history.values import frozen
 from groupkit.internal.bases import GroupkitWarning
 
-MANY: Final = 10  # calls; a shorter history was probably written by hand, and repeats a value on purpose
+MANY: Final = 10  # calls; a shorter history was probably written by hand, and may repeat a value on purpose
 
 
 class HistoryWarning(RuntimeWarning, GroupkitWarning):
-    """A history lacks something, so its verdict may say little."""
+    """A history lacks information, such as reads or precise times, so checking it may prove little."""
 
 
 class ModelWarning(RuntimeWarning, GroupkitWarning):
-    """A model seems to have a mistake."""
+    """A model seems to have a bug, such as returning ``(state, ok)`` instead of ``(ok, state)``."""
 
 
 def name_of_call(input: object) -> str:
-    """Returns `put` for the input `("put", "x", 1)`, and "" for an input of another form."""
+    """Returns the name of an operation, such as "put" for ``("put", "x", 1)``, or "" if the input has another form."""
     return input[0] if isinstance(input, tuple | list) and input and isinstance(input[0], str) else ""
 
 
 def kind_of_call(input: object) -> object:
-    """Returns the name of a call such as `("put", "x", 1)`, and the class of an input of another form."""
+    """Returns the name of an operation such as ``("put", "x", 1)``, or the input's class if it has another form."""
     return name_of_call(input) or type(input)
 
 
 def doubt(history: Sequence[Operation], unread: bool) -> str:
-    """Returns the reason why a broken system would pass with these calls, too, or "" if there is none.
+    """Returns the reason why a broken system would also pass with this history, or "" if none is found.
 
-    `unread`: the history has `unread_writes`.
+    ``unread`` says whether ``unread_writes`` found any writes in the history.
     """
     if all(operation.ret is None for operation in history):
         return "No call has a result, so nothing was checked."
@@ -53,7 +57,7 @@ def doubt(history: Sequence[Operation], unread: bool) -> str:
 
 
 def _one_value(history: Sequence[Operation]) -> str:
-    """Returns a doubt if the calls write nothing, or always the same. Then an old value looks like a new one."""
+    """Returns a doubt if there are no writes, or if all writes are identical so that a stale value looks current."""
     others = [operation.input for operation in history if name_of_call(operation.input) not in READS]
     if len(history) < MANY:
         return ""
@@ -67,11 +71,11 @@ def _one_value(history: Sequence[Operation]) -> str:
 
 
 def unread_writes(history: Sequence[Operation], model: Model) -> list[Operation]:
-    """Returns the acknowledged writes of a linearizable history if no answer shows their effect; else an empty list.
+    """Returns the acknowledged writes of a linearizable history if no response shows their effect, and [] otherwise.
 
-    An example is a history of `put` calls without a `get`. A user's model may have any names for its calls, so each
-    call is tried in two states: the initial one, and the one after the first write to its key. A call is a write if
-    it changes the initial state.
+    An example is a history of ``put`` calls without a ``get``. A user's model can use any names for its operations, so
+    they are classified by their behaviour. Each operation is tried in two states: the initial state, and the state
+    after the first write to its key. An operation counts as a write if it changes the initial state.
     """
     start = start_of(model)
     writes: dict[int, Operation] = {}  # by id
@@ -79,7 +83,7 @@ def unread_writes(history: Sequence[Operation], model: Model) -> list[Operation]
     first: dict[Hashable, tuple[float, Any]] = {}  # by key: when its first write was called, and the state after it
     for operation in returned:
         fits, state = _tried(model, start, operation)
-        if not fits:  # such as a read of 3: only a write explains this answer
+        if not fits:  # for example a read of 3, which only a write can explain
             return []
         if frozen(state) != frozen_start:
             writes[id(operation)] = operation
@@ -87,9 +91,9 @@ def unread_writes(history: Sequence[Operation], model: Model) -> list[Operation]
                 first[key] = operation.call, state
     for operation in returned:
         first_write_at, state = first.get(key_in(model, operation), (inf, None))
-        if operation.ret is not None and operation.ret >= first_write_at:  # an earlier answer cannot show a write
+        if operation.ret is not None and operation.ret >= first_write_at:  # an earlier response cannot show a write
             fits, after = _tried(model, state, operation)
-            if not fits:  # the answer fits only one of the two states, so it depends on the state
+            if not fits:  # the output is correct in only one of the two states, so it depends on the state
                 return []
             if id(operation) not in writes and frozen(after) == frozen(state):
                 return []  # the call changes neither state, so it may be a read that depends on later writes
@@ -97,7 +101,10 @@ def unread_writes(history: Sequence[Operation], model: Model) -> list[Operation]
 
 
 def _tried(model: Model, state: Any, operation: Operation) -> tuple[bool, Any]:
-    """Returns the model's step in a state in which the operation may never have been. An error counts as a refusal."""
+    """Calls the model's ``step`` in a state in which the operation may never have run, and returns ``(ok, state)``.
+
+    An exception or ``IMPOSSIBLE`` counts as a wrong output.
+    """
     with suppress(Exception):
         if (answer := model.step(state, model_input(operation), operation.output)) is not IMPOSSIBLE:
             fits, after = answer
@@ -106,7 +113,7 @@ def _tried(model: Model, state: Any, operation: Operation) -> tuple[bool, Any]:
 
 
 def coarse_times(history: Sequence[Operation]) -> str:
-    """Returns a warning if the times of a history seem to be rounded, as spreadsheets do it, or else ""."""
+    """Returns a warning message if the times seem to have been rounded, for example by a spreadsheet, or else ""."""
     returned = [operation for operation in history if operation.ret is not None]
     instants = Counter(operation.call for operation in returned if operation.call == operation.ret)
     if 2 * sum(count for count in instants.values() if count > 1) > len(returned):
@@ -115,8 +122,11 @@ def coarse_times(history: Sequence[Operation]) -> str:
 
 
 def warn_user(text: str) -> None:
-    """Warns where a user's code takes a result as true. An invariant is exempt: its history is still growing."""
-    # Frame 1 is `LinearizabilityResult.__bool__`. So `modules` begins with the code that tests the result.
+    """Issues a ``HistoryWarning`` at the line where the user's code tests the truth value of a result.
+
+    There is no warning if groupkit's own code tests the result, or inside an invariant, whose history is still growing.
+    """
+    # Stack frame 1 is ``LinearizabilityResult.__bool__``, so ``modules`` starts with the code that tests the result.
     modules = [frame.f_globals.get("__name__", "") for frame, _ in walk_stack(sys._getframe(2))]
     if not modules[0].startswith("groupkit.") and "groupkit.cluster.invariants" not in modules:
         warnings.warn(text, HistoryWarning, stacklevel=3)

@@ -1,10 +1,12 @@
 """Finds the shortest prefix of a history that is not linearizable, to show the user where it goes wrong.
 
-`checker.py` splits a history into *parts*, one for each key, and searches for a linearization (an *order*) of each.
-When one search fails, it calls the functions of this file. An *event* is a call or a return, numbered by time.
+``checker.py`` splits a history into *parts*, one per key, and searches for a linearization (an *order*) of each part.
+When one of these searches fails, it calls the functions in this module. An *event* is a call or a return. Events are
+numbered in chronological order.
 
-If a prefix fails, every longer one fails, too. So `shortest_failure` bisects the returns of that part, to find the
-first one that no order explains. Another key may fail earlier, so `earliest_failure` searches the others up to there.
+If a prefix is not linearizable, neither is any longer prefix. ``shortest_failure`` can therefore bisect the returns of
+the failed part to find the first one that no order explains. Another part may fail even earlier, so
+``earliest_failure`` then searches the other parts up to that event.
 """
 
 from __future__ import annotations
@@ -20,16 +22,17 @@ from groupkit.check.search.cached_model import CachedModel
 from groupkit.check.search.subhistory import Subhistory, TimedOperation, split
 from groupkit.history.values import native
 
-STEPS_FOR_STATES = 20_000  # of the search for the states that a failure reports
+STEPS_FOR_STATES = 20_000  # the budget for finding the states to report, and for testing another initial value
 
 
 def shortest_failure(failed: OrderSearch, budget: Budget) -> Failure:
     """Finds the shortest failing prefix of a part by bisection, or a longer one if the budget runs out."""
     part, model = failed.part, failed.model
     returns = part.returns()
-    explained, fails = -1, len(returns) - 1  # indexes into `returns`: an order exists up to one, but not the other
-    order: list[TimedOperation] = []  # explains the part up to the return `explained`
-    # `frontier` is the latest return that the failed search reached, or -1. It is likely to be the first one that
+    # indexes into ``returns``: an order exists up to ``explained``, but not up to ``fails``
+    explained, fails = -1, len(returns) - 1
+    order: list[TimedOperation] = []  # explains the part up to the return ``explained``
+    # ``frontier`` is the latest return that the failed search reached, or -1. It is likely to be the first one that
     # fails, so the bisection begins with it and with the return before it.
     guesses = [returns.index(failed.frontier)] if failed.frontier >= 0 else []
     guesses += [place - 1 for place in guesses]
@@ -49,7 +52,7 @@ def shortest_failure(failed: OrderSearch, budget: Budget) -> Failure:
     event = returns[fails]
     prefix = part.until(event)
     last = next(timed for timed in prefix.operations if timed.ret == event)
-    # `order` is from before the last return, so it has that operation as not returned.
+    # ``order`` was found for a prefix that ends before the last return, so ``last`` must appear in it as unfinished.
     by_call = {
         timed.call: last.operation.cut_off() if timed is last else timed.operation for timed in prefix.operations
     }
@@ -69,9 +72,10 @@ def shortest_failure(failed: OrderSearch, budget: Budget) -> Failure:
 def _states_before(
     prefix: Subhistory, last: TimedOperation, model: CachedModel, order: list[TimedOperation]
 ) -> tuple[tuple[Any, ...], bool]:
-    """Returns possible states at the time when the last operation returns, and whether there are no others.
+    """Returns states that the model could be in when ``last`` returns, and whether these are known to be all of them.
 
-    A search without lookahead finds them if a few steps are enough. Otherwise the known order gives one state.
+    A short search without lookahead looks for these states. If it does not get far enough, the state at the end of
+    ``order`` is used instead.
     """
     search = OrderSearch(prefix, model, lookahead=False)
     search.run(STEPS_FOR_STATES)
@@ -79,7 +83,7 @@ def _states_before(
     if search.frontier == last.ret and states:
         return tuple(states), search.outcome is False and len(states) < STATES_SHOWN
     if any(timed.call == last.call for timed in order):
-        return (), False  # `order` includes the failed operation, so its final state is not one before that operation
+        return (), False  # ``order`` includes the failed operation, so its final state is not one before that operation
     state = model.start
     for timed in order:
         state = model.after(state, model.kind_of(timed.operation))
@@ -89,7 +93,7 @@ def _states_before(
 def earliest_failure(
     failure: Failure, others: Sequence[OrderSearch], budget: Budget
 ) -> tuple[Failure, tuple[Any, ...]]:
-    """Returns the first failure in time among all parts, and the keys of the parts that may have an earlier one."""
+    """Returns the earliest failure among all parts, and the keys of the parts that might still fail earlier."""
     suspects = [search for search in others if search.outcome is not True]
     while True:
         prefix_searches = [OrderSearch(search.part.until(failure.event), search.model) for search in suspects]
@@ -101,9 +105,10 @@ def earliest_failure(
 
 
 def other_start(failure: Failure, model: Model) -> tuple[Any, ...]:
-    """Returns `(value,)` if the failing prefix fits a ready-made model that starts with that value, or else `()`.
+    """Returns ``(value,)`` if the failing prefix is linearizable with ``value`` as the initial value, or else ``()``.
 
-    A recording often begins when the system has a value already. The failed call suggests which one.
+    A recording often starts when the system already holds a value. The candidate value is inferred from the failed
+    operation, which is possible only for the built-in models.
     """
     kind: Any = type(model)
     if kind not in (RegisterModel, KeyValueModel, CounterModel):
@@ -123,8 +128,8 @@ def other_start(failure: Failure, model: Model) -> tuple[Any, ...]:
     if kind is CounterModel and type(value) is not int:
         return ()
     if any(one.ret is not None and one.ret < failure.failed.call for one in failure.prefix):
-        # Another call returned before the failed one began. Another initial value might then explain away a real bug,
-        # such as a lost increment, so none is suggested.
+        # Another call returned before the failed one began. A different initial value might then explain away a real
+        # bug, such as a lost increment, so none is suggested.
         return ()
     (part,) = split(failure.prefix, other := kind(value))
     return (value,) if OrderSearch(part, CachedModel(other)).run(STEPS_FOR_STATES) else ()

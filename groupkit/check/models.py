@@ -1,4 +1,4 @@
-"""The `Model` protocol, and the ready-made models: register, key-value store and counter."""
+"""The ``Model`` protocol, and the built-in models of a register, a key-value store and a counter."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from numbers import Integral, Real
 from types import EllipsisType
 from typing import Any, Final, Protocol
 
-from groupkit.history.operation import FailedOperation as FailedOperation  # its module in pickles of 0.6.0
+from groupkit.history.operation import FailedOperation as FailedOperation  # pickles from 0.6.0 look for it here
 from groupkit.history.operation import Operation as Operation
 from groupkit.history.operation import RegisterSwap as RegisterSwap
 from groupkit.history.short_text import short_repr
 from groupkit.history.values import Token, alike, hashable_key, native, same, token
 
-READS: Final = ("read", "get", "value")  # the calls of the ready-made models that return the state
+READS: Final = ("read", "get", "value")  # the operations of the built-in models that return the state
 
 
 class _Answer(Enum):
@@ -26,27 +26,36 @@ class _Answer(Enum):
         return "check.IMPOSSIBLE"
 
 
-#: What a model's ``step`` returns for a call that cannot take effect in this state, also if it never returned.
+#: Return this from a model's ``step`` method if the operation cannot take effect in the given state. Unlike
+#: ``ok=False``, it also applies to operations that never returned.
 IMPOSSIBLE: Final = _Answer.IMPOSSIBLE
 
 
 class Model(Protocol):
-    """The object under test, as it behaves when operations come one at a time.
+    """A sequential specification, which describes how the object under test handles one operation at a time.
 
-    `init`: the state at the start (or a method without arguments that returns it).
-    `step(state, input, output) -> (ok, state)`: whether `output` is a correct answer to `input` in `state`, and the
-    state afterwards. It depends on its arguments only, and returns a new state instead of changing the one it was
-    given. States may be any plain values, lists and dicts included. For an
-    operation that never returned, `output` is None and `ok` is ignored. If a call cannot take effect in `state` at all,
-    return `IMPOSSIBLE` in place of the pair: that holds for every operation.
+    A model must have these two members:
 
-    Three methods are optional:
-    `key(input)`: splits a history into independent parts; each is checked alone, from `init`.
-    `is_read(input, output)`: True promises that this operation changes no state. It makes the search much faster.
-    `check(operation)`: raises `ValueError` for an operation that this model does not support.
+    - ``init`` is the initial state, or a method without arguments that returns it. A state can be any plain value,
+      including a list or a dict.
+    - ``step(state, input, output)`` returns a pair ``(ok, state)``: whether ``output`` is a correct response to
+      ``input`` in the given state, and the state after the operation. It must depend only on its arguments, and must
+      return a new state rather than modify the one that it receives.
 
-    The order of a dict counts as part of the state. If your model ignores that order, sorted keys make the search
-    faster.
+    For an operation that never returned, ``output`` is None and ``ok`` is ignored. If an operation cannot take effect
+    in the given state at all, return ``IMPOSSIBLE`` instead of the pair. This works whether or not the operation
+    returned.
+
+    A model may also have these methods:
+
+    - ``key(input)`` returns the key of an operation. Operations with different keys must be independent, because each
+      key is checked separately, starting from ``init``.
+    - ``is_read(input, output)`` returns True to promise that the operation never changes the state. This makes the
+      search much faster.
+    - ``check(operation)`` raises ``ValueError`` if the model does not support the operation.
+
+    Two dicts that have the same items in a different order count as different states. If the order does not matter to
+    your model, keep the keys sorted to make the search faster.
     """
 
     @property
@@ -56,25 +65,25 @@ class Model(Protocol):
 
 
 def start_of(model: Model) -> Any:
-    """Returns the model's state at the start."""
+    """Returns the model's initial state."""
     init = model.init
     return init() if callable(init) else init
 
 
 def key_in(model: Model, operation: Operation) -> Hashable:
-    """Returns the key of the operation's part; None if the model has no keys."""
+    """Returns the operation's key in a hashable form, or None if the model has no keys."""
     key_of = getattr(model, "key", None)
     return hashable_key(None if key_of is None else key_of(operation.input))
 
 
 @dataclass(frozen=True, slots=True)
 class OperationHint:
-    """Facts about an operation that hold in every state. They only make the search faster, see `Lookahead`."""
+    """Facts about an operation that hold in every state. They are used only to speed up the search (``Lookahead``)."""
 
     # The only state in which the output is correct (or, if the operation never returned, in which it has an effect).
     needs: Token | None = None
     gives: Token | None = None  # the only state that the operation leads to, if it changes anything
-    blind: bool = False  # whether it leads to `gives` from every state, as a write does
+    blind: bool = False  # whether it leads to ``gives`` regardless of the previous state, as a write does
     appends: str | None = None  # the text that it adds to the end of the state
     avoids: Token | None = None  # the only state in which the output is wrong, as for a failed compare-and-set
 
@@ -83,7 +92,10 @@ NO_HINT = OperationHint()
 
 
 def hints_of(model: Model) -> Callable[[Any, Any], OperationHint] | None:
-    """Returns the model's method for hints. None if it has none, or if a subclass has replaced `step` since."""
+    """Returns the model's ``_hint`` method, or None if it has none.
+
+    Also returns None if a subclass overrides ``step`` but not ``_hint``, because the inherited hints may then be wrong.
+    """
     for cls in type(model).__mro__:
         if "_hint" in vars(cls):
             hint: Callable[[Any, Any], OperationHint] = vars(cls)["_hint"].__get__(model)
@@ -94,25 +106,35 @@ def hints_of(model: Model) -> Callable[[Any, Any], OperationHint] | None:
 
 
 def _repr_of(model: Model, is_usual_start: bool) -> str:
-    """Returns the call that makes a ready-made model, or an instance of a subclass, which may have its own `init`."""
+    """Returns the constructor call for a built-in model, or for a subclass, which may define its own ``init``."""
     is_given = "init" in vars(model) and (not is_usual_start or hasattr(type(model), "init"))
     return f"{type(model).__name__}({repr(model.init) if is_given else ''})"
 
 
 class RegisterModel:
-    """The model of a register: one value, `None` at the start (or `init`).
+    """A model of a register, which holds a single value.
 
-    `("read",)` returns the value. `("cas", old, new)` writes `new` if the value is `old`, and returns whether it did.
-    The output of `("write", v)` is ignored: it cannot depend on other calls.
+    It supports these inputs:
 
-    Stores differ in whether a list equals a tuple, so such a `cas` may succeed or fail. In the history of a
-    `groupkit.Register` the same holds for `True` and `1`.
+    - ``("read",)`` returns the value.
+    - ``("write", v)`` sets the value to ``v``. Its output is ignored, because it cannot depend on other operations.
+    - ``("cas", old, new)`` is a compare-and-set. It writes ``new`` if the value is ``old``, and returns whether it did
+      so.
+
+    Some systems treat a list as equal to a tuple with the same items, and others do not. A ``cas`` that compares a list
+    with such a tuple is therefore allowed to succeed or to fail. In the history of a ``groupkit.Register``, the same
+    applies to ``True`` and ``1``.
+
+    Parameters
+    ----------
+    init : object, default None
+        The initial value.
     """
 
     def __init__(self, init: Any = ...) -> None:
         if init is not ...:
             self.init = init
-        elif not hasattr(self, "init"):  # a subclass may have its own
+        elif not hasattr(self, "init"):  # a subclass may define its own ``init``
             self.init = None
 
     def __repr__(self) -> str:
@@ -125,8 +147,9 @@ class RegisterModel:
             case ("write", value):
                 return True, value
             case ("cas", old, new):
-                # If the values are only `alike`, as [1] and (1,), both outputs are right, so the output decides. The
-                # input from a `groupkit.Register` is a `RegisterSwap`, for which True and 1 are alike, too.
+                # If the values are ``alike`` but not the same, such as [1] and (1,), either output is correct, so the
+                # output decides whether the swap happened. An input from a ``groupkit.Register`` is a ``RegisterSwap``,
+                # for which True and 1 are also alike.
                 swaps = same(state, old) or (
                     native(output) is not False and alike(state, old, type(input) is RegisterSwap)
                 )
@@ -158,19 +181,31 @@ def _hint_of_swap(old: Token | None, new: Token | None, output: Any) -> Operatio
 
 
 class KeyValueModel:
-    """The model of a key-value store. Each key is checked alone. None and `""` both mean that a key is missing.
+    """A model of a key-value store, in which each key is checked separately.
 
-    `("get", k)` returns the value. The output of `("put", k, v)` is ignored: it cannot depend on other calls.
-    `("append", k, v)` may return the new text: an output that is longer than `v` and ends with it is checked, any other
-    one is ignored. Only text can be appended, and only to text. `("cas", k, old, new)` is as for
-    `RegisterModel`, but a list never equals a tuple. `("delete", k)` makes the key missing; its output is ignored.
-    Keys that are equal are one key. `init`: the value of every key at the start.
+    It supports these inputs:
+
+    - ``("get", k)`` returns the value of the key ``k``.
+    - ``("put", k, v)`` sets the value to ``v``. Its output is ignored, because it cannot depend on other operations.
+    - ``("append", k, v)`` appends the string ``v`` to the value, which must be a string or missing. The operation may
+      return the new value. Its output is checked if it is longer than ``v`` and ends with ``v``, unless ``v`` is empty
+      or the output is ``"ok"``. Any other output is ignored.
+    - ``("cas", k, old, new)`` is a compare-and-set as in ``RegisterModel``, except that a list never equals a tuple.
+    - ``("delete", k)`` removes the key. Its output is ignored.
+
+    Both None and ``""`` mean that a key is missing. Keys that compare equal, such as ``1`` and ``1.0``, are the same
+    key.
+
+    Parameters
+    ----------
+    init : object, optional
+        The initial value of every key. By default, all keys are missing.
     """
 
     init: Any = ""
 
     def __init__(self, init: Any = None) -> None:
-        if init is not None:  # a subclass may have its own
+        if init is not None:  # otherwise keep the class attribute, which a subclass may override
             self.init = init
 
     def __repr__(self) -> str:
@@ -222,7 +257,7 @@ class KeyValueModel:
         return NO_HINT
 
     def _value(self, value: Any) -> Any:
-        """Returns the value, with one spelling for None and "": that of `init` if it is empty, or else ""."""
+        """Returns the value, with None and "" normalised to the initial value if that is empty, and to "" otherwise."""
         if not _is_empty(value):
             return value
         start = start_of(self)
@@ -245,23 +280,34 @@ def _is_empty(value: Any) -> bool:
 
 
 def _is_new_text(output: Any, appended: str) -> bool:
-    """Whether an append answered with the new text, and not with "ok", nothing, or what was appended."""
+    """Whether the output of an append is the new value, rather than "ok", None, or an echo of the appended text."""
     return isinstance(output, str) and output != appended != "" and output.endswith(appended) and output.lower() != "ok"
 
 
 class CounterModel:
-    """The model of a counter: one whole number, 0 at the start (or `init`).
+    """A model of a counter, which holds a single integer.
 
-    `("value",)` returns the number. `("inc", n)`, `("dec", n)` and `("reset",)` may return the new number, which is
-    checked. If they return something else, such as None or "ok", it is ignored. Nothing stops at zero. `n` is an int,
-    of either sign.
+    It supports these inputs:
+
+    - ``("value",)`` returns the count.
+    - ``("inc", n)`` adds ``n``, and ``("dec", n)`` subtracts it. ``n`` is an integer of either sign, and the count can
+      go below zero.
+    - ``("reset",)`` sets the count to 0.
+
+    If ``inc``, ``dec`` or ``reset`` returns a number, it is checked against the new count. Any other output, such as
+    None or "ok", is ignored.
+
+    Parameters
+    ----------
+    init : int, default 0
+        The initial count.
     """
 
     def __init__(self, init: int | EllipsisType = ...) -> None:
         if init is not ...:
             _check_whole(init, "a counter starts at")
             self.init: int = native(init)
-        elif not hasattr(self, "init"):  # a subclass may have its own
+        elif not hasattr(self, "init"):  # a subclass may define its own ``init``
             self.init = 0
 
     def __repr__(self) -> str:
@@ -273,7 +319,7 @@ class CounterModel:
                 return same(state, output), state
             case ("inc", amount):
                 _check_whole(amount, "a counter goes up by")
-                new = state + int(amount)  # numpy's numbers would overflow
+                new = state + int(amount)  # NumPy integers could overflow
             case ("dec", amount):
                 _check_whole(amount, "a counter goes down by")
                 new = state - int(amount)
@@ -282,8 +328,8 @@ class CounterModel:
             case _:
                 inputs = '("inc", n), ("dec", n), ("reset",) and ("value",)'
                 raise ValueError(f"a counter takes {inputs}, not {short_repr(input)}")
-        # Subclasses of int are not taken as the new number: True only acknowledges the call, and the `Index` that
-        # `group.execute` returns is a position in the log.
+        # An instance of a subclass of int is not treated as the new count. True only acknowledges the call, and the
+        # ``Index`` that ``group.execute`` returns is a position in the log.
         is_number = type(output) is int or (isinstance(output, Real | Decimal) and not isinstance(output, int))
         return not is_number or same(output, new), new
 

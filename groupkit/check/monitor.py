@@ -1,4 +1,4 @@
-"""Watches a long check or a long read: enforces ``max_memory``, and reports progress on standard error."""
+"""Enforces ``max_memory`` while a history is being read or checked, and reports progress on standard error."""
 
 from __future__ import annotations
 
@@ -12,16 +12,19 @@ from groupkit.internal.bases import GroupkitError
 
 T = TypeVar("T")
 MAX_MEMORY: Final = 1_000_000_000  # bytes
-POLL_EVERY: Final = 0.02  # seconds; a short check never asks the system
+POLL_EVERY: Final = 0.02  # seconds between memory measurements, so a short check makes none
 REPORT_EVERY: Final = 5.0  # seconds
 
 
 class MemoryBound(MemoryError, GroupkitError):
-    """The work needs more than ``max_memory``."""
+    """Reading or checking a history needs more memory than ``max_memory`` allows."""
 
 
 class WorkMonitor:
-    """Monitors one read or check. Sets ``out_of_memory`` when the process has grown by more than ``max_memory``."""
+    """Monitors the memory use and the progress of one read or check.
+
+    ``out_of_memory`` is set when the process has grown by more than ``max_memory`` bytes.
+    """
 
     def __init__(self, max_memory: float = MAX_MEMORY, quiet: bool = False) -> None:
         if isinstance(max_memory, bool) or not isinstance(max_memory, int | float) or not max_memory >= 1e6:
@@ -33,12 +36,15 @@ class WorkMonitor:
 
     @property
     def limit_message(self) -> str:
-        """The end of a sentence that names the memory limit and how to raise it."""
+        """A sentence fragment that states the memory limit and how to raise it. The caller adds the subject."""
         megabytes = self._max_memory / 1e6
         return f"needs more than {megabytes:,.0f} MB of memory; max_memory= (--max-memory) raises this bound"
 
     def poll(self, template: str, count: int) -> None:
-        """Measures the memory and prints ``template.format(count)``, each if it is due. Call it often."""
+        """Measures the memory use and prints ``template.format(count)`` as a progress report.
+
+        Both actions are rate-limited, so this method can and should be called often.
+        """
         now = monotonic()
         if now - self._polled < POLL_EVERY:
             return
@@ -60,7 +66,7 @@ class WorkMonitor:
 
 
 def _memory() -> int:
-    """Returns the bytes that this process uses; in a browser, an estimate."""
+    """Returns the number of bytes that this process uses. Without psutil, as in a browser, this is an estimate."""
     try:
         import psutil
     except ImportError:

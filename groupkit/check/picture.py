@@ -1,4 +1,8 @@
-"""The picture of a history: a bar for each call, as SVG and with matplotlib."""
+"""Plots a history with one bar per operation, either as SVG or with matplotlib.
+
+``lay_out`` computes a ``Drawing``, which ``svg`` or ``plot`` then renders. A *row* is a horizontal lane of the plot,
+and belongs to one client.
+"""
 
 from __future__ import annotations
 
@@ -15,12 +19,12 @@ from groupkit.history.short_text import short_repr, short_text
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
-WIDTH, ROW, TOP = 520, 30, 6  # of the SVG picture, in pixels: its text is readable in half a window, too
+WIDTH, ROW, TOP = 520, 30, 6  # in pixels; the SVG is narrow enough to be readable in half a window
 RED, GREY = "#d64545", "#808080"
 
 
 def svg(drawn: Drawing) -> str:
-    """Returns the picture as SVG. All values are escaped."""
+    """Renders the drawing as SVG. All values are escaped."""
     height = TOP + ROW * len(drawn.rows) + 24
     parts = [
         f'<svg viewBox="0 0 {WIDTH} {height}" role="img" aria-label="{escape(drawn.title)}" '
@@ -40,13 +44,13 @@ def svg(drawn: Drawing) -> str:
 
 
 def _time_label(time: float) -> str:
-    """Returns a time for the axis. Six digits are too few for a time of day, or for seconds since 1970."""
+    """Formats a time for the axis. Six significant digits are too few for a time of day or a Unix timestamp."""
     return f"{time:g}" if abs(time) < 1000 else str(round(time, 3)).removesuffix(".0")
 
 
 def _labels(drawn: Drawing) -> Iterator[tuple[CallBar, str]]:
-    """Yields each bar and the SVG text of its label. A label that does not fit into its bar stands beside it."""
-    ends = dict.fromkeys(range(len(drawn.rows)), float(drawn.left))  # where there is room again in each row
+    """Yields each bar with the SVG for its label. A label that is too long goes beside its bar, or is shortened."""
+    ends = dict.fromkeys(range(len(drawn.rows)), float(drawn.left))  # by row: the x at which free space begins
     for bar in sorted(drawn.bars, key=lambda bar: bar.start):
         left, right = _x(drawn, bar.start), max(_x(drawn, bar.end), _x(drawn, bar.start) + 3)
         later = [_x(drawn, other.start) for other in drawn.bars if other.row == bar.row and other.start > bar.start]
@@ -54,9 +58,9 @@ def _labels(drawn: Drawing) -> Iterator[tuple[CallBar, str]]:
         needed = 6.5 * len(label) + 8  # a character is about 6.5 pixels wide
         x, anchor, end = left + 4, "start", right
         if needed > right - left:
-            if right + needed <= min(later, default=WIDTH):  # there is room right of the bar
+            if right + needed <= min(later, default=WIDTH):  # there is space to the right of the bar
                 x, end = right + 4, right + needed
-            elif left - needed >= ends[bar.row]:  # there is room left of the bar
+            elif left - needed >= ends[bar.row]:  # there is space to the left of the bar
                 x, anchor = left - 4, "end"
             else:  # shorten the label to the characters that fit into the bar
                 fits = int((right - left - 4) / 6.5)
@@ -94,16 +98,17 @@ def _x(drawn: Drawing, time: float) -> float:
 
 
 def plot_history(history: Iterable[Operation], ax: Axes | None = None) -> Axes:
-    """Draws a history without judging it: a bar for each operation from its call to its return, one row per client.
+    """Plots a history without checking it.
 
-    To draw it with the verdict, use ``linearizable(history, model).plot()``.
+    Each operation is drawn as a bar from its call to its return, with one row per client. To include the verdict, use
+    ``linearizable(history, model).plot()`` instead.
 
     Parameters
     ----------
     history : iterable of Operation
         The operations, such as ``cluster.history()``.
     ax : matplotlib.axes.Axes, optional
-        Where to draw. By default in a new figure.
+        The axes to draw on. By default, a new figure is created.
 
     Returns
     -------
@@ -117,7 +122,7 @@ def plot_history(history: Iterable[Operation], ax: Axes | None = None) -> Axes:
 
 
 def plot(drawn: Drawing, ax: Axes | None) -> Axes:
-    """Draws the picture on `ax`, or in a new figure."""
+    """Renders the drawing with matplotlib, on ``ax`` or in a new figure."""
     if ax is None:
         try:
             from matplotlib import pyplot
@@ -128,7 +133,7 @@ def plot(drawn: Drawing, ax: Axes | None) -> Axes:
     elif not hasattr(ax, "barh"):
         raise TypeError(f"ax takes matplotlib axes, such as plt.figure().subplots(), not {short_repr(ax)}")
 
-    min_width = (drawn.end - drawn.start) * 0.004  # so that calls without duration are visible
+    min_width = (drawn.end - drawn.start) * 0.004  # so that calls of zero duration are visible
     for bar in drawn.bars:
         _plot_bar(ax, bar, min_width)
 
@@ -146,7 +151,7 @@ def plot(drawn: Drawing, ax: Axes | None) -> Axes:
 
 
 def _plot_bar(ax: Axes, bar: CallBar, min_width: float) -> None:
-    """Draws one bar, with the mark of its effect and its label."""
+    """Draws one bar with its label, and the triangle that marks when the operation took effect."""
     from groupkit.check.bar_label import BarLabel
 
     colour = RED if bar.failed else GREY
@@ -160,7 +165,7 @@ def _plot_bar(ax: Axes, bar: CallBar, min_width: float) -> None:
         linewidth=2.5 if bar.failed else 1,
         linestyle="-" if bar.returned else "--",
         hatch="//" if bar.failed else None,
-        in_layout=False,  # The axes clip it, so the layout need not look at it.
+        in_layout=False,  # The bar is clipped to the axes, so the layout can ignore it.
     )
     if bar.effect is not None:
         ax.plot(bar.effect, bar.row + 0.35, marker="^", color=ax.xaxis.label.get_color(), markersize=6)
@@ -172,17 +177,17 @@ def _plot_bar(ax: Axes, bar: CallBar, min_width: float) -> None:
 
 
 def _literal(text: str) -> str:
-    """Escapes dollar signs: matplotlib would take the text between two of them as a formula."""
+    """Escapes dollar signs, because matplotlib would render the text between two of them as a formula."""
     return text.replace("$", r"\$")
 
 
 @dataclass(frozen=True, slots=True)
 class CallBar:
-    """The bar of one call in a picture."""
+    """The bar that represents one operation in a plot."""
 
     row: int
     start: float
-    end: float  # the end of the picture if the call never returned
+    end: float  # the right edge of the plot if the call never returned
     returned: bool
     label: str  # on the bar
     text: str  # in the tooltip
@@ -190,36 +195,36 @@ class CallBar:
     effect: float | None  # when the call took effect, if it is in the order
 
 
-Bar = CallBar  # the name in pickles of earlier versions
+Bar = CallBar  # pickles from earlier versions use this name
 
 
 @dataclass(frozen=True, slots=True)
 class Drawing:
-    """The layout that the SVG picture and the matplotlib plot share."""
+    """The layout of a history plot, shared by the SVG and matplotlib renderers."""
 
     title: str
-    rows: tuple[str, ...]  # the client of each row; "" for a further row of the same client
+    rows: tuple[str, ...]  # the client of each row; "" for an additional row of the same client
     bars: tuple[CallBar, ...]
     start: float
-    last: float  # the last known time
+    last: float  # the time of the last call or return that is drawn
     end: float
-    left_out: int  # calls that are not drawn
+    left_out: int  # the number of calls that are not drawn
 
     @property
     def left(self) -> int:
-        """The x coordinate at which the time axis of the SVG picture begins, right of the clients' names."""
+        """The x coordinate at which the time axis of the SVG begins, to the right of the clients' names."""
         return 16 + 7 * max([len(name[:15]) for name in self.rows], default=0)
 
 
 def lay_out(
     title: str, shown: tuple[Operation, ...], order: tuple[Operation, ...], failed: Operation | None, left_out: int
 ) -> Drawing:
-    """Lays out a bar for each operation in `shown`, with the time of its effect in `order`."""
+    """Lays out a bar for each operation in ``shown``, and marks when it takes effect according to ``order``."""
     times = [float(time) for operation in shown for time in (operation.call, operation.ret) if time is not None] or [
         0.0
     ]
     start, last = min(times), max(times)
-    end = last + max((last - start) * 0.06 or 1.0, 64 * math.ulp(last))  # 1.0 is too little for nanoseconds since 1970
+    end = last + max((last - start) * 0.06 or 1.0, 64 * math.ulp(last))  # 1.0 is too small for nanosecond timestamps
     rows, row_of = _rows(shown)
     effects = _effects(order, end)
     bars = [
@@ -239,7 +244,10 @@ def lay_out(
 
 
 def _rows(shown: tuple[Operation, ...]) -> tuple[tuple[str, ...], dict[int, int]]:
-    """Returns the names of the rows, and each call's row by `id`. Overlapping calls of a client get further rows."""
+    """Returns the row labels, and a dict that maps the ``id`` of each operation to its row.
+
+    A client whose calls overlap gets additional rows.
+    """
     ends: dict[str, list[float]] = {}  # by client: for each of its rows, when the last call in that row ends
     place: dict[int, tuple[str, int]] = {}  # by id of a call: its client, and which of that client's rows (its level)
     for operation in sorted(shown, key=lambda operation: operation.call):
@@ -257,7 +265,10 @@ def _rows(shown: tuple[Operation, ...]) -> tuple[tuple[str, ...], dict[int, int]
 
 
 def _effects(order: tuple[Operation, ...], end: float) -> dict[int, float]:
-    """Returns a time for each operation's effect, by `id`: between its call and its return, and in this order."""
+    """Returns a time at which each operation could have taken effect, keyed by the operation's ``id``.
+
+    Each time lies between the operation's call and its return, and the times are consistent with ``order``.
+    """
     # An effect must come before its own return, and before the returns of all operations that follow it in the order.
     latest_end: list[float] = []  # that bound for each operation, the last one first
     soonest = end
@@ -268,6 +279,6 @@ def _effects(order: tuple[Operation, ...], end: float) -> dict[int, float]:
     now = -inf
     for operation, bound in zip(order, reversed(latest_end)):
         now = max(now, float(operation.call))
-        now += max(0.0, bound - now) / 3  # leaves room for the operations that follow
+        now += max(0.0, bound - now) / 3  # leaves time for the operations that follow
         effects[id(operation)] = now
     return effects

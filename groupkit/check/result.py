@@ -1,4 +1,4 @@
-"""The result of a check: the verdict, and its explanation as text and HTML."""
+"""``LinearizabilityResult``: the verdict of a linearizability check, and its explanation as text and HTML."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from groupkit.check.doubts import doubt, warn_user
 from groupkit.check.models import Operation
 from groupkit.check.picture import WIDTH, Drawing, lay_out, plot, svg
-from groupkit.check.picture import Bar as Bar  # pickles may name it here
+from groupkit.check.picture import Bar as Bar  # old pickles may refer to it in this module
 from groupkit.history.short_text import short_repr, short_text, time_text
 from groupkit.internal.bases import GroupkitError
 from groupkit.internal.formulas import without_formulas
@@ -17,20 +17,27 @@ from groupkit.internal.formulas import without_formulas
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
-LINES_SHOWN, BARS_SHOWN = 12, 30  # of the failing prefix, as text and in a cell's output
+LINES_SHOWN, BARS_SHOWN = 12, 30  # how many operations to show in the text and in the HTML output
 
 
 class Undecided(RuntimeError, GroupkitError):
-    """The check ended before the verdict was certain, so the result is neither true nor false."""
+    """The check could not determine whether the history is linearizable, for example because it reached a limit."""
 
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A prefix of one part that no order explains.
+    """A prefix of a history that is not linearizable. If the model has keys, it covers a single key.
 
-    `event`: the position of its last event, the return of `failed`. `order`: an order that explains everything before
-    this event. `states`: possible states at that time; `all_states`: there are no others.
-    `shortest`: without its last event, `order` explains the prefix.
+    An *event* is the call or the return of an operation. The prefix ends with the return of the operation ``failed``.
+
+    - ``key``: the key of the operations, or None if the model has no keys.
+    - ``event``: the position of the prefix's last event among all events of the history.
+    - ``prefix``: the operations of the prefix, in the order of their calls.
+    - ``order``: if ``shortest`` is true, a valid order for everything before the last event. Otherwise, it may cover
+      only an earlier portion of the prefix.
+    - ``states``: some of the states that the model could be in when ``failed`` returned.
+    - ``all_states``: whether ``states`` is known to contain all such states.
+    - ``shortest``: whether the prefix is known to be linearizable without its last event.
     """
 
     key: Any
@@ -45,14 +52,28 @@ class Failure:
 
 @dataclass(frozen=True, eq=False, repr=False)
 class LinearizabilityResult:
-    """The result of `linearizable`: true, false, or neither if the budget ran out.
+    """The verdict of ``linearizable``, with an explanation.
 
-    `linearizable`: True, False or None (not known). `unknown`: whether it is None.
-    `history`: the operations, as given. `model`: the name of its class. `keyed`: whether the model has keys.
-    `parts`: how many parts were checked separately. `steps`: how often the model was asked.
-    `undecided`: the keys of the parts without a verdict (after a failure: up to the end of the failing prefix).
-    `order`: an order that explains the history; after a failure, one that explains `prefix` without its last event.
-    Operations that never returned are in it only if they took effect.
+    The result is true if the history is linearizable, and false if it is not, so you can write ``assert result``. If
+    the verdict is unknown, for example because the budget ran out, ``bool(result)`` raises ``Undecided``. Print the
+    result to see the explanation.
+
+    If the model has keys, the history is split into one *part* per key, and each part is checked separately. Otherwise,
+    the whole history is a single part. In addition to its properties, the result has these attributes:
+
+    - ``linearizable``: True, False, or None if the verdict is unknown.
+    - ``history``: the operations that were checked.
+    - ``model``: the name of the model's class.
+    - ``keyed``: whether the model has keys.
+    - ``parts``: the number of parts.
+    - ``steps``: the number of search steps taken.
+    - ``undecided``: the keys of the parts that have no verdict. After a failure, this refers only to the time up to the
+      end of the failing prefix.
+    - ``order``: a linearization, which is an order of the operations that explains their outputs. After a failure, it
+      covers ``prefix`` without the return of ``failed``, or less if ``shortest`` is false. An operation that never
+      returned is included only if it takes effect in this order.
+    - ``failure``: the details of the failure, or None.
+    - ``memory``: a message if the search reached the memory limit, and "" otherwise.
     """
 
     linearizable: bool | None
@@ -64,11 +85,11 @@ class LinearizabilityResult:
     steps: int
     order: tuple[Operation, ...]
     failure: Failure | None = None
-    memory: str = ""  # says so if the bound on memory has ended the search
-    incomplete: str = ""  # says so if the history lacks its beginning
-    unread: bool = False  # it has writes, but no answer shows their effect
-    other_start: tuple[Any, ...] = ()  # a value at the start with which `prefix` fits, if there is one
-    _unlisted = ("incomplete", "other_start", "unread")  # parts of the explanation
+    memory: str = ""  # a message, if the search reached the memory limit
+    incomplete: str = ""  # a message, if the beginning of the history is missing
+    unread: bool = False  # whether the history has writes, but no response shows their effect
+    other_start: tuple[Any, ...] = ()  # at most one initial value with which ``prefix`` would be linearizable
+    _unlisted = ("incomplete", "other_start", "unread")  # used for the explanation, and hidden from ``dir()``
 
     def __dir__(self) -> list[str]:
         return [name for name in super().__dir__() if name not in self._unlisted]
@@ -82,54 +103,60 @@ class LinearizabilityResult:
 
     @property
     def doubt(self) -> str:
-        """Why the verdict "linearizable" says little here, or "". `bool(result)` warns of it."""
+        """The reason why this history proves little although it is linearizable, or "" if none was found.
+
+        For example, a history without reads would pass even if the system stored nothing. ``bool(result)`` issues this
+        text as a ``HistoryWarning``.
+        """
         return doubt(self.history, self.unread) if self.linearizable else ""
 
     @property
     def unknown(self) -> bool:
-        """Whether the budget ran out before the verdict was certain."""
+        """Whether the verdict is unknown, because the search reached a limit or the history is incomplete."""
         return self.linearizable is None
 
     @property
     def exhaustive(self) -> bool:
-        """Whether every part was searched to its end (on a failure: to the end of the failing prefix)."""
+        """Whether every part was searched completely, or, after a failure, up to the end of the failing prefix."""
         return not self.undecided
 
     @property
     def prefix(self) -> tuple[Operation, ...]:
-        """The shortest failing prefix, in the order of calls; empty if nothing failed.
+        """The operations of the shortest failing prefix, in the order of their calls. Empty if nothing failed.
 
-        It is the failing part up to the first return that no order explains. Operations that returned later are in it
-        as not returned.
+        The prefix consists of the part that failed, up to the first return that no order can explain. Operations that
+        were still in progress at that time appear as if they had never returned. If ``shortest`` is false, a shorter
+        prefix may also fail.
         """
         return self.failure.prefix if self.failure is not None else ()
 
     @property
     def failed(self) -> Operation | None:
-        """The operation whose return ends the prefix."""
+        """The operation whose return ends the failing prefix, or None if nothing failed."""
         return self.failure.failed if self.failure is not None else None
 
     @property
     def key(self) -> Any:
-        """The key of the part that failed; None if nothing failed or the model has no keys."""
+        """The key of the part that failed, or None if nothing failed or the model has no keys."""
         return self.failure.key if self.failure is not None else None
 
     @property
     def states(self) -> tuple[Any, ...]:
-        """Some of the possible states when `failed` returned."""
+        """Some of the states that the model could be in when ``failed`` returned."""
         return self.failure.states if self.failure is not None else ()
 
     @property
     def shortest(self) -> bool:
-        """Whether `prefix` is known to be the shortest one that fails. False if the search for it took too long.
+        """Whether ``prefix`` is known to be the shortest failing prefix.
 
-        Another part may fail sooner only if its key is in `undecided`.
+        This is false if the search for the shortest prefix reached a limit, or if nothing failed. It refers only to the
+        part that failed: a part whose key is in ``undecided`` may fail earlier.
         """
         return self.failure is not None and self.failure.shortest
 
     @property
     def explanation(self) -> str:
-        """The verdict, the reasons, and the end of the failing prefix."""
+        """A text with the verdict, the reasons for it, and the last operations of the failing prefix."""
         lines = [_headline(self), *_reasons(self)]
         shown = _tail(self, LINES_SHOWN)
         if shown:
@@ -140,17 +167,18 @@ class LinearizabilityResult:
         return "\n".join(lines)
 
     def plot(self, ax: Axes | None = None, *, limit: int = 60) -> Axes:
-        """Draws each call as a bar from call to return, one row per client.
+        """Draws each operation as a bar from its call to its return, with one row per client.
 
-        A triangle marks where in `order` a call took effect. The failed call is marked.
+        A triangle marks a time at which the operation could have taken effect, according to ``order``. The failed
+        operation is drawn in red.
 
         Parameters
         ----------
         ax : matplotlib.axes.Axes, optional
-            Where to draw. By default in a new figure.
+            The axes to draw on. By default, a new figure is created.
         limit : int, default 60
-            How many calls to show: the last ones of the failing prefix, or the first ones of the history if nothing
-            failed.
+            The maximum number of operations to show. After a failure, the plot shows the end of the failing prefix.
+            Otherwise, it shows the beginning of the history.
 
         Returns
         -------
@@ -189,7 +217,7 @@ def _headline(result: LinearizabilityResult) -> str:
 
 
 def _reasons(result: LinearizabilityResult) -> list[str]:
-    """Returns the sentences that explain a failure, or the doubt about a pass."""
+    """Returns the sentences that explain a failure, or that say why a linearizable history proves little."""
     failure = result.failure
     if failure is None:
         return [result.doubt] if result.history and result.doubt else []
@@ -214,7 +242,10 @@ def _reasons(result: LinearizabilityResult) -> list[str]:
 
 
 def start_hint(result: LinearizabilityResult, way: str) -> str:
-    """Returns the sentence for a failure that another value at the start explains. `way` gives that value."""
+    """Returns a hint for a failure that a different initial value would explain.
+
+    ``way`` is the code or the command-line option that sets this value.
+    """
     (value,) = result.other_start
     text = f"If the value was {short_repr(value)} before the history began, check with {way}."
     if result.parts > 1:
@@ -223,7 +254,7 @@ def start_hint(result: LinearizabilityResult, way: str) -> str:
 
 
 def _tail(result: LinearizabilityResult, limit: int) -> tuple[Operation, ...]:
-    """Returns the last calls of the failing prefix, always with the failed one."""
+    """Returns the last ``limit`` operations of the failing prefix, making sure that the failed one is among them."""
     shown = result.prefix[-limit:]
     if result.failed is None or any(operation is result.failed for operation in shown):
         return shown
@@ -242,7 +273,7 @@ def _count(number: int, noun: str) -> str:
 
 
 def _html(result: LinearizabilityResult) -> str:
-    """Returns the result as static HTML: sentences, an SVG picture and a table. All values are escaped."""
+    """Returns the result as static HTML, with text, an SVG plot and a table. All values are escaped."""
     drawn = drawing(result, BARS_SHOWN)
     mark = {True: "✓", False: "✗", None: "?"}[result.linearizable]
     parts = [f"<p><b>{mark} {escape(_headline(result))}</b></p>"]
@@ -282,7 +313,7 @@ def _table(result: LinearizabilityResult) -> str:
 
 
 def drawing(result: LinearizabilityResult, limit: int) -> Drawing:
-    """Lays out the picture of the failing prefix, or of the history if nothing failed."""
+    """Lays out the plot of the failing prefix, or of the history if nothing failed."""
     if isinstance(limit, bool) or not isinstance(limit, int) or limit < 1:
         raise ValueError(f"limit is at least 1 operation, not {limit!r}")
     whole = result.prefix or tuple(sorted(result.history, key=lambda operation: operation.call))

@@ -1,8 +1,11 @@
-"""Continues a check while the history grows, by keeping a *witness*: an order that explains the history so far.
+"""Checks a growing history incrementally, by keeping a *witness*: a valid order of the operations so far.
 
-A new answer usually fits at the end of the order. If it does not, the last few operations are taken back and searched
-again, together with the calls that are still open; then some more of them. This can only show that a history is
-linearizable. Where it finds no order, the whole history has to be searched.
+An operation that has just returned usually fits at the end of the order. If it does not, the last few operations are
+taken off the order and searched again, together with the calls that are still in progress. If that fails too, the
+search is repeated with more operations, up to a limit.
+
+This method can show that a history is linearizable, but not that it is not. If it finds no order, the caller has to
+search the whole history.
 """
 
 from __future__ import annotations
@@ -17,12 +20,12 @@ from groupkit.check.search.backtracking import OrderSearch
 from groupkit.check.search.cached_model import WRONG_OUTPUT, CachedModel
 from groupkit.check.search.subhistory import split
 
-TAKEN_BACK: Final = (0, 4, 16, 64)  # how many operations each attempt takes back from the end of the order
-STEPS_AN_OPERATION: Final = 100  # the budget of an attempt, for each operation in it
+TAKEN_BACK: Final = (0, 4, 16, 64)  # how many operations each attempt removes from the end of the order
+STEPS_AN_OPERATION: Final = 100  # the search budget of an attempt, per operation
 
 
 class Witness:
-    """An order that explains a history, for each key. Operations are distinguished by their identity."""
+    """A valid order of the operations on each key. Operations are compared by identity."""
 
     def __init__(self, model: Model) -> None:
         self._model = model
@@ -31,7 +34,10 @@ class Witness:
         self._orders: dict[Hashable, _Order] = defaultdict(lambda: _Order(cached, start))
 
     def update(self, removed: Iterable[Operation], added: Iterable[Operation]) -> bool:
-        """Removes and adds operations; a call that has returned is in both. Returns whether an order was found."""
+        """Removes and adds operations, and returns whether a valid order was found for the updated history.
+
+        When a call returns, its unfinished form is in ``removed`` and its completed form is in ``added``.
+        """
         changed: dict[_Order, None] = {}
         for operation in removed:
             changed[order := self._order_of(operation)] = None
@@ -42,7 +48,7 @@ class Witness:
         return all(order.complete() for order in changed)
 
     def begin(self, history: Sequence[Operation], order: Iterable[Operation]) -> bool:
-        """Takes a first history, and an ``order`` that a search has found for it. Returns whether that order fits."""
+        """Initialises the witness with a history and an ``order`` found for it. Returns whether that order is valid."""
         for operation in history:
             self._order_of(operation).add(operation)
         fits = all(self._order_of(operation).append(operation) for operation in order)
@@ -53,7 +59,7 @@ class Witness:
 
 
 class _Placement(NamedTuple):
-    """An operation in an order, the ``state`` after it, and the ``latest`` time of a call up to it."""
+    """An operation in an order, the ``state`` after it, and the ``latest`` call time up to and including it."""
 
     operation: Operation
     state: int
@@ -61,21 +67,21 @@ class _Placement(NamedTuple):
 
 
 class _Order:
-    """The order of the operations of one key, and the operations that wait for a place in it."""
+    """The order of the operations on one key, and the *waiting* operations, which are not in that order yet."""
 
     def __init__(self, model: CachedModel, start: int) -> None:
         self._model, self._start = model, start
         self._placements: list[_Placement] = []
         self._places: dict[int, int] = {}  # id of an operation -> its index in ``_placements``
-        self.returned: dict[int, Operation] = {}  # by id: the waiting operations that need a place
-        self._pending: dict[int, Operation] = {}  # by id: those that have not returned, and may get a place
+        self.returned: dict[int, Operation] = {}  # by id: the waiting operations that must be placed in the order
+        self._pending: dict[int, Operation] = {}  # by id: those that have not returned, so placing them is optional
 
     def add(self, operation: Operation) -> None:
-        """Lets the operation wait for a place."""
+        """Adds the operation to the waiting operations."""
         self._waiting(operation)[id(operation)] = operation
 
     def remove(self, operation: Operation) -> None:
-        """Forgets the operation. What came after it in the order needs a place again."""
+        """Removes the operation. If it was in the order, the operations after it have to be placed again."""
         self._take_back(self._places.get(id(operation), len(self._placements)))
         del self._waiting(operation)[id(operation)]
 
@@ -93,7 +99,7 @@ class _Order:
         return True
 
     def complete(self) -> bool:
-        """Finds a place for each operation that has returned. Returns whether that has succeeded."""
+        """Tries to place every operation that has returned, and returns whether it succeeded."""
         length = len(self._placements)
         if all(map(self.append, sorted(self.returned.values(), key=lambda operation: operation.ret or 0))):
             return True
@@ -104,7 +110,10 @@ class _Order:
         return False
 
     def _search(self) -> bool:
-        """Searches an order of the waiting operations from the last state, and appends it. Returns whether it could."""
+        """Searches for an order of the waiting operations, starting from the last state, and appends it.
+
+        Returns whether it succeeded.
+        """
         (part,) = split([*self.returned.values(), *self._pending.values()], self._model.model)
         self._model.start, _ = self._end()
         search = OrderSearch(part, self._model)
@@ -114,7 +123,7 @@ class _Order:
         return all(map(self.append, order)) and not self.returned
 
     def _take_back(self, length: int) -> None:
-        """Cuts the order to this length. The operations after it wait again."""
+        """Truncates the order to this length. The removed operations become waiting operations again."""
         for placement in self._placements[length:]:
             del self._places[id(placement.operation)]
             self.add(placement.operation)

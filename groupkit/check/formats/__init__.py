@@ -1,11 +1,14 @@
-"""`read_history`: reads histories from the files of Jepsen and Porcupine, from CSV files and from DataFrames.
+"""``read_history``: reads histories from Jepsen and Porcupine files, CSV files and DataFrames.
 
-Start here: this module recognises the format. A format has either two events for an operation, or one row.
+Start reading here: this module detects the format. A format records each operation either as two events (a call and a
+return) or as one row of a table.
 
-- Events: `edn.py`, `json_events.py` and `jepsen_log.py` parse the text; `events.py` pairs calls with returns.
-- Rows: `table.py` reads the table; `cells.py` interprets its calls and results; `thousands.py` refuses a 1,200
-  that has two readings.
-- Shared: `text.py` reads the file, `times.py` parses times, and `reading.py` has the result and the known calls.
+- Events: ``edn.py``, ``json_events.py`` and ``jepsen_log.py`` parse the text, and ``events.py`` pairs calls with
+  returns.
+- Tables: ``table.py`` reads the rows, ``cells.py`` interprets their calls and results, and ``thousands.py`` rejects
+  ambiguous numbers such as 1,200.
+- Shared: ``text.py`` reads the file, ``times.py`` parses times, and ``reading.py`` defines ``ParsedHistory`` and lists
+  the calls of the built-in models.
 """
 
 from __future__ import annotations
@@ -25,8 +28,8 @@ from groupkit.check.monitor import MAX_MEMORY, WorkMonitor
 from groupkit.history.short_text import short_repr
 from groupkit.internal.interruptible import interruptible
 
-EDN_WHITESPACE: Final = r"(?:[\s,]++|;.*+)*+"  # of EDN, with commas and comments
-# How a text begins: with an object of JSON; with a map of EDN, perhaps in a list; with any list or tag of EDN.
+EDN_WHITESPACE: Final = r"(?:[\s,]++|;.*+)*+"  # in EDN, commas and comments count as whitespace
+# These patterns match the start of a file: a JSON object; an EDN map, possibly inside a list; and any EDN list or tag.
 JSON_START: Final = re.compile(r'[\s\[]*+\{\s*+"[^"]*+"\s*+:')
 EDN_MAP_START: Final = re.compile(rf"(?:{EDN_WHITESPACE}[\[(])*+{EDN_WHITESPACE}(?:#[\w./:-]++\s*+)?\{{")
 EDN_START: Final = re.compile(rf"{EDN_WHITESPACE}(?:[\[(]|#\S)")
@@ -40,24 +43,27 @@ def read_history(
     max_bytes: int = MAX_BYTES,
     max_memory: float = MAX_MEMORY,
 ) -> list[Operation]:
-    """Reads the operations in a file or DataFrame, for `linearizable`.
+    """Reads a history from a file or a DataFrame, in the form that ``linearizable`` expects.
 
-    Operations become the inputs of the ready-made models, such as `("write", 3)` or `("put", "x", 3)`. Registers with
-    keys (`jepsen.independent`) become a key-value store. What failed is left out, since it did not happen. What has no
-    result, or an unknown one (`:info`, `timeout`), may have happened.
+    Calls are converted to the inputs of the built-in models, such as ``("write", 3)`` or ``("put", "x", 3)``. A history
+    of several registers with keys (``jepsen.independent``) is converted to a history of a key-value store.
+
+    Calls that failed are left out, because they had no effect. A call that has no result, or whose outcome is unknown
+    (``:info`` or ``timeout``), may have taken effect, so it becomes an operation with ``ret=None``.
 
     Parameters
     ----------
     path : str, path or DataFrame
-        Jepsen's history (EDN, JSON or text), or a table (CSV or DataFrame). A table has the columns client, call,
-        start, end and result, such as `ann,put x 3,0.5,0.7,ok`. Times are numbers, dates or times of day. `end` is
-        empty if the call never returned.
+        A Jepsen history (EDN, JSON or text), or a table (a CSV file or a DataFrame). A table must have the columns
+        client, call, start, end and result. An example row is ``ann,put x 3,0.5,0.7,ok``. Times can be numbers, dates
+        or times of day. Leave ``end`` empty if the call never returned.
     raw_results : bool, default False
-        If True, every result in a table is a value for your own model, also `fail` and `timeout`.
+        If True, every result in a table is passed to your own model as a value. Words such as ``fail`` and ``timeout``
+        then have no special meaning.
     max_bytes : int, default 250_000_000
-        The size of the largest file to read.
+        The maximum size of the file, in bytes.
     max_memory : float, default 1e9
-        The most bytes of memory that the reading may need.
+        The maximum number of bytes by which the process may grow while it parses the history.
 
     Returns
     -------
@@ -66,48 +72,59 @@ def read_history(
     Raises
     ------
     ValueError
-        With the place of what is not understood, and for a file of more than `max_bytes`.
+        If the input cannot be understood, in which case the message says where the problem is. Also raised if the file
+        is larger than ``max_bytes``.
     MemoryError
-        If the reading needs more than `max_memory` bytes.
+        If parsing needs more than ``max_memory`` bytes.
 
     Notes
     -----
-    **Tables.** Columns are separated by commas, semicolons, tabs or `|`. Save a spreadsheet as "CSV UTF-8". The header
-    must stand in the first 100,000 characters. Capitals do not matter in the names of ready-made calls, or in these
-    results:
+    **Tables.** Columns can be separated by commas, semicolons, tabs or ``|``. Save a spreadsheet as "CSV UTF-8". The
+    header must be within the first 100,000 characters. The names of the built-in models' calls are case-insensitive,
+    and so are the following results:
 
-    - `ok`, `done`, `success`, `true`, nothing, or the value written: the write happened.
-    - `fail`, `failed`, `rejected`, `refused`, `aborted`, and of a write also `false`: the call did not happen.
-    - `timeout`, `timed out`, `unknown`, `info`, `?`, or an empty `end`: the call may have happened.
-    - `true` or `false`, of a `cas`: whether it swapped.
-    - `null`, `nil`, `None` or nothing, of a read: there was no value.
+    - ``ok``, ``done``, ``success``, ``true`` or an empty cell: the write took effect. A result that repeats the written
+      value means the same.
+    - ``fail``, ``failed``, ``rejected``, ``refused`` or ``aborted``: the call had no effect. For a write, ``false``
+      means the same.
+    - ``timeout``, ``timed out``, ``unknown``, ``info`` or ``?``: the call may have taken effect. An empty ``end`` means
+      the same.
+    - For a ``cas``, ``true`` or ``false``: whether the value was swapped.
+    - For a read, ``null``, ``nil``, ``None`` or an empty cell: there was no value.
 
-    If a client has written the text `failed` to x, then a `get x` with the result `failed` has read that text. Your own
-    model gets `fail` as an ordinary result, since a refused `lock` can be wrong, too.
+    Note two special cases. If a client has written one of these status words, such as ``failed``, to the key x, then
+    a ``get x`` with the result ``failed`` is taken to have read that string. And for a call that no built-in model
+    supports, ``fail`` is passed to your model as an ordinary result, because a refusal can be incorrect too, for
+    example if a ``lock`` call fails although the lock is free.
 
-    Spaces separate the words of a call. Quotes keep a word as it is written: `put 'x,' '1.10'`. Spaces around a cell
-    are dropped, also in a DataFrame, so write a result that has them as `'hi '`. If any call writes the empty text to
-    x, an empty result of `get x` is that text; write `nil` for no value then.
+    **Values in tables.** The words of a call are separated by spaces. To keep a word exactly as written, put it in
+    quotes, as in ``put 'x,' '1.10'``. Spaces around a cell are stripped, even in a DataFrame, so quote a result that
+    starts or ends with a space, as in ``'hi '``. If any call writes the empty string to x, an empty result of ``get x``
+    means the empty string. In that case, write ``nil`` to say that there was no value.
 
-    Write numbers without separators of thousands. A table is refused if its `1,200` may be 1200 as well as 1.2. Another
-    number, such as `0,5`, can decide that. In a DataFrame, and with commas between the columns, `1.200` is 1.2.
+    Write numbers without thousands separators. A table is rejected if a number such as ``1,200`` could mean either 1200
+    or 1.2. Another number in the table, such as ``0,5``, can resolve the ambiguity. In a DataFrame or a comma-separated
+    file, ``1.200`` means 1.2.
 
-    Times are numbers (`0.5` or `0,5`), dates (`2026-01-31 12:00:01.5`, UTC if they have no zone) or times of day
-    (`12:00:01.5`), of one kind in a file. A call that starts exactly when another ends is concurrent with it, even if
-    one client made both.
+    **Times in tables.** A time can be a number (``0.5`` or ``0,5``), a date (``2026-01-31 12:00:01.5``) or a time of
+    day (``12:00:01.5``). All times in a file must be of the same kind. Dates without a time zone are in UTC. If a call
+    starts at exactly the time at which another ends, the two are concurrent, even if the same client made both.
 
-    **Jepsen's events** are ordered by `:time`, so you can join the logs of several clients that have one clock. Whole
-    numbers are nanoseconds. Without times, the order of the file counts.
+    **Jepsen histories.** Events are sorted by ``:time``, so you can concatenate the logs of several clients that share
+    a clock. If all times are integers, they are in nanoseconds. If there are no times, the events are taken in the
+    order in which they appear in the file.
 
-    Suppose that one client's call ends at the very time at which another client's begins. If the whole file is sorted
-    by time, the order of their lines decides which came first. If it is not, as after you have joined several logs, the
-    two calls count as concurrent.
+    Suppose that one client's call ends at exactly the time at which another client's call begins. If the whole file is
+    sorted by time, the order of the two lines decides which came first. If it is not sorted, for example because you
+    concatenated several logs, the two calls count as concurrent.
 
-    A process is a number or a name. Events of the process `nemesis`, which causes Jepsen's faults, are left out. For
-    your own model, `:invoke :dequeue nil` and `:ok :dequeue 7` become the input `("dequeue", None)` and the output `7`.
+    A process can be a number or a name. Events of the ``nemesis`` process, which injects Jepsen's faults, are left out.
+    Calls that no built-in model supports are converted for use with your own model. For example, the events
+    ``:invoke :dequeue nil`` and ``:ok :dequeue 7`` become an operation with the input ``("dequeue", None)`` and the
+    output ``7``.
 
-    EDN's keywords, symbols and characters become text, sets become sorted lists, and tags are dropped. So `:a` equals
-    `"a"`. The ready-made models take `1` and `1.0` as equal.
+    EDN keywords, symbols and characters become strings, so ``:a`` equals ``"a"``. Sets become sorted lists, and tags
+    are dropped. The built-in models treat ``1`` and ``1.0`` as equal.
     """
     operations = read(path, raw_results=raw_results, max_bytes=max_bytes, max_memory=max_memory).operations
     if text := coarse_times(operations):
@@ -118,7 +135,7 @@ def read_history(
 def read(
     source: Any, *, raw_results: bool = False, max_bytes: int = MAX_BYTES, max_memory: float = MAX_MEMORY
 ) -> ParsedHistory:
-    """Reads a history as `read_history` does. The result also has its format and the calls that failed."""
+    """Reads a history like ``read_history``, but also returns the name of its format and the calls that failed."""
     if isinstance(max_bytes, bool) or not isinstance(max_bytes, int) or max_bytes < 1:
         raise ValueError(f"max_bytes is a whole number from 1, not {short_repr(max_bytes)}")
     if not isinstance(raw_results, bool):

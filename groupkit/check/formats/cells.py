@@ -1,8 +1,8 @@
-"""Interprets the cells `call` and `result` of a table.
+"""Interprets the ``call`` and ``result`` cells of a history table.
 
-Cells have no types: `3` may be a number or a text, and `timeout` a value or the report of a failure. So all calls are
-read first, and a result is then compared with the values that the calls have written. What is still ambiguous is
-refused, since a wrong guess could change the verdict.
+Cells are untyped: ``3`` may be a number or a string, and ``timeout`` may be a value or the report of a failure. All
+calls are therefore parsed first, and each result is then compared with the values that the calls have written. Anything
+that is still ambiguous is rejected, because a wrong guess could change the verdict.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from groupkit.history.values import same, token
 
 
 class CallStatus(Enum):
-    """A result cell that is no value, but says that the call failed or that its fate is unknown."""
+    """A result cell that does not hold a value, but says that the call failed or that its outcome is unknown."""
 
     FAILED = "it did not happen"
     UNKNOWN = "it may have happened"
@@ -51,7 +51,7 @@ Call = tuple[Any, ...]
 
 
 def value_of(text: str) -> Any:
-    """Parses a cell as a number, truth value, quoted text, list or dict, or else returns its text. Empty is None."""
+    """Parses a cell as a number, bool, quoted string, list or dict, or else returns its text. An empty cell is None."""
     if text.lower() in LITERAL_WORDS:
         return LITERAL_WORDS[text.lower()]
     if INTEGER.fullmatch(text):
@@ -73,21 +73,21 @@ def value_of(text: str) -> Any:
 
 
 def plain_word(text: str) -> str:
-    """Returns a word in lower case, without separators: `:timed-out` and `Timed out` become `timedout`."""
+    """Returns a word in lower case, without separators: ``:timed-out`` and ``Timed out`` become ``timedout``."""
     return re.sub(r"[\s:_-]", "", text.lower())
 
 
 @dataclass
 class WrittenValues:
-    """The values that occur in the calls for one key, with their spellings."""
+    """The values that occur in the calls for one key, with their *spellings* (how they were written in the table)."""
 
     texts: set[str] = field(default_factory=set)
-    others: set[str] = field(default_factory=set)  # the spellings of the values that are no text
+    others: set[str] = field(default_factory=set)  # the spellings of the values that are not strings
     numbers: dict[Any, str] = field(default_factory=dict)  # number -> its spelling
-    appended: bool = False  # whether a call appends text, so that a read may return a text that no call has
+    appended: bool = False  # whether any call appends, so that a read may return a string that occurs in no call
 
     def add(self, value: Any, text: str) -> None:
-        """Notes a value of a call."""
+        """Records a value that occurs in a call, with its spelling ``text``."""
         if isinstance(value, str):
             self.texts.add(value)
         else:
@@ -96,23 +96,26 @@ class WrittenValues:
             raise _two_spellings(self.numbers[value], text)
 
     def read(self, text: str) -> Any:
-        """Parses a result cell as one of these values, if possible. Refuses a second spelling of a written number."""
-        # After `put x "3"`, the result 3 is that text: a CSV reader removes the quotes around a cell.
+        """Parses a result cell, preferring an interpretation that matches one of the written values.
+
+        Raises ``ValueError`` if the cell spells a written number in a different way.
+        """
+        # After ``put x "3"``, the result 3 means the string "3", because a CSV reader removes the quotes around a cell.
         if text in self.texts and text not in self.others:
             return text
         value = value_of(text)
-        # After `append x "1"` and `append x "2"`, the result 12 is a text, unless calls also write numbers.
+        # After ``append x "1"`` and ``append x "2"``, the result 12 is a string, unless the calls also write numbers.
         if self.appended and not self.numbers and value is not None and not isinstance(value, str):
             return text
-        # After `put x 1200`, the result 1,200 may be that number with a thousands separator. It would parse as 1.2.
+        # After ``put x 1200``, the result 1,200 may be that number with a thousands separator. It would parse as 1.2.
         if (grouped := GROUPED_NUMBER.fullmatch(text)) and value not in self.numbers:
             number = value_of(text.replace(grouped["mark"], ""))
             if number in self.numbers:
                 raise _two_spellings(self.numbers[number], text)
         if type(value) in (int, float):
             written = self.numbers.get(value, text)
-            # 1.1 and 1.10 are one number, but may be two texts. Only the decimal mark and a final .0 may differ, since
-            # spreadsheets and pandas change these.
+            # 1.1 and 1.10 are the same number, but may be two different strings. The spellings may differ only in the
+            # decimal mark and a trailing .0, because spreadsheets and pandas change these.
             if len({re.sub(r"\.0+$", "", spelling.replace(",", ".")) for spelling in (written, text)}) > 1:
                 raise _two_spellings(written, text)
         return value
@@ -132,7 +135,7 @@ def _punctuation(problem: str) -> ValueError:
 
 
 class Cells:
-    """Reads all calls of one table, and then their results."""
+    """Parses the cells of one table. Pass every call cell to ``call`` before passing any result cell to ``result``."""
 
     def __init__(self) -> None:
         self._keys = WrittenValues()
@@ -140,8 +143,8 @@ class Cells:
         self._values: defaultdict[Hashable, WrittenValues] = defaultdict(WrittenValues)
 
     def call(self, text: str) -> Call:
-        """Parses a call cell, `put x 3` or `("put", "x", 3)`, and notes its key and values."""
-        # `parts` gets the name and the arguments as values, and `words` the spelling of each.
+        """Parses a call cell, such as ``put x 3`` or ``("put", "x", 3)``, and records its key and values."""
+        # ``parts`` holds the name and the arguments as parsed values, and ``words`` holds the spelling of each.
         is_literal = text[0] in "(["
         if is_literal:
             parts = value_of(text)
@@ -158,54 +161,58 @@ class Cells:
         model, written = model_for(tuple(parts)), self._written(tuple(parts))
         if model and parts[0] == "cas":
             *_, old, new = words
-            if old[-1] in ",:;" and new[-1] != old[-1]:  # `cas 1, 2`: the comma would be part of the old value
+            if old[-1] in ",:;" and new[-1] != old[-1]:  # ``cas 1, 2``: the comma would be part of the old value
                 raise _punctuation(f"{short_repr(old)} ends with {old[-1]!r}")
         arguments = list(zip(parts[1:], words[1:]))  # each with its spelling
         if model == "key-value":
             key, key_word = arguments.pop(0)
-            if not is_literal or isinstance(key, str):  # in ("get", (1,)), the punctuation of the key is meant
+            if not is_literal or isinstance(key, str):  # in ("get", (1,)), the key's punctuation is intentional
                 self._check_key(key_word)
             self._keys.add(key, key_word)
             if parts[0] == "append" and isinstance(parts[-1], str):
                 written.appended = True
-        if model != "counter":  # the 3 of `inc 3` is an amount, not a value that is stored
+        if model != "counter":  # the 3 of ``inc 3`` is an amount, not a value that is stored
             for value, word in arguments:
                 written.add(value, word)
         return tuple(parts)
 
     def _check_key(self, word: str) -> None:
-        """Refuses `put x, 1` beside `get x`: as two keys they would always be linearizable."""
+        """Rejects keys that differ only in the punctuation around them, as in ``put x, 1`` and ``get x``.
+
+        They would be checked as two separate keys, which could hide a violation.
+        """
         bare = word.strip(PUNCTUATION).strip("\"'")
         other = self._key_words.setdefault(bare, word)
         if bare and other != word and any(spelling != spelling.strip(PUNCTUATION) for spelling in (other, word)):
             raise _punctuation(f"{short_repr(other)} and {short_repr(word)} may be one key or two")
 
     def _written(self, call: Call) -> WrittenValues:
-        """Returns the values of the call's key. Calls without a key share theirs."""
+        """Returns the values recorded for the call's key. All calls without a key share one ``WrittenValues``."""
         if model_for(call) != "key-value":
             return self._values[None]
         _, key, *_ = call
         return self._values[token(key)]
 
     def result(self, call: Call, text: str, returned: bool) -> Any:
-        """Parses the result cell of a call. Returns its output, or a `CallStatus`.
+        """Parses the result cell of a call. Returns its output, or a ``CallStatus``.
 
-        `returned` says whether the row has an end time.
+        ``returned`` says whether the row has an end time.
         """
         written, word, model = self._written(call), plain_word(text), model_for(call)
         status = STATUSES.get(word)
         if not returned:
-            # Without an end, the cell may be empty or report a problem. "ok", which the pattern has too, is an answer.
+            # Without an end time, the cell may only be empty or report a problem. ``AMBIGUOUS_RESULT`` also matches
+            # "ok", but that is a response.
             if status or value_of(text) is None or (word != "ok" and AMBIGUOUS_RESULT.search(word)):
                 return status or CallStatus.UNKNOWN
             raise ValueError(f"the result is {short_repr(text)}, but end is empty: add the end, or remove the result")
         if model is not None and call[0] not in READS:
             return _result_of_change(call, text)
-        # This is a read, or a call of a user's model (`model` is None). A result such as `timeout` is a value if a call
-        # has written that text, or if it is in quotes or brackets.
+        # This is a read, or a call for a user's model (``model`` is None). A result such as ``timeout`` is a value if a
+        # call has written that string, or if it is in quotes or brackets.
         may_be_status = text and text not in written.texts and text[0] not in "\"'[({"
         if may_be_status:
-            # For a user's model, `failed` may be an answer to check, as for a lock that is taken.
+            # For a user's model, ``failed`` may be a response that has to be checked, such as "the lock is taken".
             if status is CallStatus.UNKNOWN or (status and model):
                 return status
             if model and not written.appended and AMBIGUOUS_RESULT.search(word):  # appends can build any word
@@ -214,14 +221,14 @@ class Cells:
 
 
 def _result_of_change(call: Call, text: str) -> Any:
-    """Parses the result of a call that changes the state of a ready-made model."""
+    """Parses the result of a call that changes the state of a built-in model."""
     name, value, word = call[0], value_of(text), plain_word(text)
     status = STATUSES.get(word)
     if name == "cas":
         if status or word in (*SUCCESS_WORDS, "false", "no"):
             return status or word in SUCCESS_WORDS
         raise _not_understood(call, text, "true, false")
-    if value is False and name != "delete":  # of a delete it may mean that the key was missing
+    if value is False and name != "delete":  # for a delete, false may mean that the key was missing
         status = CallStatus.FAILED
     repeats = name in ("write", "put", "append") and same(value, call[-1])  # the result echoes the written value
     if status:
@@ -229,10 +236,10 @@ def _result_of_change(call: Call, text: str) -> Any:
             return status
         raise ValueError(f"the result {text!r} may be the outcome or the value written: write ok, :fail or :info")
     if name == "append" and word in SUCCESS_WORDS and not repeats and str(value).endswith(str(call[-1])):
-        return None  # the model would take the "done" of `append x e` for the whole new text
+        return None  # the model would mistake the result "done" of ``append x e`` for the new value
     if value is None or word in SUCCESS_WORDS or repeats:
         return value
-    if name == "append" and isinstance(appended := call[-1], str):  # an append may return the whole new text
+    if name == "append" and isinstance(appended := call[-1], str):  # an append may return the new value
         new = value if isinstance(value, str) else text
         if new.endswith(appended):
             return new

@@ -1,9 +1,9 @@
-"""Reads EDN, the data format of Clojure, and what Clojure prints beyond it: ratios, `##Inf`, `#object[...]`.
+"""Parses EDN, Clojure's data format, and some extensions that Clojure prints: ratios, ``##Inf`` and ``#object[...]``.
 
-Keywords, symbols and characters become text. Lists, vectors and sets become lists, sets in a fixed order; as keys of a
-map, collections become tuples. A tagged value is the value without its tag.
+Keywords, symbols and characters become strings. Lists, vectors and sets become Python lists, and the items of a set are
+sorted. A collection that is used as a map key becomes a tuple. Tags are dropped, leaving only the tagged value.
 
-The reader is our own, since the library edn_format was slower, and refuses unknown tags.
+We use our own parser because the edn_format library was slower, and rejects unknown tags.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ Token = re.Match[str]
 
 
 def items(text: str) -> Iterator[tuple[int, Any]]:
-    """Yields (line number, value) for each value of a text. A list or vector at the top yields each value in it."""
+    """Yields (line number, value) for each value in the text. A top-level list or vector is yielded item by item."""
     parser = EdnParser(text)
     while (token := parser.token(0)).lastgroup != "end":
         for first in parser.inside(token, 0) if token["open"] in ("(", "[") else [token]:
@@ -61,7 +61,7 @@ def first_value(text: str, line: int = 1) -> tuple[Any, str]:
 
 
 class EdnParser:
-    """A recursive descent parser for a text that begins at this `line` of a file."""
+    """A recursive descent parser for EDN. ``line`` is the line of the file on which ``text`` begins."""
 
     def __init__(self, text: str, line: int = 1) -> None:
         self.place = 0  # the index in the text after the last token
@@ -70,15 +70,15 @@ class EdnParser:
         self._counted, self._line = 0, line  # an index in the text, and the number of its line
 
     def line(self, token: Token) -> int:
-        """Returns the line of a token. It counts from the token that was asked for last, to stay fast."""
+        """Returns the line number of a token. For speed, it counts lines from the token of the previous call."""
         place = token.start(token.lastgroup or 0)
-        # The token may lie after `_counted` or before it. One of the two ranges is empty.
+        # The token may lie after ``_counted`` or before it. One of the two ranges is empty.
         self._line += self._text.count("\n", self._counted, place) - self._text.count("\n", place, self._counted)
         self._counted = place
         return self._line
 
     def token(self, depth: int) -> Token:
-        """Returns the next token, after tags and discarded values (`#_ value`). `depth` is its level of nesting."""
+        """Returns the next token, skipping tags and discarded values (``#_ value``). ``depth`` is its nesting level."""
         tag = None
         while True:
             token = next(self._tokens)
@@ -95,7 +95,7 @@ class EdnParser:
                 return token
 
     def inside(self, opening: Token, depth: int) -> Iterator[Token]:
-        """Yields the first token of each value in a collection. The caller reads the value."""
+        """Yields the first token of each item in a collection. The caller must parse the item before continuing."""
         while (token := self.token(depth)).lastgroup != "close":
             if token.lastgroup == "end":
                 raise self._error(opening, f"{opening['open']} is never closed; is the file complete?")
@@ -117,7 +117,7 @@ class EdnParser:
 
 
 def _simple(kind: str, text: str) -> Any:
-    """Returns the value of a token that opens no collection."""
+    """Returns the value of a token that does not open a collection."""
     if kind == "word":
         return text[1:] if text[0] == ":" else _word(text)
     if kind == "text":
@@ -141,7 +141,7 @@ def _simple(kind: str, text: str) -> Any:
 
 
 def _word(text: str) -> Any:
-    """Returns the value of a word: a number, a constant such as `nil`, or the text of a symbol."""
+    """Returns the value of a word: a number, a constant such as ``nil``, or the text of a symbol."""
     number = NUMBER.fullmatch(text)
     if number is None:
         return WORDS.get(text, text)
@@ -156,7 +156,7 @@ def _word(text: str) -> Any:
 
 
 def _collection(bracket: str, parts: list[Any]) -> Any:
-    if bracket == "#{":  # a set: integers by size, then the rest by `repr`, since mixed types cannot be compared
+    if bracket == "#{":  # a set: sort integers by value and the rest by ``repr``, since mixed types are not comparable
         return sorted(parts, key=lambda part: (0, part) if type(part) is int else (1, repr(_hashable(part))))
     if bracket != "{":
         return parts
@@ -166,7 +166,7 @@ def _collection(bracket: str, parts: list[Any]) -> Any:
 
 
 def as_dict(pairs: list[tuple[Any, Any]]) -> dict[Any, Any]:
-    """Returns the pairs as a dict. Refuses a repeated key, since one of its values would be lost."""
+    """Returns the pairs as a dict. Raises ``ValueError`` for a duplicate key, because a value would be lost."""
     mapping = dict(pairs)
     if len(mapping) < len(pairs):
         [(twice, _)] = Counter(key for key, _ in pairs).most_common(1)

@@ -1,8 +1,9 @@
-"""Pairs Jepsen's events, such as `{:process 0, :type :invoke, :f :write, :value 3}`, into operations.
+"""Pairs Jepsen's events, such as ``{:process 0, :type :invoke, :f :write, :value 3}``, into operations.
 
-Jepsen is a tool that tests distributed systems. It records a call as an `invoke` event. The next event of the same
-process says how the call ended: `ok`, `fail` (it had no effect), or `info` (unknown). The linearizability checker needs
-one `Operation` for each call. A call with an unknown outcome stays *pending*: it has no time of return.
+Jepsen is a tool for testing distributed systems. It records each call as an ``invoke`` event. The next event of the
+same process says how the call ended: ``ok``, ``fail`` (it had no effect), or ``info`` (the outcome is unknown). The
+linearizability checker needs one ``Operation`` per call. A call with an unknown outcome stays *pending*, which means
+that it has no return time.
 """
 
 from __future__ import annotations
@@ -23,25 +24,25 @@ from groupkit.history.short_text import short_repr
 from groupkit.history.values import same
 
 KINDS: Final = ("invoke", "ok", "fail", "info")
-KEY_VALUE_CALLS: Final = {"read": "get", "write": "put"}  # a register for each key is a key-value store
-TIE_BREAK_SECONDS: Final = 1e-9  # seconds between two events of the same time, so that they keep their order
+KEY_VALUE_CALLS: Final = {"read": "get", "write": "put"}  # one register per key is a key-value store
+TIE_BREAK_SECONDS: Final = 1e-9  # added between events with equal times, to preserve their order
 
 
 @dataclass(slots=True)
 class JepsenEvent:
     """A call or a return, as Jepsen records it."""
 
-    where: str  # its place in the file, for errors
+    where: str  # its location in the file, for error messages
     process: Any
     kind: str  # one of KINDS
-    name: str  # of the function, Jepsen's :f
+    name: str  # the name of the function (Jepsen's :f)
     key: tuple[Any, ...]  # empty, or the event's :key
     value: Any
     time: Time | None
 
 
 def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMonitor) -> ParsedHistory:
-    """Returns the history of the events in `items`, which are pairs of a line number and a parsed map."""
+    """Builds a history from the events in ``items``, each of which is a pair of a line number and a parsed map."""
     events = _client_events(monitor.track(items, "Reading: {:,} events"))
     keyed = _has_keys([event for event in events if event.kind == "invoke"])
     history = ParsedHistory(format)
@@ -68,7 +69,7 @@ def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMoni
 
 
 def _client_events(items: Iterable[tuple[int, Any]]) -> list[JepsenEvent]:
-    """Returns the events of the clients, without those of the nemesis, which causes the faults."""
+    """Returns the clients' events, without those of the *nemesis*, which is the process that injects faults."""
     times = Times()
     events = [
         _parse_event(item, f"line {line}, event {number}", times)
@@ -76,15 +77,15 @@ def _client_events(items: Iterable[tuple[int, Any]]) -> list[JepsenEvent]:
         if not (isinstance(item, dict) and item.get("process") in ("nemesis", ":nemesis"))
     ]
     times.check()
-    # The nemesis may have another name. So if a process has only `info` events, drop those whose function is neither
-    # one of the ready-made models (`NAMES`) nor called by a client.
+    # The nemesis may have a different name. If a process has only ``info`` events, drop those whose function is neither
+    # supported by a built-in model (``NAMES``) nor called by a client.
     clients = {event.process for event in events if event.kind != "info"}
     names = NAMES | {event.name for event in events if event.kind != "info"}
     return [event for event in events if event.process in clients or event.name in names]
 
 
 def _parse_event(item: Any, where: str, times: Times) -> JepsenEvent:
-    """Checks one map of the file, and returns it as an event."""
+    """Validates one map from the file, and returns it as an event."""
     if not isinstance(item, dict) or not {"process", "type", "f"} <= item.keys():
         raise ValueError(f"{where} is {short_repr(item)}: it needs :process, :type, :f and :value")
     process, value, key = item["process"], item.get("value"), (item["key"],) if "key" in item else ()
@@ -121,10 +122,10 @@ def _in_order(events: list[JepsenEvent]) -> Iterator[tuple[float, JepsenEvent]]:
             raise ValueError(f"{where} has no :time, and the others are not in the order of time: give each a time")
         yield from enumerate(events)
         return
-    unit = 1e-9 if all(isinstance(time, int) for time in times) else 1  # Jepsen's whole numbers are nanoseconds
+    unit = 1e-9 if all(isinstance(time, int) for time in times) else 1  # Jepsen's integer times are in nanoseconds
     now = -math.inf
     for time, group in groupby(sorted(events, key=attrgetter("time")), key=attrgetter("time")):
-        # In a file that is sorted by time, the order of the lines decides between equal times.
+        # In a file that is sorted by time, the order of the lines breaks ties.
         for together in [[event] for event in group] if ordered else _simultaneous_groups(list(group)):
             now = max(float(time) * unit, now + TIE_BREAK_SECONDS, math.nextafter(now, math.inf))
             for event in together:
@@ -132,15 +133,16 @@ def _in_order(events: list[JepsenEvent]) -> Iterator[tuple[float, JepsenEvent]]:
 
 
 def _simultaneous_groups(events: list[JepsenEvent]) -> list[list[JepsenEvent]]:
-    """Splits events of one time, from several logs, into groups that count as simultaneous.
+    """Splits events that have the same time, but may come from different logs, into groups that count as simultaneous.
 
-    Different processes are concurrent. A process that returns and calls again keeps this order, if it is the only one:
-    no times can keep the orders of two processes without making up an order between them.
+    Events of different processes are treated as concurrent. If exactly one process returns and then calls again, its
+    events keep their order. If several processes do so, all events form a single group, because no choice of times
+    could preserve the order within two processes without inventing an order between them.
 
-    For example, p returns and calls again, q calls, and r returns. The groups are [q calls], [p returns], [p calls],
-    [r returns]. So the operations of q and r overlap both operations of p.
+    For example, suppose that p returns and calls again, q calls, and r returns. The groups are [q calls], [p returns],
+    [p calls] and [r returns], so the operations of q and r overlap both operations of p.
     """
-    seen, again = set(), set()  # processes: all so far, and those that call after an event of their own
+    seen, again = set(), set()  # all processes so far, and those that call after an earlier event of their own
     for event in events:
         if event.kind == "invoke" and event.process in seen:
             again.add(event.process)
@@ -156,18 +158,18 @@ def _simultaneous_groups(events: list[JepsenEvent]) -> list[list[JepsenEvent]]:
 
 
 def _has_keys(calls: list[JepsenEvent]) -> bool:
-    """Whether values are pairs of key and value, as `jepsen.independent` writes them."""
+    """Whether the calls' values are [key value] pairs, as written by ``jepsen.independent``."""
     pairs = [call for call in calls if _is_pair(call.value) and not call.key]
     if any(call.name == "read" for call in pairs):
         return True
-    # A pair alone proves nothing for a compare-and-set: it has [old new] without a key, and [key [old new]] with one.
+    # A compare-and-set has a pair as its value in both cases: [old new] without a key, and [key [old new]] with one.
     swaps = [call.value for call in pairs if call.name == "cas"]
     nested = all(isinstance(key, int | str) and _is_pair(value) for key, value in swaps)
     return len(pairs) == len(calls) and bool(swaps) and nested
 
 
 def _pending_operation(time: float, call: JepsenEvent, keyed: bool) -> Operation:
-    """Returns the operation of a call as it is before the return, with an input for the ready-made models."""
+    """Converts a call to an operation that has not returned yet, with its input in the form of the built-in models."""
     name, arguments, value = call.name, list(call.key), call.value
     if keyed and _is_pair(value):
         key, value = value
@@ -182,10 +184,10 @@ def _pending_operation(time: float, call: JepsenEvent, keyed: bool) -> Operation
 
 
 def _output(call: JepsenEvent, answer: JepsenEvent, keyed: bool) -> Any:
-    """Returns the output of an operation that succeeded, as the ready-made models expect it.
+    """Returns the output of a successful operation, in the form that the built-in models expect.
 
-    A key is either in the event's own :key, or, with `keyed`, in its :value. With `keyed`, a read of [x nil] that
-    returns [x 3] has the output 3. A write of [x 3] that returns [x 3] has the output None.
+    The key is either in the event's :key or, if ``keyed`` is true, in its :value. In the second case, a read of [x nil]
+    that returns [x 3] has the output 3, and a write of [x 3] that returns [x 3] has the output None.
     """
     call_value, result = call.value, answer.value
     if call.key and answer.key and not same(call.key, answer.key):
@@ -202,7 +204,7 @@ def _output(call: JepsenEvent, answer: JepsenEvent, keyed: bool) -> Any:
             raise ValueError(f"{answer.where}: a cas returns its [old new], true or false, not {short_repr(result)}")
         return result is not False
     if call.name in NAMES and call.name not in READS and same(result, call_value):
-        return None  # the `ok` event only repeats the argument of the call
+        return None  # the ``ok`` event only repeats the argument of the call
     return result
 
 

@@ -1,4 +1,4 @@
-"""Parses Jepsen's events in JSON: objects one after another, or in lists."""
+"""Parses Jepsen events in JSON format. The objects can follow one another directly, or be enclosed in lists."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ NEXT_TOKEN: Final = re.compile(r"[^\s,]")
 
 
 def items(text: str) -> Iterator[tuple[int, Any]]:
-    """Yields (line number, value). A list at the top is read value by value, so that a wrong one is refused at once."""
+    """Yields (line number, value) for each value in the text.
+
+    A top-level list is parsed one item at a time, so that an invalid item is rejected without parsing the rest.
+    """
     decoder = json.JSONDecoder(object_pairs_hook=as_dict)
     position, counted, line, in_list = 0, 0, 1, False
     while match := NEXT_TOKEN.search(text, position):

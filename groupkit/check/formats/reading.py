@@ -1,4 +1,4 @@
-"""`ParsedHistory`, the result of reading any format, and the table of the calls that the ready-made models take."""
+"""``ParsedHistory``, which the readers of all formats return, and the calls that the built-in models support."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from groupkit.check.models import Operation
 
-CALLS: Final = {  # (name, number of arguments) -> the ready-made model that takes it
+CALLS: Final = {  # (name, number of arguments) -> the built-in model that supports the call
     ("read", 0): "register", ("write", 1): "register", ("cas", 2): "register",
     ("get", 1): "key-value", ("put", 2): "key-value", ("append", 2): "key-value", ("delete", 1): "key-value",
     ("cas", 3): "key-value",
@@ -22,16 +22,16 @@ class ParsedHistory:
 
     format: str
     operations: list[Operation] = field(default_factory=list)
-    failed: list[Operation] = field(default_factory=list)  # the calls that did not happen
-    notes: list[str] = field(default_factory=list)  # sentences on what the reader assumed
+    failed: list[Operation] = field(default_factory=list)  # the calls that had no effect
+    notes: list[str] = field(default_factory=list)  # sentences that tell the user what the parser assumed
 
 
 def call_name(name: str) -> str:
-    """Returns the name of a ready-made model's call in lower case, and any other name as it is."""
+    """Returns the name in lower case if it is a call of a built-in model, and unchanged otherwise."""
     return name.lower() if name.lower() in NAMES else name
 
 
 def model_for(call: tuple[Any, ...]) -> str | None:
-    """Returns the name of the ready-made model that takes this call, or None."""
+    """Returns the name of the built-in model that supports this call, or None."""
     name = call[0]
     return CALLS.get((name, len(call) - 1)) if isinstance(name, str) else None

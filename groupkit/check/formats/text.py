@@ -1,4 +1,4 @@
-"""Reads the text of a history file, and has the limits of size and depth for all formats."""
+"""Reads the text of a history file, and defines the limits on size and nesting depth that all formats share."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from typing import Any, Final
 from groupkit.history.short_text import short_repr
 
 MAX_BYTES: Final = 250_000_000
-MAX_DEPTH: Final = 100  # levels of a value: the checker's functions call themselves for each
+MAX_DEPTH: Final = 100  # the nesting limit for a value, because the checker processes values recursively
 TOO_DEEP: Final = f"a value is nested more than {MAX_DEPTH} levels deep; write a flatter one"
 TOO_LONG: Final = "a number has too many digits; write it as text, in quotes"
 NOT_UTF8: Final = re.compile("[\ud800-\udfff]")
-OTHER_FILES: Final = {  # by their first bytes
+OTHER_FILES: Final = {  # unsupported file types, identified by their first bytes
     b"PK\3\4": "a spreadsheet or a zip archive: save it as CSV, or unpack it",
     b"\xd0\xcf\x11\xe0": "a spreadsheet: save it as CSV",
     b"\x1f\x8b": "compressed with gzip: unpack it",
@@ -23,7 +23,7 @@ OTHER_FILES: Final = {  # by their first bytes
 
 
 def read_text(path: Path, max_bytes: int) -> str:
-    """Returns the text of a file. Bytes that are not UTF-8 stay in it as surrogates, since they may not matter."""
+    """Returns the text of a file. Invalid UTF-8 bytes are kept as surrogates, because they may be in unused text."""
     data = bytearray()
     size = path.stat().st_size
     with path.open("rb") as file:
@@ -46,17 +46,17 @@ def read_text(path: Path, max_bytes: int) -> str:
         raise ValueError(f"{path.name} is neither UTF-8 nor UTF-16: save it as UTF-8") from None
     if "\0" in text:
         raise ValueError(f"{path.name} is no text file, or UTF-16 without a mark: save it as UTF-8")
-    # Files that were joined have a byte order mark each.
+    # In concatenated files, each of the original files may start with a byte order mark.
     return text.replace("\r\n", "\n").replace("\r", "\n").replace("\n\ufeff", "\n")
 
 
 def lines_of(text: str) -> Iterator[str]:
-    """Yields the lines one by one: a list of them would be several times as large as the text."""
+    """Yields the lines one at a time, because a list of them would use several times as much memory as the text."""
     return (match[0] for match in re.finditer("^.*", text, re.MULTILINE))
 
 
 def check_value(value: Any, levels: int = MAX_DEPTH) -> None:
-    """Refuses a value that is nested too deeply, or has bytes that are not UTF-8."""
+    """Raises ``ValueError`` if a value is nested too deeply, or contains bytes that were not valid UTF-8."""
     if isinstance(value, str):
         if not value.isascii() and NOT_UTF8.search(value):
             raise ValueError(f"{short_repr(NOT_UTF8.sub('?', value))} is not UTF-8: save the file as UTF-8")

@@ -1,7 +1,8 @@
-"""Refuses a table whose calls or results have a number such as 1,200, if that may be 1200 and the difference matters.
+"""Rejects a table whose calls or results contain an ambiguous number such as 1,200, which may mean 1200 or 1.2.
 
-It does not matter to a register or a store if the number is always spelled in this way, since they only compare values.
-A counter or a user's model computes with them.
+The ambiguity does not always matter. A register or a key-value store only compares values, so either interpretation
+works if the number is always spelled the same way. A counter or a user's model may calculate with the number, so it
+needs the right value.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ IP_ADDRESS: Final = re.compile(r"\d+(\.\d+){3}")
 
 
 class TableRow(NamedTuple):
-    """One row of a table: its place for errors, its parsed call, and the texts of two cells."""
+    """One row of a table: its location for error messages, its parsed call, and the text of its call and result."""
 
     where: str
     call: Call
@@ -27,23 +28,24 @@ class TableRow(NamedTuple):
     result: str
 
     def arguments(self) -> list[str]:
-        """Returns the words after the name of the call; none for a call that is written as Python."""
+        """Returns the words after the name of the call, or [] if the call is written as a Python literal."""
         return [] if self.call_text[0] in "([" else WORD.findall(self.call_text)[1:]
 
 
 def check_thousands(rows: Callable[[], Iterable[TableRow]], decimal_marks: set[str]) -> None:
-    """Raises `ValueError` for the first number with two readings. `decimal_marks` are known not to separate thousands.
+    """Raises ``ValueError`` for the first number whose ambiguity matters.
 
-    `rows` is called for each pass, so that a large table is not copied.
+    ``decimal_marks`` holds the marks ("." or ",") that are known not to be thousands separators. ``rows`` is a function
+    that is called once per pass, which avoids copying a large table.
     """
     if not any(THREE_DIGITS.search(row.call_text) or THREE_DIGITS.search(row.result) for row in rows()):
         return
     decimal_marks = set(decimal_marks)
     in_calls: set[object] = set()  # the words and numbers of all calls
-    texts: set[str] = set()  # of all calls
-    in_results: set[object] = set()  # the numbers
+    texts: set[str] = set()  # the strings in all calls
+    in_results: set[object] = set()  # the unambiguous numbers in all results
     doubtful = []
-    has_appends = False  # then a result may be any text
+    has_appends = False  # with appends, a result may be any string
     for row in rows():
         arguments = row.arguments()
         in_calls.update(arguments, [part for part in row.call if isinstance(part, int | float)])
@@ -64,7 +66,8 @@ def check_thousands(rows: Callable[[], Iterable[TableRow]], decimal_marks: set[s
         is_computed = model == "counter" or (model is None and type(as_read) is float)
         is_text = word not in row.arguments() and (has_appends or word in texts)
         has_other_spelling = as_thousands in in_calls or as_thousands in in_results
-        # A result that no call has written may be the value at the start. If calls have such numbers, it is like them.
+        # A result that no call has written may be the initial value, so its meaning matters. But if the calls contain
+        # numbers with the same mark, the result is assumed to follow the same convention.
         is_unexplained = (
             mark in ".," and mark not in marks_in_calls and word not in in_calls and as_read not in in_calls
         )

@@ -1,4 +1,8 @@
-"""Parses the times in histories: numbers, dates and times of day. They stay exact until they have been sorted."""
+"""Parses the times in a history, which can be numbers, dates or times of day.
+
+Times are kept as exact integers or decimals until they have been sorted. A *mark* is a point or a comma in a number. It
+may be either a decimal mark or a thousands separator.
+"""
 
 from __future__ import annotations
 
@@ -18,28 +22,32 @@ NUMBER: Final = re.compile(r"[+-]?(?:\d++[.,]?\d*+|[.,]\d++)(?:[eE][+-]?\d{1,2})
 TIME_OF_DAY: Final = re.compile(r"(?:(?P<days>\d+) days?,? )?(\d+):([0-5]\d):([0-5]\d)")
 FRACTION: Final = re.compile(r"(?<=:\d\d)[.,](?P<digits>\d+)")
 MAYBE_THOUSANDS: Final = re.compile(r"[+-]?[1-9]\d{0,2}(?:[.,]\d{3})+")
-# A time has at most 60 characters, so 130 digits hold its seconds plus its fraction. The default of 28 would round.
+# A time has at most 60 characters, so 130 digits are enough for its seconds and its fraction. The default precision of
+# 28 digits could round them.
 EXACT_ARITHMETIC: Final = Context(prec=130)
 
 
 class _Doubtful(Decimal):
-    """A time such as 1.200, which is a thousand times as large if its mark separates thousands."""
+    """A time such as 1.200, which would be a thousand times larger if its mark were a thousands separator."""
 
     __slots__ = ()
 
 
 class Times:
-    """Reads the times of one file, which must be of one kind. `decimal_comma`: `1,500` is one and a half."""
+    """Parses the times of one file, which must all be of the same kind.
+
+    With ``decimal_comma=True``, ``1,500`` is accepted as 1.5 without further evidence that the comma is a decimal mark.
+    """
 
     def __init__(self, decimal_comma: bool = False) -> None:
         self._decimal_comma = decimal_comma
-        self._kinds: dict[str, Any] = {}  # each kind of time that was read, such as "a number", and an example
-        self._decimal_marks: set[str] = set()  # "." or ",", where it was certainly a decimal mark
-        self._doubtful: dict[str, str] = {}  # a mark that may separate thousands -> its first place
+        self._kinds: dict[str, Any] = {}  # each kind of time seen so far, such as "a number" -> an example
+        self._decimal_marks: set[str] = set()  # the marks that were unambiguously used as a decimal mark
+        self._doubtful: dict[str, str] = {}  # a mark that may separate thousands -> where it first occurred
         self._of_day: list[Time] = []
 
     def read(self, value: Any, name: str) -> Time:
-        """Returns the time in seconds, or in the unit of the file. `name` is its place, for errors."""
+        """Returns the time in seconds, or in the file's own unit. ``name`` is its location, for error messages."""
         parsed = ("a number", value) if type(value) is int and abs(value) < 1e60 else self._parse(str(value), name)
         if parsed is None:
             raise ValueError(
@@ -56,7 +64,7 @@ class Times:
         return time
 
     def _parse(self, text: str, name: str) -> tuple[str, Time] | None:
-        """Returns the kind of a time and its value, or None if the text is no time."""
+        """Returns the kind of a time and its value, or None if the text is not a time."""
         if len(text) > 60:
             return None
         if NUMBER.fullmatch(text):
@@ -67,7 +75,7 @@ class Times:
             if mark in text:
                 self._decimal_marks.add(mark)
             return "a number", Decimal(text.replace(",", "."))
-        decimals = FRACTION.search(text)  # datetime would cut nanoseconds off
+        decimals = FRACTION.search(text)  # parsed separately, because datetime would truncate nanoseconds
         whole, fraction = FRACTION.sub("", text, 1), Decimal(f"0.{decimals['digits'] if decimals else 0}")
         if clock := TIME_OF_DAY.fullmatch(whole):
             days, hours, minutes, seconds = map(int, clock.groups("0"))
@@ -84,7 +92,7 @@ class Times:
         return None
 
     def check(self) -> None:
-        """Raises `ValueError` if the times are still ambiguous after all have been read."""
+        """Raises ``ValueError`` if the times are still ambiguous after all have been read."""
         for mark, where in self._doubtful.items():
             # "1.500" counts as 1.5, unless the file has numbers with both marks. "1,500" also needs evidence that
             # the comma is a decimal mark: a time such as "2,5", or ``decimal_comma``.
@@ -96,21 +104,21 @@ class Times:
 
     @property
     def decimal_marks(self) -> set[str]:
-        """The marks, "." or ",", that are certainly a decimal mark in some time."""
+        """The marks ("." or ",") that at least one time uses unambiguously as a decimal mark."""
         return self._decimal_marks
 
     def check_order(self, spans: Iterable[tuple[Time, Time | None]]) -> None:
-        """Raises `ValueError` if a mark may separate thousands, and the calls would then have another order.
+        """Raises ``ValueError`` if a mark may be a thousands separator, and that would change the order of the calls.
 
-        `spans` has the start and the end of each call.
+        ``spans`` holds the start and the end of each call.
         """
         if self._decimal_marks or not self._doubtful:
             return
-        readings: set[tuple[Time, Time]] = set()  # of each time: with a decimal mark, and with a separator of thousands
+        readings: set[tuple[Time, Time]] = set()  # each time as (with a decimal mark, with a thousands separator)
         for start, end in spans:
             times = [start] if end is None else [start, end]
             others = [time * 1000 if isinstance(time, _Doubtful) else time for time in times]
-            if others != sorted(others) or max(times) >= 1000:  # the file cannot have separators of thousands
+            if others != sorted(others) or max(times) >= 1000:  # the marks cannot be thousands separators
                 return
             readings.update(zip(times, others))
         for (time, other), (next_time, next_other) in pairwise(sorted(readings)):
@@ -123,7 +131,7 @@ def _may_be_thousands(mark: str, where: str) -> ValueError:
 
 
 def as_floats(times: Iterable[Time]) -> dict[Time, float]:
-    """Returns a float for each time. Different times stay different, also nanoseconds since 1970."""
+    """Maps each time to a float. Distinct times get distinct floats, even if they are nanosecond timestamps."""
     floats, last = {}, -math.inf
     for time in sorted(set(times)):
         floats[time] = last = max(float(time), math.nextafter(last, math.inf))

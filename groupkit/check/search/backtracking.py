@@ -1,14 +1,17 @@
 """The depth-first search for a linearization: an order of the operations on one key that explains their outputs.
 
-The search *places* one operation after the other, and goes back if none fits. `search/__init__.py` has the algorithm.
+The search *places* one operation at a time at the end of the order, and backtracks if none fits. ``search/__init__.py``
+describes the algorithm. This module uses these terms:
 
-- A *part* of a history has the operations on one key. Operations of one *kind* have equal inputs and outputs.
-- A *pending* operation never returned. It may be placed at any time after its call, or never.
-- Any other is *waiting* if it may be next: it is not placed, and was called before the first unplaced one returned.
+- A *part* of a history consists of the operations on one key.
+- Operations are of the same *kind* if they have equal inputs and outputs.
+- A *pending* operation never returned. It may be placed at any time after its call, or not at all.
+- An operation that returned is *waiting* if it could be placed next. That is, it has not been placed yet, and it was
+  called before the earliest return of any unplaced operation.
 - A state is *dead* if no operation needs it, such as a value that is never read. A *dead write* leads to such a state.
 
-The search keeps its own stack, `_path`, in place of recursion: histories are long, and a search must be able to stop
-after any step and go on later. Each entry has a generator of the positions that follow it.
+Instead of recursing, the search keeps its own stack, ``_path``, because histories are long and a search must be able to
+pause after any step. Each entry on the stack holds a generator of the positions that can follow it.
 """
 
 from __future__ import annotations
@@ -21,53 +24,55 @@ from groupkit.check.search.lookahead import Lookahead
 from groupkit.check.search.operation_table import OperationTable
 from groupkit.check.search.subhistory import Subhistory, TimedOperation
 
-Waiting = tuple[int, ...]  # the numbers of the waiting operations, ascending: the first returns first
-Placed = tuple[int, ...]  # returned operations by number, pending ones as ~number
-# Waiting operations, state, pending operations used (one bit each), and what was placed since the position before.
+Waiting = tuple[int, ...]  # the numbers of the waiting operations, sorted so that the first one returns first
+Placed = tuple[int, ...]  # operation numbers; a pending operation is stored as ~number
+# A node of the search: the waiting operations, the state, a bitmask of the pending operations that have been used, and
+# the operations that were placed since the previous position.
 Position = tuple[Waiting, int, int, Placed]
-STATES_SHOWN = 12  # the most states that a failure reports
+STATES_SHOWN = 12  # the maximum number of states that a failure reports
 
 
 class OrderSearch:
-    """The search for an order of one part. `run` can be called again to continue it.
+    """A resumable search for a linearization of one part. Call ``run`` repeatedly to continue it.
 
-    `lookahead=False` ignores the model's hints, so the search also enters positions that cannot lead to an order.
-    Then `frontier` is exact: no order gets past that return.
+    With ``lookahead=False``, the search ignores the model's hints, so it also enters positions that cannot lead to a
+    complete order. If such a search fails, ``frontier`` is exact: it is the first return that no order gets past.
     """
 
     def __init__(self, part: Subhistory, model: CachedModel, lookahead: bool = True) -> None:
         self.part = part
-        self.steps = 0  # how often the model was asked so far, cached answers included
+        self.steps = 0  # counts calls to the model (including cached ones) and iterations of ``run``
         self.outcome: bool | None = None  # True: an order was found; False: there is none; None: not known yet
-        # The latest return that the search has reached without placing that operation, as an event's number, or -1.
+        # The event number of the latest return that the search has reached without having placed its operation, or -1.
         self.frontier = -1
         self._frontier_states: dict[int, None] = {}  # an ordered set
         self.model = model
         self._table = OperationTable(part, model)
         self._lookahead = Lookahead(self._table, model, enabled=lookahead)
         self._table.drop_pending(self._lookahead.dead_writes)
-        # For each pair of waiting operations and state: the sets of pending operations with which the search was there.
+        # For each pair of waiting operations and state: the bitmask of used pending operations at each earlier visit.
         self._visited: dict[tuple[Waiting, int], tuple[int, ...]] = {}
-        # The stack: for each position, its successors that are not tried yet, and what was placed to get there.
+        # The stack. Each entry holds the untried successors of a position, and the operations placed to reach it.
         self._path: list[tuple[Iterator[Position | None], Placed]] = []
-        # A failed compare-and-set changes nothing. So if no order explains the part without them, none explains it with
-        # them, and the smaller search may be much faster.
+        # A *relaxed* search of the same part without its failed compare-and-sets, which may be much faster. These
+        # operations do not change the state, so if the part has no valid order without them, it has none with them.
         self._relaxed: OrderSearch | None = None
-        # That second search is made only if there are `ending` writes, which make this one slow: a failed "cas 3 4"
-        # needs any state but 3, so the place of a dead write near "write 3" matters. Only a failed cas has `avoids`.
+        # The relaxed search is created only if there are *ending writes* (see ``lookahead.py``), which slow down the
+        # main search. For example, a failed "cas 3 4" needs any state except 3, so it matters whether a dead write
+        # comes before or after "write 3". Only a failed cas has an ``avoids`` hint.
         if self._lookahead.ending:
             rest = [timed for timed in part.operations if model.hints[model.kind_of(timed.operation)].avoids is None]
             self._relaxed = OrderSearch(Subhistory(part.key, tuple(rest)), model)
         if self._lookahead.is_impossible():
             self.outcome = False
         else:
-            # `merge` maps all dead states to one, since no operation can tell them apart.
+            # ``merge`` maps all dead states to one, since no operation can tell them apart.
             self._enter((self._table.arrive([], 0), self._lookahead.merge(model.start), 0, ()))
 
     def run(self, steps: int) -> bool | None:
-        """Continues the search for about `steps` steps, and returns `outcome`."""
+        """Continues the search for about ``steps`` steps, and returns ``outcome``."""
         stop = self.steps + steps
-        # The relaxed search gets half of the steps. Its failure decides; an order that it finds proves nothing.
+        # The relaxed search gets half of the steps. If it fails, so does this search. Its success proves nothing.
         if self._relaxed is not None and self.outcome is None:
             before = self._relaxed.steps
             outcome = self._relaxed.run(steps // 2)
@@ -98,11 +103,11 @@ class OrderSearch:
         return [table.returned[number] if number >= 0 else table.pending[~number] for number in placed]
 
     def frontier_states(self) -> list[Any]:
-        """Returns some of the states in which an order can be when the operation at the frontier returns."""
+        """Returns some of the states that the model can be in when the operation at ``frontier`` returns."""
         return [self.model.states[number] for number in self._frontier_states]
 
     def close(self) -> None:
-        """Frees the memory at once. The generators on the path refer to this search, which makes a cycle."""
+        """Frees the memory immediately, by breaking the reference cycle between this search and its generators."""
         self._path.clear()
         if self._relaxed is not None:
             self._relaxed.close()
@@ -112,7 +117,7 @@ class OrderSearch:
         self._visited.clear()
 
     def _enter(self, position: Position) -> None:
-        """Goes to a position: ends the search if nothing waits there, or puts it on the path if it is new."""
+        """Moves to a position. Ends the search if nothing is waiting, or else pushes the position if it is new."""
         waiting, state, used, placed = position
         waiting, settled = self._settle(waiting, state)
         placed += settled
@@ -123,15 +128,16 @@ class OrderSearch:
             self._path.append((self._successors(waiting, state, used), placed))
 
     def _successors(self, waiting: Waiting, state: int, used: int) -> Iterator[Position | None]:
-        """Yields the next positions: each places an operation that returned, after none or some pending ones.
+        """Yields the next positions. Each places zero or more pending operations, and then an operation that returned.
 
-        Yields None now and then, so that `run` can stop between many pending operations.
+        Also yields None from time to time, so that ``run`` can pause even if there are many pending operations to try.
         """
         candidates, excluded = self._candidates(waiting)
-        # A detour is a sequence of pending operations, with the state and the used operations after it.
+        # A *detour* is a sequence of pending operations. Each entry holds the state and the ``used`` mask after the
+        # detour, and then the detour itself.
         detours: list[tuple[int, int, Placed]] = [(state, used, ())]
-        for state, used, detour in detours:  # grows while it is read: the fewest pending operations first
-            # The guard forbids steps that overwrite a state for good while an operation still needs it.
+        for state, used, detour in detours:  # the list grows during the loop, so shorter detours come first
+            # The guard forbids steps that would permanently overwrite a state that an operation still needs.
             guard = self._lookahead.guard(state, waiting, used)
             for index, kind in candidates:
                 result, number = self._after(state, kind), waiting[index]
@@ -140,7 +146,7 @@ class OrderSearch:
             yield None
             for number, kind in self._pending_candidates(waiting, used, excluded):
                 result = self._after(state, kind)
-                if result == state or (guard and guard.forbids(result)):  # without an effect, it need not be placed
+                if result == state or (guard and guard.forbids(result)):  # if it has no effect, it need not be placed
                     continue
                 now_used, longer = used | 1 << number, (*detour, ~number)
                 rest, settled = self._settle(waiting, result)
@@ -150,15 +156,16 @@ class OrderSearch:
                     detours.append((result, now_used, longer))
 
     def _candidates(self, waiting: Waiting) -> tuple[list[tuple[int, int]], frozenset[int]]:
-        """Returns the waiting operations that may be next, as (index, kind), and the kinds that may not.
+        """Returns the waiting operations to try next, as (index, kind) pairs, and the set of excluded kinds.
 
-        If a dead write waits, no other write that overwrites the state is tried before it. No order is missed: the
-        dead write can always stand right before such a write, which hides its value.
+        If a dead write is waiting, no other operation that overwrites the state is tried before it. This cannot miss a
+        valid order, because the dead write can always be placed directly before such an operation, which hides its
+        value.
         """
         kinds, reads, lookahead = self._table.kinds, self._table.reads, self._lookahead
-        # Operations of one kind are interchangeable, so only the one that returns first is tried. Reads are no
-        # candidates: `_settle` places them as soon as they fit.
-        first: dict[int, int] = {}  # kind -> index in `waiting`
+        # Operations of the same kind are interchangeable, so only the one that returns first is tried. Reads are not
+        # candidates, because ``_settle`` places them as soon as they fit.
+        first: dict[int, int] = {}  # kind -> index in ``waiting``
         for index, number in enumerate(waiting):
             if not reads[number]:
                 first.setdefault(kinds[number], index)
@@ -169,9 +176,9 @@ class OrderSearch:
         return [(index, kind) for kind, index in first.items() if kind == dead or kind not in excluded], excluded
 
     def _pending_candidates(self, waiting: Waiting, used: int, excluded: frozenset[int]) -> Iterator[tuple[int, int]]:
-        """Yields (number, kind) of the first unused pending operation of each useful kind, if it is called by now."""
-        # Pending operations with a number below `called` are called by now. If all of a kind are used, `next` returns
-        # `called` itself, so that kind is skipped.
+        """Yields (number, kind) for the first unused pending operation of each useful kind, if it has been called."""
+        # Pending operations with a number below ``called`` have been called by now. If all operations of a kind have
+        # been used, ``next`` returns ``called`` itself, so that kind is skipped.
         called, numbers = self._table.pending_called_by[waiting[0]], self._table.pending_by_kind
         for kind in self._lookahead.useful_kinds(waiting):
             number = next((number for number in numbers.get(kind, ()) if not used >> number & 1), called)
@@ -179,9 +186,10 @@ class OrderSearch:
                 yield number, kind
 
     def _settle(self, waiting: Waiting, state: int) -> tuple[Waiting, Placed]:
-        """Places what changes nothing: reads with a correct output and, in a dead state, dead writes.
+        """Places the waiting operations that do not change the state.
 
-        Returns the operations that wait afterwards, and those that were placed.
+        These are reads whose output is correct and, if the state is dead, dead writes. Returns the operations that are
+        waiting afterwards, and those that were placed.
         """
         table, lookahead = self._table, self._lookahead
         reads, kinds = table.reads, table.kinds
@@ -200,21 +208,21 @@ class OrderSearch:
             first = waiting[0]
             if rest and rest[0] == first:
                 waiting = tuple(rest)
-            else:  # the first return is later now, so more operations may wait
+            else:  # the earliest return has moved, so more operations may now be waiting
                 waiting = table.arrive(rest, table.called_by[first])
         return waiting, tuple(placed)
 
     def _after(self, state: int, kind: int) -> int:
-        """Takes one step: returns the state after an operation of this kind, or `WRONG_OUTPUT`."""
+        """Takes one step: returns the state after an operation of this kind, or ``WRONG_OUTPUT``."""
         self.steps += 1
         result = self.model.after(state, kind)
         return result if result == WRONG_OUTPUT else self._lookahead.merge(result)
 
     def _is_new(self, waiting: Waiting, state: int, used: int) -> bool:
-        """Whether the search has to go on from this position. If so, notes it as visited, and moves the frontier."""
+        """Whether this position still has to be explored. If so, marks it as visited and updates the frontier."""
         key = (waiting, state)
         earlier_visits = self._visited.get(key, ())
-        if any(not used_then & ~used for used_then in earlier_visits):  # a subset of `used` was enough to get here
+        if any(not used_then & ~used for used_then in earlier_visits):  # a subset of ``used`` was enough to get here
             return False
         self._visited[key] = (*earlier_visits, used)
         deadline = self._table.deadlines[waiting[0]]

@@ -1,4 +1,4 @@
-"""Shares a budget of steps, time and memory among the checker's searches, one for each key. They take turns."""
+"""Runs the checker's searches (one per key) in turn, with a shared budget of steps, time and memory."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from time import monotonic
 from groupkit.check.monitor import WorkMonitor
 from groupkit.check.search.backtracking import OrderSearch
 
-STEPS_A_TURN = 1_000  # of one search, before the next one's turn
+STEPS_A_TURN = 1_000  # how many steps a search takes before the next search gets its turn
 
 
 class Budget:
-    """Runs searches, and counts their steps until a limit of steps, time or memory is reached."""
+    """Runs searches and counts their steps, until the step, time or memory limit is reached."""
 
     def __init__(
         self,
@@ -31,7 +31,7 @@ class Budget:
         self._progress = progress
 
     def run(self, search: OrderSearch, steps: int) -> bool | None:
-        """Continues a search for about `steps` steps, if so many are left. Returns its outcome."""
+        """Continues a search for about ``steps`` steps, or for the rest of the budget. Returns its outcome."""
         before = search.steps
         outcome = search.run(int(min(steps, self.left)))
         self.left -= search.steps - before
@@ -45,7 +45,10 @@ class Budget:
 
 
 def take_turns(searches: Iterable[OrderSearch], budget: Budget) -> OrderSearch | None:
-    """Runs all searches in turn until one fails, all succeed, or the budget is spent. Returns the one that failed."""
+    """Runs the searches in turn until one fails, all succeed, or the budget is spent.
+
+    Returns the search that failed, or None.
+    """
     waiting = deque(searches)
     while waiting:
         search = waiting.popleft()

@@ -1,4 +1,4 @@
-"""Asks the user's model, checks its answers, and caches them."""
+"""``CachedModel``: calls a model on behalf of the search, validates its results, and caches them."""
 
 from __future__ import annotations
 
@@ -14,39 +14,44 @@ from groupkit.history.operation import model_input
 from groupkit.history.short_text import short_repr
 from groupkit.history.values import Token, exact, frozen, is_hashable, token
 
-WRONG_OUTPUT = -1  # in place of a state: the output of the operation is wrong
-MAX_CACHED_ANSWERS = 1_000_000  # a larger cache is emptied
-# How many values inside states may be inspected for changes: at first, and for each further step. So a long search
-# inspects only some steps. A model that changes its state nearly always does so from the beginning.
+WRONG_OUTPUT = -1  # returned instead of a state if the output of the operation is wrong
+MAX_CACHED_ANSWERS = 1_000_000  # the cache is cleared when it reaches this size
+# The budget for detecting mutated states, measured in values inspected: an initial allowance, and an increment for each
+# call of ``step``. A long search may therefore inspect only some of its steps. A model that mutates its state nearly
+# always does so from the beginning.
 INSPECTED_AT_FIRST, INSPECTED_PER_STEP = 50_000, 2
 
 
 class CachedModel:
-    """Caches the answers of a model. States and kinds of operation are small numbers.
+    """Wraps a model and caches the results of its ``step`` method.
 
-    Operations of one kind have equal inputs and outputs, so they have the same effect on a state. A *hint* says
-    which state an operation needs or gives; only the ready-made models have hints (`lookahead.py`).
+    States and kinds of operation are represented by small integers. Operations are of the same *kind* if they have
+    equal inputs and outputs, so they have the same effect on a state.
+
+    A *hint* says which state an operation needs or produces (see ``lookahead.py``). Only the built-in register and
+    key-value models provide hints.
     """
 
     def __init__(self, model: Model) -> None:
         self.model = model
         self.states: list[Any] = []  # by number
         self._state_numbers: dict[Hashable, int] = {}
-        # By number: a copy with which `_ask` detects that `step` has changed a state in place. None if it is hashable.
+        # By state number: a snapshot that ``_ask`` uses to detect that ``step`` has mutated the state. It is None if
+        # the state is hashable.
         self._frozen_states: list[Hashable | None] = []
         self._kind_numbers: dict[Hashable, int] = {}
         self._examples: list[Operation] = []  # by kind: the first operation of that kind
         self._answers: list[dict[int, int]] = []  # by kind: state -> state afterwards
         self._answers_held = 0
-        self.reads: list[bool] = []  # by kind: leaves every state as it is
+        self.reads: list[bool] = []  # by kind: whether it never changes the state
         self.hints: list[OperationHint] = []  # by kind
         self._hint = hints_of(model)
-        # Both functions make a hashable key of a value. `frozen` ignores the order of dicts and sets, which is safe
-        # only for the ready-made models. A user's `step` may depend on that order, and `exact` keeps it.
+        # Both functions convert a value to a hashable key. ``frozen`` ignores the order of dicts and sets, which is
+        # safe only for the built-in models. A user's ``step`` may depend on that order, so ``exact`` preserves it.
         is_ready_made = self._hint is not None
         self._frozen = frozen if is_ready_made else exact
         self._may_inspect = INSPECTED_AT_FIRST
-        self.has_excused_a_change = False  # whether `step` has changed a state in a way that looked like a cache
+        self.has_excused_a_change = False  # whether ``step`` has mutated a state in a way that looked like caching
         self._tokens: dict[int, Token | None] = {}
         self._is_read: Callable[[Any, Any], bool] | None = getattr(model, "is_read", None)
         self.start = self._number(start_of(model))
@@ -66,7 +71,7 @@ class CachedModel:
         return number
 
     def after(self, state: int, kind: int) -> int:
-        """Returns the state after an operation of this kind, or `WRONG_OUTPUT` if its output would be wrong."""
+        """Returns the state after an operation of this kind, or ``WRONG_OUTPUT`` if its output would be wrong."""
         answers = self._answers[kind]
         number = answers.get(state)
         if number is None:
@@ -78,13 +83,13 @@ class CachedModel:
         return number
 
     def token(self, state: int) -> Token | None:
-        """Returns the token (a hashable form) of a state, to compare it with the states that hints name."""
+        """Returns the token (a hashable form) of a state, for comparison with the states in hints."""
         if state not in self._tokens:
             self._tokens[state] = token(self.states[state])
         return self._tokens[state]
 
     def _ask(self, number: int, kind: int) -> int:
-        """Calls the model's `step` in the state of this number, and checks that the model keeps its promises."""
+        """Calls the model's ``step`` in the state ``number``, and checks that it follows the ``Model`` protocol."""
         operation = self._examples[kind]
         state = self.states[number]
         returned = operation.ret is not None
@@ -96,7 +101,7 @@ class CachedModel:
             raise
         if answer is IMPOSSIBLE:
             self._check_unchanged(number, before, operation)
-            return WRONG_OUTPUT if returned else number  # a call without an answer need not take effect
+            return WRONG_OUTPUT if returned else number  # a call that never returned need not take effect
         if not (isinstance(answer, (tuple, list)) and len(answer) == 2):
             raise TypeError(f"{self._name()}.step returns (ok, state), not {short_repr(answer)}, for {operation}")
         ok, new_state = answer
@@ -109,13 +114,14 @@ class CachedModel:
         if returned and not ok:
             return WRONG_OUTPUT
         result = self._number(new_state)
-        # A read may return an equal dict in another order. That state has another number, but is no change.
+        # A read may return an equal dict whose items are in a different order. That state has a different number, but
+        # does not count as a change.
         if self.reads[kind] and result != number and frozen(new_state) != frozen(state):
             raise ValueError(f"{self._name()}.is_read promises that nothing changes, but step does, for {operation}")
         return number if self.reads[kind] else result
 
     def _contents(self, state: Any) -> StateBefore | None:
-        """Returns what the state holds before a step, or None if this step is not inspected."""
+        """Returns a snapshot of the state before a step, or None if this step is not inspected for mutations."""
         self._may_inspect += INSPECTED_PER_STEP
         if self._hint is not None or type(state) in SCALARS or self._may_inspect <= 0:
             return None
@@ -124,15 +130,15 @@ class CachedModel:
         return before
 
     def _check_unchanged(self, number: int, before: StateBefore | None, operation: Operation) -> None:
-        """Raises `ValueError` if `step` has changed the state of this number. `before` is from `_contents`."""
+        """Raises ``ValueError`` if ``step`` has mutated the state ``number``. ``before`` comes from ``_contents``."""
         state, frozen_state = self.states[number], self._frozen_states[number]
         value_differs = frozen_state is not None and self._frozen(state) != frozen_state
         if value_differs or (before is not None and before.has_changed() and not self._is_cache(before, operation)):
             raise changed_state_error(self.model, f", for {operation}")
 
     def _is_cache(self, before: StateBefore, operation: Operation) -> bool:
-        """Whether `operation` has changed its state only by filling a cache."""
-        self.has_excused_a_change = True  # if it has not, the caller raises an error
+        """Whether the only change that ``operation`` made to the state was to fill a cache."""
+        self.has_excused_a_change = True  # if the change is not excused after all, the caller raises an error
         others = [partial(self._accepts, other) for other in self._examples if other.ret is not None]
         self._may_inspect -= len(others) * len(before.contents)
         return before.has_only_filled_a_cache(partial(self._accepts, operation), others)
@@ -143,7 +149,7 @@ class CachedModel:
         return answer is not IMPOSSIBLE and bool(answer[0])
 
     def _number(self, state: Any) -> int:
-        """Returns the number of a state. A new state gets the next one."""
+        """Returns the number of a state, assigning the next free number if the state is new."""
         frozen_state = self._frozen(state)
         number = self._state_numbers.setdefault(frozen_state, len(self.states))
         if number == len(self.states):
@@ -161,7 +167,7 @@ class CachedModel:
 
 
 def changed_state_error(model: Model, where: str = "") -> ValueError:
-    """Returns the error for a model whose `step` changes its state in place."""
+    """Returns the error for a model whose ``step`` changes its state in place."""
     return ValueError(
         f"{type(model).__name__}.step changed the state it was given{where}; "
         "let it copy the state, change the copy and return that"
@@ -169,5 +175,5 @@ def changed_state_error(model: Model, where: str = "") -> ValueError:
 
 
 def _looks_swapped(before: Any, ok: Any, after: Any) -> bool:
-    """Whether `step` seems to return (state, ok): only the new state is a truth value, of Python or of numpy."""
+    """Whether ``step`` seems to return (state, ok): of the three values, only ``after`` is a Python or NumPy bool."""
     return [type(value).__name__ in ("bool", "bool_") for value in (before, ok, after)] == [False, False, True]

@@ -1,25 +1,27 @@
-"""Excludes orders that cannot succeed, by the hints of the ready-made models (`OperationHint`).
+"""Prunes the search for a linearization, using the hints that the built-in models provide (``OperationHint``).
 
-The linearizability checker searches for an order of the operations on one key (a *part*). A hint says which state an
-operation needs, and which it gives: a read of 3 needs the state 3, and a write of 3 gives it. An operation is *pending*
-if it never returned, and *waiting* if it may be next in the order. Operations of one *kind* have equal inputs and
-outputs. If an operation that changes the state has no hint, nothing is excluded. The rules:
+The checker searches for an order of the operations on one key (a *part*). A hint says which state an operation *needs*,
+and which state it produces (*gives*). For example, a read of 3 needs the state 3, and a write of 3 gives it. An
+operation is *pending* if it never returned, and *waiting* if it could be next in the order. Operations are of the same
+*kind* if they have equal inputs and outputs.
 
-- If an operation needs a state that is neither the first one nor ever written, no order exists (`is_impossible`).
-- A state that an operation still needs, and that no later operation can write again, must not be overwritten (`Guard`).
-- A pending operation is tried only if it can help a waiting one (`useful_kinds`).
-- A state that no operation needs, now or after more is appended to it, is *dead*. All dead states count as one
-  (`merge`).
-- A *dead write* always leads to a dead state. It only has to fit somewhere: right before another write, or where the
-  state is dead already.
-- The exception is an *ending write*. Example: the state is 1, and a compare-and-set that expects 1 has failed. A write
-  of 7 must come before it to end the state 1, even if nobody reads 7. Its place matters, so it is searched like any
-  other write.
+If any operation that changes the state has no hint, nothing is pruned. Otherwise, these rules apply:
 
-Hints name a state by its `Token`, a hashable pair such as `("number", 3)`. A value of a user's class has no token.
-The *call rank* of an operation that returned is its position in the order of calls.
+- If an operation needs a state that is not the initial state and is never written, no order exists (``is_impossible``).
+- A state must not be overwritten if an operation still needs it and no later operation can write it again (``Guard``).
+- A pending operation is tried only if it can help a waiting operation to succeed (``useful_kinds``).
+- A state is *dead* if no operation needs it, even after more text is appended to it. All dead states are treated as a
+  single state (``merge``).
+- A *dead write* always leads to a dead state. Its exact position does not matter, so it is placed directly before
+  another write, or where the state is already dead.
+- The exception is an *ending write*, which may be needed to end a state that another operation must avoid. Suppose that
+  the state is 1, and a compare-and-set that expects 1 has failed. A write of 7 must then come before the
+  compare-and-set, even if nobody reads 7. Because its position matters, it is searched like any other write.
 
-If every value is written once, as in most tests, the search then hardly ever has to go back.
+Hints identify a state by its ``Token``, a hashable pair such as ``("number", 3)``. An instance of a user-defined class
+has no token. The *call rank* of an operation that returned is its index when these operations are sorted by call time.
+
+If every value is written only once, as in most tests, these rules mean that the search hardly ever has to backtrack.
 """
 
 from __future__ import annotations
@@ -39,26 +41,28 @@ from groupkit.history.values import Token, alike_token
 
 
 class Lookahead:
-    """Excludes orders of one part by the model's hints, with the rules at the top of this file."""
+    """Prunes the search of one part with the model's hints. The module docstring lists the rules."""
 
     def __init__(self, table: OperationTable, model: CachedModel, enabled: bool) -> None:
         self._table = table
         self._model = model
 
-        # Kinds of operation. The search reads the first three.
+        # Sets of operation kinds. ``OrderSearch`` reads the first three.
         self.dead_writes: frozenset[int] = frozenset()
-        self.overwriting: frozenset[int] = frozenset()  # the dead writes, and all that give one state from every state
-        self.ending: frozenset[int] = frozenset()  # the ending writes; they are not in `dead_writes`
-        self._kinds = dict.fromkeys([*table.kinds, *table.pending_kinds])  # all of this part, as an ordered set
-        self._writers: dict[Token, list[int]] = {}  # by the state that they give
-        self._pending_writers: dict[Token, list[int]] | None = None  # likewise; None if any pending one may be useful
+        # the dead writes, and all blind writes (``OperationHint.blind``)
+        self.overwriting: frozenset[int] = frozenset()
+        self.ending: frozenset[int] = frozenset()  # the ending writes; they are not in ``dead_writes``
+        self._kinds = dict.fromkeys([*table.kinds, *table.pending_kinds])  # all kinds in this part, as an ordered set
+        self._writers: dict[Token, list[int]] = {}  # state -> the kinds that give it
+        # the same for pending kinds; None means that any pending operation may be useful
+        self._pending_writers: dict[Token, list[int]] | None = None
         self._chained: list[int] = []  # pending writers of a state that another pending operation needs
 
         self._avoided: set[Token] = set()  # states in which the output of some operation is wrong
-        self._never_dead: set[Token] = set()  # these, and the states that pending operations need
-        self._dead: int | None = None  # the state that stands for all dead ones
+        self._never_dead: set[Token] = set()  # the avoided states, and those that pending operations need
+        self._dead: int | None = None  # the state that represents all dead states
 
-        # Caches of `merge`, `_sources_of` and `last_lost`.
+        # Caches of ``merge``, ``_sources_of`` and ``last_lost``.
         self._merged: dict[int, int] | None = None  # None: dead states are not merged
         self._sources: dict[Token, Sources] = {}
         self._lost: dict[tuple[Token, Token], int] = {}
@@ -81,7 +85,7 @@ class Lookahead:
         return False
 
     def useful_kinds(self, waiting: tuple[int, ...]) -> Iterable[int]:
-        """Returns the kinds of pending operations that can make a waiting one possible, directly or with others."""
+        """Returns the kinds of pending operations that can help a waiting operation to succeed, alone or in a chain."""
         if self._pending_writers is None:
             return self._table.pending_by_kind
         useful = dict.fromkeys(self._chained)
@@ -94,7 +98,7 @@ class Lookahead:
         return useful
 
     def merge(self, state: int) -> int:
-        """Returns the state itself or, if it is dead, the one that stands for all dead states."""
+        """Returns the representative of all dead states if this state is dead, and the state itself otherwise."""
         merged = self._merged
         if merged is None or self._needed is None:
             return state
@@ -102,7 +106,8 @@ class Lookahead:
         if result is None:
             current = self._model.token(state)
             result = state
-            # `span` has the needs that a state can meet. A state without a token meets none, since all needs have one.
+            # ``span`` returns the needs that a state can meet. A state without a token meets no need, because every
+            # need has a token.
             if current is None or (not self._needed.span(current) and current not in self._never_dead):
                 self._dead = state if self._dead is None else self._dead
                 result = self._dead
@@ -110,13 +115,13 @@ class Lookahead:
         return result
 
     def is_dead(self, state: int) -> bool:
-        """Whether this merged state stands for the dead ones."""
+        """Whether this state, as returned by ``merge``, is the representative of all dead states."""
         return state == self._dead
 
     def guard(self, state: int, waiting: tuple[int, ...], used: int) -> Guard | None:
-        """Returns a guard if this state is needed and only waiting operations can write it again, or else None.
+        """Returns a ``Guard`` if this state is needed and at most the waiting operations can write it again, or None.
 
-        `used` has a bit for each pending operation that is in the order already.
+        ``used`` is a bitmask of the pending operations that are already in the order.
         """
         needed, table = self._needed, self._table
         current = self._model.token(state) if needed is not None else None
@@ -125,10 +130,10 @@ class Lookahead:
         if not needed.span(current):
             return None
         sources = self._sources_of(current, needed)
-        # `waiting[0]` returns first, and `called` operations were called before that. So an operation with a call rank
-        # of `called` or more is not waiting yet.
+        # ``waiting[0]`` returns first, and ``called`` operations were called before that. An operation with a call rank
+        # of ``called`` or more is therefore not waiting yet.
         called = table.called_by[waiting[0]]
-        # An operation that is called later, or an unused pending one, can write the state again.
+        # No guard is needed if a later operation, or an unused pending one, can write the state again.
         if sources.last >= called or sources.pending & ~used:
             return None
         waiting_sources = sum(table.kinds[number] in sources.kinds for number in waiting)
@@ -140,7 +145,7 @@ class Lookahead:
         return Guard(self, needed, current, called, waiting_sources, sources.kinds, needs)
 
     def last_lost(self, current: Token, following: Token) -> int:
-        """Returns the highest call rank whose need can be met from `current` but not from `following`, or -1."""
+        """Returns the highest call rank whose need can be met from ``current`` but not from ``following``, or -1."""
         last = self._lost.get((current, following))
         if last is None:
             assert self._needed is not None
@@ -151,13 +156,13 @@ class Lookahead:
         return last
 
     def token(self, state: int) -> Token:
-        """Returns the token of a state; for a state without one, a token that no operation needs."""
+        """Returns the token of a state. If the state has none, returns a placeholder that no operation needs."""
         return self._model.token(state) or ("?", None)
 
     def _find_needs(self) -> NeededStates | None:
-        """Collects which states are written, avoided and needed. Returns None if the hints do not cover everything."""
+        """Collects the states that are written, avoided and needed. Returns None if the hints are insufficient."""
         hints, table = self._model.hints, self._table
-        states = [self._model.token(self._model.start)]  # gets all needed and written states, too
+        states = [self._model.token(self._model.start)]  # all needed and written states are added below
         for kind in self._kinds:
             hint = hints[kind]
             if hint.gives is not None:
@@ -180,12 +185,12 @@ class Lookahead:
         if all(hints[kind].appends is None for kind in self._kinds):
             self._index_pending_writers()
             return NeededValues(needs, self._writers)
-        # With appends, the state "a" may still meet the need "ab". That comparison works only if all states are texts.
+        # With appends, the state "a" may still meet the need "ab". This comparison requires all states to be strings.
         is_text = all(state is not None and state[0] == "str" for state in states)  # a token begins with its type
         return NeededTexts(needs, self._writers) if is_text else None
 
     def _index_pending_writers(self) -> None:
-        """Sets `_pending_writers` and `_chained` for `useful_kinds`, in a part without appends.
+        """Sets ``_pending_writers`` and ``_chained`` for ``useful_kinds``, in a part without appends.
 
         A pending "write 1" can help a read of 2 through a pending "cas 1 2". Such a write is *chained*.
         """
@@ -199,9 +204,9 @@ class Lookahead:
         self._chained = [kind for given, kinds in self._pending_writers.items() if given in needs for kind in kinds]
 
     def _swaps_alike(self, states: list[Token | None]) -> bool:
-        """Whether a compare-and-set may succeed in one of these states although its hint names another one.
+        """Whether a compare-and-set may succeed in one of these states although its hint says that it needs another.
 
-        For example, one that expects the list [1] may succeed on the tuple (1,). Both have the same `alike_token`.
+        For example, one that expects the list [1] may succeed on the tuple (1,). Both have the same ``alike_token``.
         """
         hints = [self._model.hints[kind] for kind in self._kinds]
         expected = {hint.needs for hint in hints if hint.needs is not None and hint.gives is not None}
@@ -211,16 +216,16 @@ class Lookahead:
         return any(counts[alike_token(state)] > 1 for state in expected)
 
     def _find_dead_writes(self, needed: NeededStates) -> None:
-        """Sets `dead_writes`, `ending` and `overwriting`, and turns on the merging of dead states, if that is safe."""
+        """If it is safe to merge dead states, enables that and sets ``dead_writes``, ``ending`` and ``overwriting``."""
         hints = {kind: self._model.hints[kind] for kind in self._kinds}
         if NO_HINT in hints.values():  # an operation without a hint may need any state
             return
-        if self._never_dead and isinstance(needed, NeededTexts):  # appends may lead to such a state from many others
+        if self._never_dead and isinstance(needed, NeededTexts):  # appends can reach such a state from many others
             return
         self._merged = {}
         dead_writes = set()
         for kind, hint in hints.items():
-            if hint.blind and hint.gives is not None:  # a plain write, which gives its value from every state
+            if hint.blind and hint.gives is not None:  # a plain write, which gives its value regardless of the state
                 if not needed.span(hint.gives) and hint.gives not in self._never_dead:
                     dead_writes.add(kind)
             elif (
@@ -235,9 +240,10 @@ class Lookahead:
         self.overwriting = self.dead_writes | {kind for kind, hint in hints.items() if hint.blind}
 
     def _find_ending_writes(self, dead_writes: set[int]) -> frozenset[int]:
-        """Returns the dead writes that may have to end a state which another operation must avoid.
+        """Returns the dead writes that may be needed to end a state that another operation must avoid.
 
-        One that returned can do so only if it overlaps the write of that state; otherwise their order is fixed.
+        A dead write that returned qualifies only if it overlaps a write of that state. Otherwise, the order of the two
+        writes is already fixed.
         """
         table = self._table
         avoided_writers = {kind for state in self._avoided for kind in self._writers.get(state, ())}
@@ -248,7 +254,7 @@ class Lookahead:
         spans = [(timed.call, inf if timed.ret is None else timed.ret, kind) for timed, kind in table.all()]
         writers = sorted((call, end) for call, end, kind in spans if kind in avoided_writers)
         calls = [call for call, _ in writers]
-        latest = list(accumulate((end for _, end in writers), max))  # the latest end among the writers up to each
+        latest = list(accumulate((end for _, end in writers), max))  # a running maximum of the writers' end times
         for call, end, kind in spans:
             if kind in dead_writes and kind not in ending:
                 earlier = bisect_left(calls, end)  # how many writers are called before this dead write ends
@@ -275,30 +281,36 @@ class Lookahead:
 
 @dataclass(frozen=True, slots=True)
 class Sources:
-    """The operations that can produce a state, or a beginning of it, again."""
+    """The operations that can write a given state, or a prefix of it, again."""
 
     kinds: frozenset[int]
     last: int  # the highest call rank among those that returned
-    pending: int  # those that never returned, one bit each
+    pending: int  # a bitmask of those that never returned
 
 
 @dataclass(frozen=True, slots=True)
 class Guard:
-    """Forbids steps that would lose a needed state, at a position where no pending or later call writes it again."""
+    """Forbids steps that would permanently overwrite a state that is still needed.
+
+    A guard applies to one position of the search, at which no pending or later operation can write the state again.
+    """
 
     lookahead: Lookahead
     needed: NeededStates
     current: Token  # the guarded state
-    called: int  # the operations from this call rank on do not wait yet
+    called: int  # operations with this call rank or a higher one are not waiting yet
     sources: int  # how many waiting operations can write the state again
     source_kinds: frozenset[int]
     needs: list[tuple[int, Token]]  # the waiting operations that need the state: (number, need)
 
     def forbids(self, state: int, number: int = -1, kind: int = -1) -> bool:
-        """Whether the operation of this number and kind (-1: a pending one) must not be next, leading to `state`."""
+        """Whether to forbid placing an operation next, given that it would lead to ``state``.
+
+        ``number`` and ``kind`` identify the operation. Both are -1 for a pending operation.
+        """
         if self.sources - (kind in self.source_kinds) > 0:  # another waiting operation can write it again
             return False
         following = self.lookahead.token(state)
-        if self.lookahead.last_lost(self.current, following) >= self.called:  # a later call would lose its state
+        if self.lookahead.last_lost(self.current, following) >= self.called:  # a later call needs the current state
             return True
         return any(other != number and not self.needed.may_become(following, need) for other, need in self.needs)

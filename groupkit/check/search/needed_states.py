@@ -1,11 +1,11 @@
-"""Finds quickly which operations of a history need a given state. `lookahead.py` prunes the checker's search with it.
+"""Lookup tables that find the operations that need a given state. ``lookahead.py`` uses them to prune the search.
 
-An operation *needs* a state if its output is right only there: a read that returned 3 needs the state 3. Such a *need*
-is stored with the operation's call rank, its position in the order of calls. A `Token` is a state as a hashable pair of
-its type's name and its value.
+An operation *needs* a state if its output is correct only in that state. For example, a read that returned 3 needs the
+state 3. Each such *need* is stored with the operation's *call rank*, which is its position in the order of calls. A
+``Token`` represents a state as a hashable pair of a type name and a value.
 
-There are two lookup tables. In `NeededValues`, a state meets only the need for itself. In `NeededTexts`, operations
-also append to a text, so the state "a" may still meet the need "ab".
+There are two lookup tables. In ``NeededValues``, a state meets a need only if the two are equal. ``NeededTexts`` is for
+histories in which operations also append to a string, so the state "a" may still meet the need "ab" later.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ Need = tuple[Token, int]  # the state that an operation needs, and the operation
 
 
 class NeededStates(Protocol):
-    """The needs of the operations on one key, in a list. Those that one state can meet are neighbours in it."""
+    """A list of the needs of the operations on one key. The needs that a given state can meet are adjacent."""
 
-    call_ranks: list[int]  # of the operation of each need
+    call_ranks: list[int]  # for each need, the call rank of its operation
 
     def span(self, state: Token) -> range:
         """Returns the indexes of the needs that this state meets, or may meet after more is appended to it."""
@@ -31,11 +31,11 @@ class NeededStates(Protocol):
         """Whether this state is the needed one, or may become it."""
 
     def sources(self, state: Token) -> list[Token]:
-        """Returns the states that some operation writes, and that could meet the needs of `state`; perhaps more."""
+        """Returns the written states that could meet the same needs as ``state``. The list may include others too."""
 
 
 class NeededValues:
-    """`NeededStates` for values that are only overwritten: a state meets only the need for itself."""
+    """``NeededStates`` for values that are only ever overwritten, so a state meets a need only if the two are equal."""
 
     def __init__(self, needs: Iterable[Need], written: Iterable[Token]) -> None:
         self._written = set(written)
@@ -59,14 +59,15 @@ class NeededValues:
 
 
 class NeededTexts:
-    """`NeededStates` for text that is appended to: a state may become every text that begins with it."""
+    """``NeededStates`` for strings that are appended to, so a state may become any string that starts with it."""
 
     def __init__(self, needs: Iterable[Need], written: Iterable[Token]) -> None:
         ordered = sorted((_text(need), rank) for need, rank in needs)
         self.call_ranks = [rank for _, rank in ordered]
         self._needs = [need for need, _ in ordered]
         following = [*self._needs[1:], None]
-        # A need that begins another one is left out, since `contain` finds the same in the longer one.
+        # A need that is a prefix of another is omitted, because ``contain`` finds the same substrings in the longer
+        # one.
         self._longest = [need for need, after in zip(self._needs, following) if not (after and after.startswith(need))]
         self._written = sorted({_text(state) for state in written})
         self._lengths = sorted({len(state) for state in self._written})
@@ -80,7 +81,7 @@ class NeededTexts:
 
     def sources(self, state: Token) -> list[Token]:
         text = _text(state)
-        # A written text can meet the same needs if it begins with `text`, or `text` begins with it.
+        # A written text can meet the same needs if it begins with ``text``, or ``text`` begins with it.
         longer = [self._written[index] for index in _beginning_with(text, self._written)]
         starts = {text[:length] for length in self._lengths if length < len(text)}
         return [("str", state) for state in (*longer, *(starts & self._written_set))]
@@ -96,6 +97,6 @@ def _text(state: Token) -> str:
 
 
 def _beginning_with(text: str, ordered: list[str]) -> range:
-    """Returns the indexes of the texts in a sorted list that begin with `text`."""
+    """Returns the indexes of the texts in a sorted list that begin with ``text``."""
     start = bisect_left(ordered, text)
     return range(start, bisect_right(ordered, text, lo=start, key=lambda other: other[: len(text)]))

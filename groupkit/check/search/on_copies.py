@@ -1,7 +1,8 @@
-"""Searches again with copies of the states, for a model whose `step` has changed a state in place.
+"""Repeats a search with copies of the states, for a model whose ``step`` has mutated a state.
 
-Such a change is excused if it looks like a cache (`state_contents.py`). But `state.items.add(x)` can look like one,
-too. Then the state keeps `x` when the search goes back, and an order may be missed. Copies prevent that.
+A mutation is tolerated if it looks as though the model is filling a cache (``state_contents.py``). But a real change,
+such as ``state.items.add(x)``, can look like that too. The state then still contains ``x`` after the search backtracks,
+so a valid order may be missed. Passing copies to the model prevents this.
 """
 
 from __future__ import annotations
@@ -15,17 +16,20 @@ from groupkit.check.search.backtracking import OrderSearch
 from groupkit.check.search.cached_model import CachedModel
 from groupkit.check.search.subhistory import Subhistory
 
-STEPS: Final = 5_000  # of that search, besides those for each operation; a copy makes each step slow
+STEPS: Final = 5_000  # the base budget of the repeated search; copying makes each step slow
 STEPS_PER_OPERATION: Final = 4
 
 
 class ModelOnCopies:
-    """A model that gives the user's `step` a copy of each state. Make it before the first step of `model`."""
+    """Wraps a model so that its ``step`` method receives a copy of each state.
+
+    Create the wrapper before the first call of ``model.step``, which might mutate the initial state.
+    """
 
     def __init__(self, model: Model) -> None:
         self._model = model
         self._start: Any = None
-        if hints_of(model) is None and not callable(model.init):  # all searches share this object, and may change it
+        if hints_of(model) is None and not callable(model.init):  # all searches share ``model.init``, and may mutate it
             with suppress(Exception):
                 self._start = [self._copy(model.init)]
 
@@ -36,7 +40,7 @@ class ModelOnCopies:
         return self._model.step(self._copy(state), input, output)
 
     def has_order(self, part: Subhistory) -> bool:
-        """Whether a short search finds an order for `part`."""
+        """Whether a short search finds an order for ``part``."""
         with suppress(Exception):  # the model may not work with copies
             return bool(OrderSearch(part, CachedModel(self)).run(STEPS + STEPS_PER_OPERATION * len(part.operations)))
         return False

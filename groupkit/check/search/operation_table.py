@@ -1,8 +1,8 @@
-"""Numbers the operations on one key (a *part*) for the checker's search, and computes which of them may be next.
+"""Numbers the operations on one key (a *part*) for the search, and computes which of them can be placed next.
 
-The search puts the operations in order, one by one. An operation is *waiting* if it may be next: it is not in the order
-yet, and was called before the first return of all such operations. Operations with equal inputs and outputs have the
-same *kind*. Times are the numbers of events in the history.
+The search adds operations to an order one at a time. An operation that returned is *waiting* if it could be next. That
+is, it is not in the order yet, and it was called before the earliest return of any operation that is not in the order.
+Operations with equal inputs and outputs are of the same *kind*. All times are event numbers (see ``subhistory.py``).
 """
 
 from __future__ import annotations
@@ -17,9 +17,10 @@ from groupkit.check.search.subhistory import Subhistory, TimedOperation
 class OperationTable:
     """The operations of a part, numbered and indexed for the search.
 
-    Operations that returned are numbered by the order of their returns, so that of any set of them the smallest
-    number returns first. Pending ones (never returned) are numbered by the order of their calls. The *call rank* of
-    a returned operation is its position in the order of calls.
+    Operations that returned are numbered in the order of their returns, so in any set of them, the one with the
+    smallest number returns first. Pending operations, which never returned, are numbered separately, in the order of
+    their calls. The *call rank* of a returned operation is its index when the returned operations are sorted by call
+    time.
     """
 
     def __init__(self, part: Subhistory, model: CachedModel) -> None:
@@ -60,7 +61,11 @@ class OperationTable:
             self._set_pending(kept)
 
     def arrive(self, waiting: list[int], called: int) -> tuple[int, ...]:
-        """Returns `waiting` and the operations that are called before its first return, from call rank `called` on."""
+        """Adds newly waiting operations to ``waiting``, and returns the result as a tuple.
+
+        Starting at the call rank ``called``, it adds each operation that was called before the earliest return in the
+        list.
+        """
         arrivals, calls, deadlines = self.arrivals, self.calls, self.deadlines
         if not waiting and called < len(arrivals):
             waiting.append(arrivals[called])
@@ -71,8 +76,8 @@ class OperationTable:
         return tuple(waiting)
 
     def without(self, waiting: tuple[int, ...], index: int) -> tuple[int, ...]:
-        """Returns the operations that wait after `waiting[index]` has been placed."""
-        if index:  # the first return stays the same, so no further operation begins to wait
+        """Returns the operations that are waiting after ``waiting[index]`` has been placed."""
+        if index:  # the earliest return stays the same, so no other operation starts waiting
             return waiting[:index] + waiting[index + 1 :]
         return self.arrive(list(waiting[1:]), self.called_by[waiting[0]])
 

@@ -1,4 +1,4 @@
-"""Lists what is inside a state, to notice that a model's `step` has changed an object in place."""
+"""Takes snapshots of a model's state, to detect that the model's ``step`` method has mutated an object in it."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ NOT_DATA: Final = (type, ModuleType, FunctionType, Enum, Logger)
 
 
 class _Summary(NamedTuple):
-    """What is compared of a container or an object, besides the values that it holds."""
+    """The properties of a container or object that are compared, apart from the values that it holds."""
 
     kind: type
     size: int
-    identity: Any = None  # of an object without `__eq__`: its id, and the names of its attributes
-    compared: Any = None  # of an object with `__eq__`: its hash, or its frozen value
+    identity: Any = None  # for an object without ``__eq__``: its id and the names of its attributes
+    compared: Any = None  # for an object with ``__eq__``: its hash, or ``exact(value)`` if it is unhashable
 
 
 class StateBefore:
-    """A state as it was before a step: its `contents`, and a copy if it may have a cache."""
+    """A snapshot of a state before a step: its ``contents``, and a deep copy if the state might contain a cache."""
 
     def __init__(self, state: Any, model: object) -> None:
         self._state, self._model = state, model
@@ -37,21 +37,23 @@ class StateBefore:
         self._copy = None
         kinds = [found.kind for found in self.contents if isinstance(found, _Summary)]
         if any(kind not in (list, tuple, set, frozenset, dict) for kind in kinds):
-            with suppress(Exception):  # without a copy, each change counts
+            with suppress(Exception):  # without a copy, every change counts as a mutation
                 self._copy = self._copied(state)
 
     def has_changed(self) -> bool:
         return contents(self._state, self._model) != self.contents
 
     def has_only_filled_a_cache(self, step: Callable[[Any], bool], others: Iterable[Callable[[Any], bool]]) -> bool:
-        """Whether `step` has only added values, adds none when it is repeated, and changes no answer of the `others`.
+        """Whether the change that ``step`` made to the state looks like filling a cache.
 
-        Each function applies one operation to a state, and returns whether the model accepts its result.
+        This is the case if ``step`` has only added values, if repeating it changes nothing more, and if each function
+        in ``others`` returns the same result before and after the change. ``step`` and each of the ``others`` apply one
+        operation to a state, and return whether the model accepts its output.
         """
         now = contents(self._state, self._model)
         if self._copy is None or not _kept(self.contents) <= _kept(now):
             return False
-        with suppress(Exception):  # what cannot be compared counts as a change
+        with suppress(Exception):  # if the comparison fails, assume a real mutation
             step(self._state)
             if contents(self._state, self._model) == now:
                 return all(other(self._copied(self._copy)) == other(self._copied(self._state)) for other in others)
@@ -62,7 +64,10 @@ class StateBefore:
 
 
 def _kept(found: list[Any]) -> Counter[Any]:
-    """Counts the values in a result of `contents` that a cache leaves alone: all but None and containers."""
+    """Counts the values in a ``contents`` list that filling a cache would preserve.
+
+    These are the scalars other than None, and the objects that are compared by value, but not containers.
+    """
     counts: Counter[Any] = Counter()
     for value in found:
         if isinstance(value, _Summary):
@@ -74,13 +79,14 @@ def _kept(found: list[Any]) -> Counter[Any]:
 
 
 def contents(state: Any, model: object) -> list[Any]:
-    """Returns a flat list of all that a state holds. Two lists of one state differ if it was changed between them.
+    """Returns a flat list of everything that a state holds. Comparing two such lists reveals a mutation of the state.
 
-    Unlike `exact`, this looks into objects that are compared by identity. It does not look into `model`.
+    Unlike ``exact``, this function looks inside objects that are compared by identity. It does not look inside
+    ``model``.
     """
     found: list[Any] = []
     values, seen = [state], {id(model)}
-    for value in values:  # grows while it is read; a linked list may be too deep for recursion
+    for value in values:  # the list grows during the loop; a linked list may be too deep for recursion
         if type(value) in SCALARS:
             found.append(value)
         elif id(value) in seen or isinstance(value, NOT_DATA):
@@ -94,7 +100,7 @@ def contents(state: Any, model: object) -> list[Any]:
 
 
 def _taken_apart(value: Any) -> tuple[_Summary, list[Any]]:
-    """Returns something to compare for the value itself, and the values that it holds."""
+    """Returns a summary of the value itself, and a list of the values that it holds."""
     kind: Any = type(value)
     if isinstance(value, (list, tuple, set, frozenset, deque)):
         return _Summary(kind, len(value)), list(value)
@@ -103,7 +109,7 @@ def _taken_apart(value: Any) -> tuple[_Summary, list[Any]]:
     attributes = _attributes(value)
     if kind.__eq__ is object.__eq__:
         return _Summary(kind, len(attributes), identity=(id(value), *attributes)), list(attributes.values())
-    # A private attribute that does not count for the hash may be a cache. So may a field that is not compared.
+    # A private attribute that does not affect the hash may be a cache, and so may a field with ``compare=False``.
     caches = [field.name for field in fields(value) if not field.compare] if is_dataclass(value) else []
     public = [part for name, part in attributes.items() if not name.startswith("_") and name not in caches]
     return _Summary(kind, len(public), compared=hash(value) if is_hashable(value) else exact(value)), public
@@ -113,7 +119,7 @@ def _attributes(value: Any) -> dict[str, Any]:
     """Returns the attributes and slots of an object, without its cached properties."""
     try:
         state: Any = object.__getstate__(value)
-    except TypeError:  # it is not written in Python
+    except TypeError:  # the class is not implemented in Python
         return {}
     in_dict, in_slots = state if isinstance(state, tuple) else (state, {})
     return {

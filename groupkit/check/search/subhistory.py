@@ -1,4 +1,7 @@
-"""Splits a history into one part for each key, and replaces times by the numbers of events."""
+"""Splits a history into one *part* per key, and replaces its times with event numbers.
+
+An *event* is the call or the return of an operation. The events of the whole history are numbered chronologically.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ from groupkit.history.values import hashable_key
 
 @dataclass(frozen=True, slots=True)
 class TimedOperation:
-    """An operation, with the numbers of its call and its return among all events of the history."""
+    """An operation with the event numbers of its call and its return."""
 
     operation: Operation
     call: int
@@ -21,13 +24,13 @@ class TimedOperation:
 
 @dataclass(frozen=True, slots=True)
 class Subhistory:
-    """The operations with one key (all operations if the model has no keys), in the order of their calls."""
+    """The operations on one key, in the order of their calls. If the model has no keys, these are all operations."""
 
     key: Any
     operations: tuple[TimedOperation, ...]
 
     def returns(self) -> list[int]:
-        """Returns the event numbers of the returns, in order of time."""
+        """Returns the event numbers of the returns, in chronological order."""
         return sorted(timed.ret for timed in self.operations if timed.ret is not None)
 
     def until(self, event: int) -> Subhistory:
@@ -45,7 +48,7 @@ class Subhistory:
 def split(operations: Sequence[Operation], model: Model) -> list[Subhistory]:
     """Numbers the events of a history, and splits it by key. The parts are in the order of their first calls.
 
-    Of events with equal times the calls come first, so that the operations are concurrent.
+    If a call and a return have the same time, the call comes first, so that the two operations are concurrent.
     """
     events: list[tuple[Any, int, int]] = []  # time, whether it is a return, index of the operation
     for index, operation in enumerate(operations):
