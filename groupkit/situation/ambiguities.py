@@ -1,13 +1,15 @@
-"""Finds the other sensible readings of a text with logs.
+"""Finds alternative interpretations of the logs that a user has typed or pasted.
 
-The plain reading takes each row as a peer, and each number as an entry. No list of words can know all headings of all
-slides. So each function here looks for one sign in the form of the rows, and returns the readings that it suggests.
-A *reading* is a ``Table``: one ``Row`` for each peer, whose ``cells`` are the terms of its entries. Each function's
-docstring begins with an example of its sign. ``Situation`` shows the readings in a warning or an error.
+An interpretation is called a *reading*. It is represented as a ``Table`` with one ``Row`` per peer, whose ``cells`` are
+the terms of its entries. In the *plain* reading, each row of the input is a peer, and each number is an entry.
+``Situation`` lists the possible readings in a warning or an error.
 
-For the line ``S1: 1 _ 3``, a row has the ``name`` "S1", the ``text`` "1 _ 3" and the ``cells`` (1, None, 3).
-``line`` is the whole line, if the table ``is_stacked``. ``cells`` is () for an empty log, and None for "?"
-(any log). A table's ``heading`` is the line above the logs, and ``first`` is the index of their first entries.
+No list of keywords could cover every heading that appears on lecture slides. Instead, each detector in this module
+looks for one pattern (a *sign*) in the structure of the rows, and returns the readings that this pattern suggests.
+
+For the line ``S1: 1 _ 3``, the row has the ``name`` "S1", the ``text`` "1 _ 3" and the ``cells`` (1, None, 3). If the
+table ``is_stacked``, the row's ``line`` is the whole line. ``cells`` is () for an empty log, and None for "?" (any
+log). A table's ``heading`` is the line above the logs, and ``first`` is the index of their first entries.
 """
 
 from __future__ import annotations
@@ -34,9 +36,9 @@ LETTERS_FROM_TO: Final = re.compile(r"([a-zA-Z]) *(?:[-–—]|\.\.+| to ) *([a-
 
 
 class Ambiguity(NamedTuple):
-    """Why a text can be read in other ways, and these readings.
+    """The alternative readings that one detector has found, and the reason for them.
 
-    ``certain``: the reading in which the sign was found cannot be meant.
+    ``certain`` is true if the user cannot have meant the reading that the detector examined.
     """
 
     why: str
@@ -45,17 +47,19 @@ class Ambiguity(NamedTuple):
 
 
 class Readings(NamedTuple):
-    """The ways to read a text."""
+    """The possible interpretations of the input."""
 
     reasons: list[str]  # why it is ambiguous
     others: list[Table]  # all readings but the plain one
-    may_be_plain: bool  # False if the plain reading cannot be meant
+    may_be_plain: bool  # False if the user cannot have meant the plain reading
 
 
 def readings(plain: Table, are_lines: bool) -> Readings:
-    """Returns the other readings of a text, whose ``plain`` one is given.
+    """Returns the alternatives to the ``plain`` reading.
 
-    ``are_lines``: the rows come from lines of text, and not from a dict, so they may be something else than peers."""
+    ``are_lines`` is true if the rows come from a string or a list rather than a dict, so that a row might not represent
+    exactly one peer.
+    """
     signs: list[Callable[[Table], Ambiguity | None]] = []
     if are_lines:
         signs = [_several_logs, _shared_rows, _other_rows, _numbered_rows, _first_dashes]
@@ -81,7 +85,7 @@ def readings(plain: Table, are_lines: bool) -> Readings:
 
 
 def counts(cells: Sequence[Any] | None) -> bool:
-    """Whether these are numbers that count, such as 1 2 3 or 10 11 12."""
+    """Whether the cells are consecutive numbers, such as 1 2 3 or 10 11 12."""
     return bool(cells) and _only_numbers(cells) and all(y == x + 1 for x, y in pairwise(cells or ()))
 
 
@@ -101,7 +105,7 @@ def _quoted(row: Row) -> str:
 
 
 def _shared_rows(table: Table) -> Ambiguity | None:
-    """``S1, S2: 1 1`` or ``S1-S3: 1 1``: several peers with the same log."""
+    """Detects a row that may stand for several peers with the same log, such as ``S1, S2: 1 1`` or ``S1-S3: 1 1``."""
     named = [(row, _names_in(row.name)) for row in table.rows if row.name]
     rows = [row._replace(name=name) for row, names in named for name in names]
     names_differ = len({row.name for row in rows}) == len(rows)
@@ -112,7 +116,7 @@ def _shared_rows(table: Table) -> Ambiguity | None:
 
 
 def _several_logs(table: Table) -> Ambiguity | None:
-    """``[1,1,2] [1,1] [1,3]`` as the only row."""
+    """Detects a table whose only row may hold several logs, such as ``[1,1,2] [1,1] [1,3]``."""
     (row, *others) = table.rows
     if others or row.name or not (logs := logs_on_one_line(row.text)):
         return None
@@ -121,7 +125,10 @@ def _several_logs(table: Table) -> Ambiguity | None:
 
 
 def logs_on_one_line(text: str) -> list[str]:
-    """Returns the logs of ``[1,1,2] [1,1] []`` or ``1 1 2, 1 1, 1``; none if the text does not look like several."""
+    """Splits a line such as ``[1,1,2] [1,1] []`` or ``1 1 2, 1 1, 1`` into logs.
+
+    Returns [] if the line does not look like several logs.
+    """
     if re.search(r"[^\d\s,|()\[\]]", text):
         return []
     parts = re.findall(r"[\[(]([^\[\]()]*)[\])]", text)
@@ -133,7 +140,7 @@ def logs_on_one_line(text: str) -> list[str]:
 
 
 def _names_in(text: str) -> list[str]:
-    """Returns the names of a range or a list of names. Any other text is one name."""
+    """Expands a range or a list of names, such as "S1-S3" or "a, b". Any other text is treated as a single name."""
     if match := NUMBERS_FROM_TO.fullmatch(text):
         stem, low, high = match.groups()
         names = [f"{stem}{number:0{len(low)}}" for number in range(int(low), int(high) + 1)[: MOST_PEERS + 1]]
@@ -142,20 +149,23 @@ def _names_in(text: str) -> list[str]:
     else:
         parts = [part.strip() for part in re.split(r"[,/&+]|\band\b", text) if part.strip()]
         names = parts if len(parts) > 1 else text.split()
-        # "Follower A" is one name. So is "New York": spaces separate only the names of a series.
+        # "Follower A" and "New York" are single names. Spaces separate names only if they form a series, as in "S1 S2".
         if len(set(map(_shape, names))) > 1 or not (len(parts) > 1 or any(_in_series(name, names) for name in names)):
             return [text]
     return names if len(names) > 1 else [text]
 
 
-# -- rows that may be no peers
+# -- rows that may not be peers
 
 
 def _other_rows(table: Table) -> Ambiguity | None:
-    """``Slot: 1 2 3`` or ``nextIndex: 4 3 3`` beside ``S1: 1 1 3``, or ``1 2 3`` above logs without names."""
+    """Detects rows that may not be peers.
+
+    Examples are ``Slot: 1 2 3`` or ``nextIndex: 4 3 3`` next to ``S1: 1 1 3``, and ``1 2 3`` above unnamed logs.
+    """
     rows = table.rows
     positions = [position for position in range(len(rows)) if len(rows) > 1 and _may_be_no_peer(table, position)]
-    if not positions or _shared_rows(table):  # names are compared in the reading that has a row for each peer
+    if not positions or _shared_rows(table):  # compare names only in the reading that has one row per peer
         return None
     # One reading leaves out all doubtful rows, and the others leave out one each. At least one row has to remain.
     each_alone = [[position] for position in positions] if len(positions) > 1 else []
@@ -186,14 +196,15 @@ def _may_be_no_peer(table: Table, position: int) -> bool:
         return table.is_stacked and _may_be_indexes(table, position)
     names, own = [row.name or "" for row in rows], tuple(_numbers(cells))
     shared_prefix = max(common(own, tuple(_numbers(row.cells))) for row in rows if row is not rows[position])
-    if name.lower() == "leader":  # as in figure 7. Above or below the logs, "Leader: 2" may name the leader
+    if name.lower() == "leader":  # as in figure 7; in the first or last row, "Leader: 2" may name the leader
         return len(own) == 1 and position in (0, len(rows) - 1) and _shape(name) != _usual_shape(names)
     if _shape(name) != _usual_shape(names):  # "nextIndex" among S1 and S2
-        repeats_a_log = shared_prefix > len(rows)  # with too many numbers to be one value for each peer
+        repeats_a_log = shared_prefix > len(rows)  # too many numbers to be one value per peer
         return counts(cells) or not repeats_a_log
     if _in_series(name, names):  # S3 among S1 and S2
         return False
-    # The name gives no hint, as "Match" among Alice and Bob. Logs usually begin alike, and their terms never fall.
+    # The name gives no hint, like "Match" among Alice and Bob. Real logs usually share a prefix, and their terms never
+    # decrease.
     unlike_a_log = not shared_prefix or list(own) != sorted(own)
     one_for_each_peer = 2 <= len(own) < len(rows) and unlike_a_log
     is_title = position == 0 and cells == ()
@@ -201,9 +212,10 @@ def _may_be_no_peer(table: Table, position: int) -> bool:
 
 
 def _may_be_indexes(table: Table, position: int) -> bool:
-    """Whether the row has consecutive numbers, and stands above or below the others.
+    """Whether the row may hold the log indexes: it has consecutive numbers, and is above or below the other rows.
 
-    ``1 2`` is also a common log. So it takes three numbers, except above logs that have at most two entries."""
+    Because ``1 2`` is also a common log, three numbers are required, except above logs that have at most two entries.
+    """
     rows = table.rows
     size = len(rows[position].cells or ())
     longest = max(len(row.cells or ()) for row in rows)
@@ -223,21 +235,30 @@ def _shape(name: str) -> str:
 
 
 def _usual_shape(names: Sequence[str]) -> str:
-    """Returns the shape of most names, and rather that of a series. In a tie the later one: headings come first."""
+    """Returns the most common shape among the names, preferring names that form a series.
+
+    In a tie, the shape of the later name wins, because headings come first.
+    """
     series = [name for name in names if _in_series(name, names)]
     return Counter(map(_shape, reversed(series or names))).most_common(1)[0][0]
 
 
 def _in_series(name: str, names: Sequence[str]) -> bool:
-    """Whether another name differs only in its number, or has the letter next to its last one: S1 and S3, a and b."""
+    """Whether the name forms a *series* with another name, like S1 and S3, or a and b.
+
+    Two names form a series if they differ only in their numbers, or only in their last letters and these are adjacent.
+    """
     if re.search(r"\d", name):
         return sum(re.sub(r"\d+", "9", other) == re.sub(r"\d+", "9", name) for other in names) > 1
-    ends_with_word = name[-2:-1].islower()  # Tim and Tin are no series, but "Node A" and "Node B" are
+    ends_with_word = name[-2:-1].islower()  # Tim and Tin are not a series, but "Node A" and "Node B" are
     return not ends_with_word and any(name[:-1] + chr(ord(name[-1]) + step) in names for step in (-1, 1))
 
 
 def _numbered_rows(table: Table) -> Ambiguity | None:
-    """Lines without names that begin with 1, 2 and 3. Below a heading, any different numbers."""
+    """Detects unnamed lines whose first numbers may be the names of the peers.
+
+    Without a heading, these numbers must be consecutive, such as 1, 2 and 3. Below a heading, they only have to differ.
+    """
     rows = table.rows
     column = [row.cells[0] for row in rows if table.is_stacked and row.cells and row.name is None]
     if len(_numbers(column)) < max(2, len(rows)) or all(len(row.cells or ()) == 1 for row in rows):
@@ -248,17 +269,20 @@ def _numbered_rows(table: Table) -> Ambiguity | None:
     if may_be_names:
         named = []
         for name, row in zip(column, rows):
-            rest = re.sub(r"^\d+ +(?=[-–—])", "", row.text)  # ``_first_dashes`` needs "- 1 2" of "3 - 1 2"
+            rest = re.sub(r"^\d+ +(?=[-–—])", "", row.text)  # ``_first_dashes`` needs "- 1 2", not "3 - 1 2"
             named.append(row._replace(name=str(name), cells=(row.cells or ())[1:], text=rest))
         return Ambiguity("the first number of each line can be a name or a term", [table._replace(rows=named)])
     return None
 
 
-# -- dashes that may be no gaps
+# -- dashes that may not be gaps
 
 
 def _first_dashes(table: Table) -> Ambiguity | None:
-    """``S1 - 1 1 2`` or ``- 1 1 2``, in most rows that have entries."""
+    """Detects a leading dash that may be a separator rather than a gap, as in ``S1 - 1 1 2`` or ``- 1 1 2``.
+
+    Most of the non-empty logs must start with such a dash.
+    """
     filled = [row for row in table.rows if row.cells != ()]
     dashed = [row for row in filled if FIRST_DASH.match(row.text)]
     if 2 * len(dashed) <= len(filled):
@@ -268,7 +292,10 @@ def _first_dashes(table: Table) -> Ambiguity | None:
 
 
 def _dashes_between(table: Table) -> Ambiguity | None:
-    """``1 - 1 - 2``, in all rows with several entries. A single dash in the whole text is a gap."""
+    """Detects dashes that may separate the entries rather than mark gaps, as in ``1 - 1 - 2``.
+
+    Every log with several entries must have this form. If there is only one such dash in the whole input, it is a gap.
+    """
     long = [row for row in table.rows if len(re.findall(r"\d+", row.text)) > 1]
     dashes = sum(len(re.findall("[-–—]", row.text)) for row in long)
     if dashes < 2 or not all(DASHES_BETWEEN.fullmatch(row.text) for row in long):
@@ -278,18 +305,18 @@ def _dashes_between(table: Table) -> Ambiguity | None:
 
 
 def _read_again(table: Table, change: Callable[[str], str]) -> list[Table]:
-    """Returns the reading in which the text of each log is changed; none if such a text cannot be read."""
+    """Applies ``change`` to the text of each log, and returns the new reading in a list, or [] if parsing fails."""
     with suppress(ValueError):
         rows = [row_of(row.name, change(row.text), "") if row.text else row for row in table.rows]
         return [table._replace(rows=rows, is_stacked=False)]
     return []
 
 
-# -- numbers that may be no entries
+# -- numbers that may not be entries
 
 
 def _grouped_numbers(table: Table) -> Ambiguity | None:
-    """``[1,1] [1,2]``: each group may be one entry, and any of its numbers the term."""
+    """Detects groups such as ``[1,1] [1,2]``. Each group may be one entry, and any of its numbers may be the term."""
     for pattern in (BRACKETS, COMMAS):
         grouped = [_groups(pattern, row.text) for row in table.rows]
         position = next((position for position, groups in enumerate(grouped) if len(groups) > 1), None)
@@ -304,7 +331,7 @@ def _grouped_numbers(table: Table) -> Ambiguity | None:
                 for row, groups in zip(table.rows, grouped)
             ]
             others.append(table._replace(rows=rows))
-        # Brackets rule out one entry for each number, unless they group equal terms: [1,1] [2,2] may be four entries.
+        # Brackets rule out the plain reading, unless they group equal terms: [1,1] [2,2] may be four entries.
         by_term = all(len(set(group)) == 1 for groups in grouped for group in groups)
         why = f"in {_quoted(table.rows[position])}, each group can be one entry, and any of its numbers can be the term"
         return Ambiguity(why, others, certain=pattern is BRACKETS and not by_term)
@@ -312,14 +339,18 @@ def _grouped_numbers(table: Table) -> Ambiguity | None:
 
 
 def _groups(pattern: re.Pattern[str], text: str) -> list[list[int]]:
-    """Returns the groups of a text that has nothing but groups of one size, with several numbers in each."""
+    """Returns the groups of numbers in a text, or [] unless it consists of equal-sized groups of several numbers."""
     groups = [list(map(int, re.findall(r"\d+", group))) for group in pattern.findall(text)]
     is_whole_text = not re.search(r"\w", pattern.sub("", text))
     return groups if is_whole_text and len(set(map(len, groups))) == 1 and len(groups[0]) > 1 else []
 
 
 def _glued_digits(table: Table) -> Ambiguity | None:
-    """``113`` alone, unless other logs have such long terms; and ``11 2``, where the terms would fall."""
+    """Detects digits that may be separate entries written without spaces.
+
+    One case is a log that consists of a single number such as ``113``, unless other logs have terms with as many
+    digits. The other is a log such as ``11 2``, whose terms would otherwise decrease.
+    """
     rows = table.rows
     is_alone = [bool(re.fullmatch(r"[1-9]{2,}", row.text.strip("|,;\t "))) for row in rows]
     widths = {len(str(term)) for row, alone in zip(rows, is_alone) if not alone for term in _numbers(row.cells)}
@@ -327,7 +358,7 @@ def _glued_digits(table: Table) -> Ambiguity | None:
     def looks_glued(row: Row, alone: bool) -> bool:
         if not (row.text and row.cells and _only_numbers(row.cells)) or "0" in row.text:  # 0 cannot be a term
             return False
-        if alone:  # "12" beside the log "11 12" is one term: its number of digits is among the ``widths``
+        if alone:  # "12" next to the log "11 12" is one term, because its number of digits is in ``widths``
             return len(str(_numbers(row.cells)[0])) not in widths
         return _has_long_term_that_falls(row)
 
@@ -346,7 +377,7 @@ def _has_long_term_that_falls(row: Row) -> bool:
 
 
 def _skipped_columns(table: Table) -> Ambiguity | None:
-    """``1 1   3`` below ``1 2 3 4``: spaces in place of an entry."""
+    """Detects a blank column that may be a gap in a log, as in ``1 1   3`` below ``1 2 3 4``."""
     if not table.is_stacked:
         return None
     lines = [(row.line, len(row.cells or ())) for row in table.rows if _only_numbers(row.cells)]
@@ -360,12 +391,12 @@ def _skipped_columns(table: Table) -> Ambiguity | None:
 
 
 def _spans(line: str) -> list[range]:
-    """Returns the character positions of each number. A line with tabs gives none, since their width is unknown."""
+    """Returns the character positions of each number, or [] if the line has tabs, whose width is unknown."""
     return [] if "\t" in line else [range(*number.span()) for number in re.finditer(r"\d+", line)]
 
 
 def _in_columns(row: Row, columns: Sequence[range]) -> Row:
-    """Returns the row with a gap for each column that it leaves blank, if all its numbers stand in columns."""
+    """Returns the row with a gap for each column that it leaves blank, if all its numbers line up with columns."""
     terms = _numbers(row.cells)
     if not terms or terms != list(row.cells or ()):
         return row
@@ -376,7 +407,7 @@ def _in_columns(row: Row, columns: Sequence[range]) -> Row:
     if -1 in found or len(found) < len(terms):  # not every term has a column of its own
         return row
     skipped = [columns[position] for position in range(max(found)) if position not in found]
-    # A skipped column is no gap if other text, such as a long name, reaches into it or touches it from the left.
+    # A skipped column is not a gap if other text, such as a long name, extends into it or touches it from the left.
     if any(row.line[max(0, column.start - 1) : column.stop].strip() for column in skipped):
         return row
     return row._replace(cells=tuple(found.get(position) for position in range(max(found) + 1)))

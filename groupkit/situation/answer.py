@@ -1,4 +1,8 @@
-"""``Answer``: yes with a story, no with a rule, or neither."""
+"""``Answer``: the result of a yes-or-no question about a ``Situation``.
+
+A "yes" comes with a *story*, which is a sequence of events that demonstrates it. A "no" comes with the Raft rule that
+prevents it.
+"""
 
 from __future__ import annotations
 
@@ -18,15 +22,23 @@ if TYPE_CHECKING:
 
 
 class Answer(Story):
-    """The result of ``Situation.overwrite`` and ``Situation.past``. ``Stepper(answer)`` opens the story of a "yes".
+    """The result of ``Situation.overwrite`` or ``Situation.past``.
 
-    It is true for "yes" and false for "no". If the search gave up, ``bool(answer)`` raises ``ValueError``.
+    An answer is true if its verdict is "yes", and false if it is "no". If the search gave up, ``bool(answer)`` raises
+    ``ValueError``.
 
-    - ``verdict``: "yes", "no" or "gave up"; ``why`` says more, and for "no" names the rule.
-    - ``story``: for "yes", one line for each term.
+    A "yes" comes with a *story*, which is a sequence of events that demonstrates it. Use ``Stepper(answer)`` to step
+    through the story message by message.
+
+    An answer has these attributes:
+
+    - ``verdict``: "yes", "no" or "gave up".
+    - ``why``: an explanation of the verdict. For "no", it states the Raft rule that applies.
+    - ``story``: for "yes", a list with one line of text per term.
     - ``logs``: the logs of all peers after each line of the story.
-    - ``steps``: the messages, timers and requests with which the story was played in the real handlers.
-    - ``assumptions``: what the answer takes for granted.
+    - ``steps``: the individual messages, timeouts and requests with which the story was simulated, using the real Raft
+      handlers.
+    - ``assumptions``: the assumptions on which the answer depends.
     """
 
     def __init__(
@@ -75,12 +87,12 @@ class Answer(Story):
         return play.board(), 0, play.actions
 
     def plot(self, *, ax: Axes | None = None) -> Axes:
-        """Draws the logs after each term of the story, as figure 8 of the paper does.
+        """Draws the logs after each term of the story, in the style of figure 8 of the Raft paper.
 
         Parameters
         ----------
         ax : Axes, optional
-            Where to draw, in place of a new figure.
+            The axes to draw on. By default, a new figure is created.
 
         Returns
         -------
@@ -110,7 +122,10 @@ def _with_majority(turn: Turn) -> Turn:
 
 
 def _events(before: Logs, turn: Turn, skipped: int) -> Iterator[str]:
-    """Yields what the leader does in its term, as parts of one sentence. ``skipped`` entries come before the logs."""
+    """Yields phrases that describe what the leader does in its term.
+
+    ``skipped`` is the number of entries before the index ``first``, which are omitted from the logs.
+    """
     leader, own = turn.leader, turn.logs[turn.leader]
     yield f"{leader} is elected (votes: {', '.join(turn.voters)})" if turn.voters else f"{leader} still leads"
     if appended := own[len(before[leader]) :]:

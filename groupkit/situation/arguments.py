@@ -1,10 +1,11 @@
-"""Checks the arguments of ``Situation``, and finds the first state of each peer.
+"""Validates the arguments of ``Situation``, and computes the initial state of each peer.
 
-A ``Situation`` is a Raft group with logs that the user gives, such as ``Situation(["1 1 3", "1 1", "?"])``. A log is a
-tuple of the terms of its entries, or None for "?", which is any log. ``Situation.past()`` asks whether they can arise.
+A ``Situation`` is a Raft group whose logs the user specifies, such as ``Situation(["1 1 3", "1 1", "?"])``. A log is a
+tuple of the terms of its entries, or None for "?", which stands for any log. ``Situation.past()`` determines whether
+the logs can arise.
 
-An argument that is unclear is refused. A state that is clear, but that Raft cannot have, is accepted, so that
-``past()`` can answer "no": ``conflict`` has the rule that it breaks.
+An ambiguous argument is rejected. A state that is unambiguous but impossible in Raft is accepted, so that ``past()``
+can answer "no". ``conflict`` returns the rule that such a state violates.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ MAX_FIRST_INDEX: Final = 10_000  # limits ``first=``, since each log is padded w
 
 
 def checked_names(logs: Given, argument: str, names: Any) -> list[str]:
-    """Returns the names that are given as one name or as several."""
+    """Validates an argument that is either one peer name or several, and returns the names as a list."""
     several = isinstance(names, Iterable) and not isinstance(names, str)
     names = list(islice(names, 10 * len(logs) + 1)) if several else [names]
     if len(names) > 10 * len(logs):
@@ -37,7 +38,7 @@ def checked_names(logs: Given, argument: str, names: Any) -> list[str]:
 
 
 def _why_no_name(given: Any, logs: Given) -> str:
-    """Returns the end of the error for a value that names no peer, if its list of the peers does not show why."""
+    """Returns a hint to append to the error for an invalid peer name, or "" if the list of peers explains enough."""
     if not isinstance(given, str):
         meant = [name for name in logs if is_whole(given) and re.findall(r"\d+", name) == [short_repr(given)]]
         return f": write a name as text, such as {(meant or list(logs))[0]!r}, not as {type(given).__name__}"
@@ -59,7 +60,7 @@ def checked_first(first: Any) -> int:
 def checked_states(
     shown: Given, first: int, term: Any, leader: Any, down: list[str], committed: Any
 ) -> dict[str, GivenPeer]:
-    """Returns the state of each peer. Before the index ``first``, all logs have entries of term 1."""
+    """Returns the initial state of each peer. All logs are padded with entries of term 1 before the index ``first``."""
     logs = {name: None if log is None else (1,) * (first - 1) + log for name, log in shown.items()}
     if len(set(down)) == len(logs):
         raise ValueError("down names all peers: leave at least one of them up")
@@ -75,7 +76,7 @@ def checked_states(
 
 
 def _terms(logs: Given, term: Any, leader: str | None) -> dict[str, int]:
-    """Returns the term of each peer. The default is that of the newest entry."""
+    """Returns the current term of each peer. The default is the highest term of any entry."""
     newest = max(*[max(log or [0]) for log in logs.values()], 0 if leader is None else 1)
     given = term if isinstance(term, Mapping) else {} if term is None else dict.fromkeys(logs, term)
     checked_names(logs, "term", given)
@@ -94,7 +95,7 @@ def _terms(logs: Given, term: Any, leader: str | None) -> dict[str, int]:
 
 
 def _foreign_entry(logs: Given, leader: str, term: int) -> str:
-    """Returns a sentence if a peer has an entry of ``term`` that the leader of this term lacks, or else ""."""
+    """Returns a message if a peer has an entry from ``term`` that the leader of that term lacks, and "" otherwise."""
     for name, log in logs.items():
         if term and (log or ()).count(term) > (logs[leader] or ()).count(term):
             return f"{leader} cannot lead term {term}: {name} has an entry of that term which {leader} lacks"
@@ -102,10 +103,10 @@ def _foreign_entry(logs: Given, leader: str, term: int) -> str:
 
 
 def _committed(logs: Given, committed: Any, leader: str | None) -> dict[str, int]:
-    """Returns the commit index of each peer. ``committed`` is None, a dict by peer, or one index.
+    """Returns the commit index of each peer. ``committed`` is None, a dict keyed by peer, or a single index.
 
-    ``committed=3`` applies to each peer that has the leader's first three entries. Without a leader, all logs with
-    at least three entries must agree on them.
+    For example, ``committed=3`` applies to each peer that has the leader's first three entries. If there is no leader,
+    all logs with at least three entries must agree on those entries.
     """
     if committed is not None and None in logs.values():
         raise ValueError('committed needs all logs, and one of them is "?": give its entries, or leave out committed=')
@@ -127,9 +128,9 @@ def _committed(logs: Given, committed: Any, leader: str | None) -> dict[str, int
 
 
 def conflict(peers: Mapping[str, GivenPeer]) -> str:
-    """Returns the rule of Raft that these states break, as text, or "" if they break none.
+    """Returns a description of a Raft rule that these states violate, or "" if no violation is found.
 
-    With such a conflict, ``past()`` answers "no", and starting a cluster from the situation raises ``ValueError``.
+    If there is a violation, ``past()`` answers "no", and starting a cluster from the situation raises ``ValueError``.
     """
     for name, (log, term, committed, _) in peers.items():
         if log and GAP in log:

@@ -1,6 +1,6 @@
 """Splits one line, such as "S1: 1 1 3", into the name of a peer and the text of its log.
 
-A line may begin with a bullet or with the edge of a table. Then the first of these forms that fits is taken::
+A line may start with a bullet or with the left edge of a table. After that, the first form that matches is used::
 
     Server 1: 1 1 3       COLON_FORM: any name, before ":", "=" or an arrow
     S1 1 1 3              SHORT_FORM: a name that is recognised without a separator
@@ -19,7 +19,7 @@ from groupkit.situation.rows import BLANK, EMPTY
 
 EXAMPLE_LINE: Final = "'S1: 1 1 3'"  # for error messages
 
-LETTER: Final = r"[^\W\d_]"  # of any alphabet
+LETTER: Final = r"[^\W\d_]"  # a letter in any alphabet
 NAME_START: Final = r"[^\W\d]"  # a letter or an underscore
 
 MARGIN: Final = re.compile(
@@ -61,7 +61,7 @@ TITLE: Final = re.compile(r"(figure|fig\.|question|exercise|example)\b.*", re.IG
 
 
 def split_off_name(line: str) -> tuple[str | None, str]:
-    """Returns the name with which a line begins, or None; and the text of its log.
+    """Returns the name at the start of a line, or None if there is none, and the text of the log.
 
     Raises ``ValueError`` if the line begins with words that are not clearly a name.
     """
@@ -85,7 +85,7 @@ def split_off_name(line: str) -> tuple[str | None, str]:
             f"the line {quoted} says more than a name and a log: give the rest as term=, leader=, down= or committed="
         )
     if match.re is TABLE_FORM and EMPTY_CELL.match(log):
-        log = BLANK + log  # Without a mark, the empty first cell would be stripped like the edge of the table.
+        log = BLANK + log  # Without this marker, the empty first cell would be stripped as the edge of the table.
     return name or None, log
 
 
@@ -96,7 +96,7 @@ def _match_short_form(line: str) -> re.Match[str] | None:
 
 
 def _suggests_argument(name: str, log: str) -> bool:
-    """Whether a name, or a bracket behind it, describes the peer: "S2 crashed: 1" or "S1 (leader) 1 1"."""
+    """Whether a name, or the parentheses after it, describes the peer's state: "S2 crashed: 1" or "S1 (leader) 1 1"."""
     words = name
     brackets = WORDS_IN_BRACKETS.match(log)
     if brackets:

@@ -1,4 +1,4 @@
-"""Draws logs as figures 7 and 8 of the Raft paper do: a row for each peer, and a panel for each moment."""
+"""Draws logs in the style of figures 7 and 8 of the Raft paper, with a row per peer and a panel per point in time."""
 
 from __future__ import annotations
 
@@ -18,20 +18,20 @@ from groupkit.situation.terms import GAP, Log
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
-CELL_INCHES: Final = 0.3  # inches for one entry, which is the unit of both axes
-MAX_ROW_CELLS: Final = 32  # cells, after which the panels go on in a new row
+CELL_INCHES: Final = 0.3  # the size of one log entry (a *cell*), which is the unit of both axes
+MAX_ROW_CELLS: Final = 32  # the width in cells at which the panels wrap to a new row
 LETTER_WIDTH: Final = 0.3  # the width of a letter, in cells
 
 
 class Panel(NamedTuple):
-    """The logs of one moment."""
+    """The logs of all peers at one point in time."""
 
     title: str
     logs: Mapping[str, Log | None]
     leader: str | None = None
     down: Collection[str] = ()
     committed: Mapping[str, int] = {}  # the entries up to this index have a thick border
-    notes: Mapping[str, str] = {}  # after the logs
+    notes: Mapping[str, str] = {}  # shown to the right of each log
     gone: Collection[str] = ()  # the peers that never come back; one that is only ``down`` may restart
     first: int = 1  # the index of the first entry of each log
 
@@ -44,12 +44,15 @@ class Panel(NamedTuple):
         return "is down" if name in self.down else ""
 
     def label(self, name: str) -> str:
-        """Returns the text before the log of a peer."""
+        """Returns the label that is shown to the left of a peer's log."""
         return f"{name} {self.state(name)}".removesuffix(" ")
 
 
 def draw(panels: Sequence[Panel], ax: Axes | None = None, *, new_figure: Any = None) -> Axes:
-    """Draws the panels into ``ax``, or into a figure of their size. ``new_figure`` makes it, by default pyplot."""
+    """Draws the panels on ``ax``, or in a new figure that is sized to fit them.
+
+    ``new_figure`` is the function that creates the figure. It defaults to ``pyplot.figure``.
+    """
     require("matplotlib")
     # All widths and heights are in cells.
     labels = LETTER_WIDTH * max(len(panel.label(name)) for panel in panels for name in panel.logs) + 0.5
@@ -66,7 +69,7 @@ def draw(panels: Sequence[Panel], ax: Axes | None = None, *, new_figure: Any = N
     ax.set(xlim=(0, size[0]), ylim=(size[1], 0), aspect="equal")
     ax.set_axis_off()
     box = ax.get_window_extent()
-    # 9 points if a cell has its usual size, and less if ``ax`` is smaller
+    # The font size is 9 points if a cell has its usual size, and scales with the size of ``ax``.
     font = 9 * min(box.width / size[0], box.height / size[1]) / ax.figure.dpi / CELL_INCHES
     for position, panel in enumerate(panels):
         row, column = divmod(position, in_row)
@@ -80,7 +83,7 @@ def _draw_panel(ax: Axes, panel: Panel, left: float, labels: float, top: float, 
 
     from groupkit.plot.axes import literal, theme_of
 
-    theme, zero, boxes = theme_of(ax), left + labels - 0.5, []  # ``zero`` is the middle of index 0
+    theme, zero, boxes = theme_of(ax), left + labels - 0.5, []  # ``zero`` is the x of the centre of index 0
 
     def write(x: float, y: float, text: object, colour: str = theme.ink, ha: str = "center", **style: Any) -> None:
         style.setdefault("fontsize", font)
@@ -108,7 +111,7 @@ def _draw_panel(ax: Axes, panel: Panel, left: float, labels: float, top: float, 
 
 
 def image(panels: Sequence[Panel], description: str) -> str:
-    """Returns the panels as an HTML image; "" if matplotlib is not installed."""
+    """Returns the panels as an HTML image, or "" if matplotlib is not installed."""
     if find_spec("matplotlib") is None:
         return ""
     from matplotlib.figure import Figure

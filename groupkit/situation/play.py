@@ -1,12 +1,13 @@
-"""Plays elections and whole terms message by message, in the real handlers of the nodes.
+"""Simulates elections and whole terms message by message, using the nodes' real handlers.
 
 ``Situation`` answers questions about given Raft logs, such as "can this entry be overwritten?". Its searches treat a
-whole term as one move, a ``Turn``. ``Answer`` confirms each "yes" with a ``Play``, which delivers or loses each single
-message so that the nodes arrive at the same logs. A *story* is the resulting list of steps, which a user can go through
-in the stepper widget.
+whole term as one move, a ``Turn``. ``Answer`` confirms each "yes" with a ``Play``, which delivers or drops each
+individual message so that the nodes end up with the logs that the search predicted. The resulting list of steps is a
+*story*, which a user can step through in the stepper widget.
 
-There is no cluster and no clock. ``Play`` uses the *model* of the model checker ``explore``. That numbers the states of
-a node, and computes the outcome of one ``Action`` in one state: the next state, and the messages that were sent.
+No cluster or clock is involved. Instead, ``Play`` uses the *model* from the model checker ``explore``. The model
+assigns a number to each state of a node, and computes the outcome of an ``Action`` in a given state: the next state,
+and the messages that were sent.
 """
 
 from __future__ import annotations
@@ -25,17 +26,18 @@ from groupkit.situation.terms import Log, Logs, Turn
 from groupkit.textbook import Raft
 
 SPARE_FAULTS: Final = 2  # extra losses, timers and crashes, so that a user of the stepper can deviate from the story
-MAX_MESSAGES: Final = 20_000  # that follow one event
+MAX_MESSAGES: Final = 20_000  # the limit on the messages that can follow from one event
 
 
 class OneEntryAtATime(Raft):
-    """The textbook's Raft, but a leader sends a single entry in each message, as figure 2 of the paper allows.
+    """A variant of ``textbook.Raft`` whose leader sends at most one entry per message.
 
-    A story uses this class if a follower gets only a part of the entries that the leader was elected with.
+    Figure 2 of the Raft paper allows this. An ``Answer`` uses this class if its story requires a follower to receive
+    only some of the entries that the leader had when it was elected.
     """
 
     def replicate(self, server: str) -> None:
-        """Send the next entry that the server lacks; if there is none, a heartbeat."""
+        """Send the next entry that the server lacks, or a heartbeat if it lacks none."""
         prev = self.next[server] - 1
         self.send(
             server, "append_entries", term=self.term, prev_index=prev, prev_term=self.term_at(prev),
@@ -43,14 +45,17 @@ class OneEntryAtATime(Raft):
         )  # fmt: skip
 
     def on_appended(self, sender: str, term: int, ok: bool, index: int) -> None:
-        """After a success, go on with the next entry."""
+        """Handle a follower's response and, if it reports success, send the next entry."""
         super().on_appended(sender, term, ok, index)
         if ok and self.role == "leader" and self.next[sender] <= len(self.log):
             self.replicate(sender)
 
 
 def needs_single_entries(logs: Logs, turns: Sequence[Turn]) -> bool:
-    """Whether a follower gets less than the textbook's leader would send, which is its whole log."""
+    """Whether the turns require ``OneEntryAtATime``.
+
+    They do if a follower receives only part of the leader's existing log, because ``textbook.Raft`` would send it all.
+    """
     for turn in turns:
         if any(log != logs[name] and len(log) < len(logs[turn.leader]) for name, log in turn.logs.items()):
             return True
@@ -59,13 +64,16 @@ def needs_single_entries(logs: Logs, turns: Sequence[Turn]) -> bool:
 
 
 class Play:
-    """A run from given logs in which the caller decides each event. ``actions`` are steps for a ``Stepping``."""
+    """A run that starts from given logs, and in which the caller chooses each event.
+
+    ``actions`` records the events, in the form that a ``Stepping`` can replay.
+    """
 
     def __init__(self, start: GivenLogs) -> None:
         self._subject = checked_subject(start, peers=3, rules=None, ignore=(), ordered=True)
         self._model = model_of(self._subject)
         self._skipped = start.first - 1  # how many entries all logs share before those that the user has given
-        self._states: dict[str, int] = {}  # for each peer, the model's number of its present state
+        self._states: dict[str, int] = {}  # for each peer, the model's number for its current state
         self._under_way: deque[Action] = deque()
         self.actions: list[Action] = []
         for action in self._model.starts(()):
@@ -98,7 +106,10 @@ class Play:
         return self._model.under_way((action.sender, action.peer), action.number)
 
     def pass_messages(self, arrives: Callable[[UnderWay], bool]) -> None:
-        """Delivers or loses each message, and those that follow from it, until none is on its way."""
+        """Delivers or drops each message in flight, and any that are sent in response, until none is left.
+
+        A message is delivered if ``arrives`` returns true for it.
+        """
         for _ in range(MAX_MESSAGES):
             if not self._under_way:
                 return
@@ -107,20 +118,21 @@ class Play:
         raise RuntimeError(f"the peers of {self._model.name} still answer each other after {MAX_MESSAGES:,} messages")
 
     def time_out(self, name: str) -> None:
-        """Lets the election timer of a peer run out. A leader has none, so it crashes and restarts first."""
+        """Makes a peer's election timer expire. A leader has no such timer, so it is crashed and restarted first."""
         if self.node(name).role == "leader":
             self._take(Action("restart", name))
         timers = [timer for timer, _ in self._model.timers(self._states[name])]
-        # The election timer is the one that calls ``start_election``. Without such a timer, it is the only timer.
+        # The election timer is the one that calls ``start_election``. If there is no such timer, the node must have
+        # exactly one timer, which is used instead.
         named = [timer for timer in timers if self._model.describe(timer).startswith("the timer start_election ")]
         if len(named or timers) != 1:
             raise TypeError(f"{name} has no election timer: {self._model.name} has to set one for self.start_election")
         self._take(*named or timers)
 
     def turn(self, turn: Turn) -> None:
-        """Plays one term. Raises ``RuntimeError`` unless the handlers arrive at its logs."""
-        # ``logs`` are those at the end of the term. The leader has to commit up to the index ``commits``, unless it is
-        # 0. Neither counts the ``_skipped`` entries.
+        """Simulates one term. Raises ``RuntimeError`` if the handlers do not produce the logs in ``turn``."""
+        # ``logs`` holds the logs at the end of the term. The leader has to commit up to the index ``commits``, unless
+        # that is 0. Neither value includes the ``_skipped`` entries.
         term, leader, voters, logs, commits = turn
 
         def arrives(message: UnderWay) -> bool:
@@ -129,11 +141,11 @@ class Play:
                 return message.dst in voters
             return message.kind != "append_entries" or self.log(message.dst) != logs[message.dst]
 
-        # Without voters, the leader is in office already, and its heartbeats are on their way. Put those that are lost
-        # first, so that a stepper can begin after these losses.
+        # If there are no voters, the leader has already been elected, and its heartbeats are in flight. Move those that
+        # will be dropped to the front, so that a stepper can start after these losses.
         if not voters:
             self._under_way = deque(sorted(self._under_way, key=lambda action: arrives(self._message(action))))
-        while self.node(leader).term < term:  # each timeout raises its term; the elections before ``term`` must fail
+        while self.node(leader).term < term:  # each timeout increments its term; earlier elections must fail
             self.pass_messages(lambda message: False)
             self.time_out(leader)
         self.pass_messages(arrives)
@@ -145,7 +157,7 @@ class Play:
             raise RuntimeError(f"the handlers do not repeat {turn}: this is a mistake in groupkit")
 
     def sentences(self) -> list[str]:
-        """Returns the steps in words."""
+        """Returns a description of each step."""
         return list(map(self._model.sentence, self.actions))
 
     def board(self) -> Board:
@@ -158,10 +170,10 @@ class Play:
 
 
 def election(given: GivenLogs, candidate: str, new_term: bool = True) -> tuple[list[str], bool]:
-    """Returns who votes for a candidate, and whether it wins.
+    """Returns the peers that vote for a candidate, and whether it wins.
 
-    With ``new_term``, all peers first move to the highest term among them, so the election is in a term that is new to
-    all. Otherwise each peer keeps its term, and the candidate raises only its own.
+    With ``new_term``, all peers first move to the highest term among them, so the election takes place in a term that
+    is new to all of them. Otherwise, each peer keeps its term, and the candidate only increments its own.
     """
     term = max(peer.term for peer in given._peers.values()) if new_term else given._peers[candidate].term
     followers = {

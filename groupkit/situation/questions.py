@@ -1,10 +1,10 @@
-"""Random logs that Raft can arrive at, for the quiz questions of ``Situation.random``. A log is a tuple of terms.
+"""Generates random logs that can arise in Raft, for the quiz questions of ``Situation.random``.
 
-A *trap* is a property of the logs that misleads students:
+A log is a tuple of the terms of its entries. A *trap* is a property of the logs that tends to mislead students:
 
 - "longest": a peer with the longest log cannot win an election.
-- "shorter": a peer can win, although it would lose if voters compared only lengths.
-- "majority": an entry is on a majority, and yet a peer that lacks it can win.
+- "shorter": a peer can win, although it would lose if voters compared only the lengths of the logs.
+- "majority": an entry is stored on a majority, and yet a peer that lacks it can win.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ TRAPS: Final = ("longest", "shorter", "majority")
 
 
 def random_logs(random: Random, names: Sequence[str]) -> dict[str, Log]:
-    """Returns the logs after some terms. Each leader appends entries, and reaches some of the others."""
+    """Returns the logs after a few random terms, in which each leader appends entries and replicates to some peers."""
     logs: dict[str, Log] = dict.fromkeys(names, ())
     for term in range(1, random.randint(3, 5) + 1):
         leader = random.choice([name for name in names if 2 * len(voters_of(name, logs)) > len(names)])
         own = logs[leader] = logs[leader] + (term,) * random.choice((1, 1, 2))
-        # The chance that a follower gets entries. It is high at first, so that most logs begin alike.
+        # The probability that a follower receives entries. It is high in term 1, so that most logs start the same way.
         share = 0.9 if term == 1 else random.choice((0.1, 0.3, 0.6))
         for name in names:
             if name != leader and random.random() < share:
@@ -34,7 +34,7 @@ def random_logs(random: Random, names: Sequence[str]) -> dict[str, Log]:
 
 
 def has_trap(trap: str, logs: Logs) -> bool:
-    """Whether a student who only measures logs, or only counts copies, gives a wrong answer of this kind."""
+    """Whether the logs contain this kind of trap. The module docstring describes the kinds."""
     half, lengths = len(logs) / 2, [len(log) for log in logs.values()]
     winners = {log for name, log in logs.items() if len(voters_of(name, logs)) > half}
     if trap == "longest":

@@ -1,11 +1,12 @@
-"""Parses the comments in a text of logs, such as "# leads, term 4", which stand for arguments of ``Situation``.
+"""Parses the comments in a string of logs, such as "# leads, term 4", which stand for arguments of ``Situation``.
 
-Only the form that ``str(situation)`` writes is read, so that a printed situation can be pasted back::
+Only the format that ``str(situation)`` writes is recognised, so that a printed situation can be pasted back in::
 
     comment = remark {", " remark}
     remark  = "leads" | "is down" | "is gone" | "term " NUMBER | "committed " NUMBER
 
-Any other comment is ignored as a whole. If it seems to mean an argument, ``Situation`` warns that it was left out.
+Any other comment is ignored entirely. If it looks like an attempt to set an argument, ``Situation`` warns that it was
+ignored.
 """
 
 from __future__ import annotations
@@ -17,24 +18,25 @@ from typing import Final, NamedTuple
 REMARK: Final = re.compile(r"leads|is down|is gone|(term|committed) [0-9]{1,9}")
 # Words that suggest an argument of ``Situation``, in a comment or in a name. Slides mark the leader with a star.
 ARGUMENT_WORDS: Final = re.compile(r"term\b|\bcommit|\b(leads|down|crashed)\b|\*", re.IGNORECASE)
-LEADER_WORD: Final = re.compile(r"\bleader\b", re.IGNORECASE)  # It does so in a comment, but it can be a name.
+# Suggests an argument only in a comment, since "leader" is a valid peer name.
+LEADER_WORD: Final = re.compile(r"\bleader\b", re.IGNORECASE)
 
 
 class Remarks(NamedTuple):
-    """The arguments of ``Situation`` that the comments of a text give."""
+    """The arguments of ``Situation`` that were specified in comments."""
 
     term: int | dict[str, int] | None = None
     leader: str | None = None
     down: tuple[str, ...] = ()
     gone: tuple[str, ...] = ()
     committed: dict[str, int] | None = None
-    unread: str = ""  # a comment that seems to give an argument, and was left out
+    unread: str = ""  # a comment that seems to specify an argument, but was ignored
 
 
 def read_remarks(comments: Mapping[str, str], common_term: int | None) -> Remarks:
-    """Returns the arguments that the comments give. ``comments`` has one for each peer, which may be "".
+    """Returns the arguments that the comments specify. ``comments`` maps every peer to its comment, which may be "".
 
-    ``common_term`` is from a comment above all logs. It counts unless each peer has a term of its own.
+    ``common_term`` comes from a comment above all logs. It is used unless every peer has a term of its own.
     """
     remarks = {peer: _remarks_in(comment) for peer, comment in comments.items()}
     ignored = [comment for peer, comment in comments.items() if not remarks[peer]]
@@ -68,7 +70,7 @@ def term_in(comment: str) -> int | None:
 
 
 def _remarks_in(comment: str) -> list[str]:
-    """Returns the parts of a comment if all of them are remarks, and otherwise none."""
+    """Splits a comment into its remarks. Returns [] if any part of the comment is not a valid remark."""
     parts = comment.split(", ")
     if all(REMARK.fullmatch(part) for part in parts):
         return parts
@@ -84,7 +86,7 @@ def _peers_with(remark: str, remarks: Mapping[str, list[str]]) -> tuple[str, ...
 
 
 def _numbers_after(word: str, remarks: Mapping[str, list[str]]) -> dict[str, int]:
-    """Returns the number of each peer that has a remark with this word, such as 4 for "term 4"."""
+    """Maps each peer that has a remark with this word to the number in that remark, such as 4 for "term 4"."""
     numbers = {}
     for peer in remarks:
         for remark in remarks[peer]:

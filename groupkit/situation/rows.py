@@ -1,4 +1,7 @@
-"""One log as it is typed: a ``Row``. Reads its terms from a text or a list, and writes logs back as an argument."""
+"""Parses a single log (a ``Row``) from a string or a list, and formats logs as an argument for ``Situation``.
+
+A *cell* is one position in a log as the user wrote it. It normally holds the term of an entry.
+"""
 
 from __future__ import annotations
 
@@ -16,36 +19,40 @@ from groupkit.situation.terms import GAP, MAX_TERM_OR_LENGTH, Log, log_text
 
 EXAMPLE: Final = 'such as ["1 1 3", "1 1", "1 2"], or a text with lines such as "S1: 1 1 3"'
 LONGEST_ROW: Final = 10 * MAX_TERM_OR_LENGTH  # characters
-BLANK: Final = "␣"  # stands for a cell of a table with nothing in it
+BLANK: Final = "␣"  # a marker for an empty table cell
 EMPTY: Final = re.compile(rf"[-–—_.∅{BLANK}]?|empty( log)?|none", re.IGNORECASE)  # a cell without an entry
 
 
 class Row(NamedTuple):
-    """One log before it is checked. In ``cells``, None is a gap, and what is no number stays as it was given."""
+    """One log before validation. In ``cells``, None is a gap, and values that are not numbers are kept unchanged."""
 
     name: str | None
-    cells: tuple[Any, ...] | None  # None in place of the tuple: the user wrote "?", which stands for any log
-    text: str = ""  # of the log, if it was given as text
-    line: str = ""  # name and log as they were typed, if they are from a text
+    cells: tuple[Any, ...] | None  # None if the user wrote "?", which stands for any log
+    text: str = ""  # the text of the log, if it was passed as a string
+    line: str = ""  # the name and the log as they were typed, if they come from a string
 
 
 class Table(NamedTuple):
-    """One reading of the argument ``logs``."""
+    """One interpretation (*reading*) of the argument ``logs``."""
 
     rows: list[Row]
     first: int = 1  # the index of the first entry of each log
     heading: str = ""  # the line with the indexes
-    is_stacked: bool = False  # the rows are lines of a text, one below the other, so they may form columns
+    is_stacked: bool = False  # whether the rows are separate lines of a string, so that they may form columns
 
     def logs(self) -> dict[str, Log | None]:
-        """Returns the log of each peer. Raises ``ValueError`` for a cell that is no term."""
+        """Returns the log of each peer. Raises ``ValueError`` if a cell is not a valid term or gap."""
         names = [row.name or default for row, default in zip(self.rows, peer_names(len(self.rows)))]
         indexes = len(re.findall(r"\d+", self.heading))
         return {name: _log(name, row.cells, indexes) for name, row in zip(names, self.rows)}
 
 
 def plain(text: str, max_chars: int = LONGEST_ROW) -> str:
-    """Returns text without invisible characters and bold marks, and with the usual spaces, digits and bars."""
+    """Normalises pasted text, and raises ``ValueError`` if it is longer than ``max_chars``.
+
+    Invisible characters and Markdown bold markers are removed. Unicode variants of spaces, digits and vertical bars are
+    replaced with their ASCII forms.
+    """
     if len(text) > max_chars:
         raise ValueError(
             f"the text that begins with {short_repr(text[:30])} has {len(text):,} characters, and at most "
@@ -56,10 +63,10 @@ def plain(text: str, max_chars: int = LONGEST_ROW) -> str:
 
 
 def row_of(name: str | None, given: Any, called: str, line: str = "") -> Row:
-    """Returns the row for the text or the list of one log. Errors call the peer ``called``."""
+    """Parses one log, given as a string or a list. ``called`` is the name to use for the peer in error messages."""
     if isinstance(given, str):
         text = re.sub("[\"']", "", plain(given)).strip()
-        text = re.sub(r"(?<=\d)\.0\b", "", text)  # as a frame writes a column that has empty cells
+        text = re.sub(r"(?<=\d)\.0\b", "", text)  # pandas writes 1 as 1.0 in a column that has empty cells
         return Row(name, None if text.strip("\t|,; ") == "?" else _cells(called, text), text, line)
     if not isinstance(given, Iterable) or isinstance(given, Set | Mapping | bytes):
         raise TypeError(
@@ -67,14 +74,14 @@ def row_of(name: str | None, given: Any, called: str, line: str = "") -> Row:
             '"" is an empty log, and "?" any log'
         )
     cells = list(map(_cell, islice(given, LONGEST_ROW)))
-    while cells and cells[-1] is None:  # as the rows of a frame end
+    while cells and cells[-1] is None:  # a row of a DataFrame is padded with empty cells
         cells.pop()
     return Row(name, tuple(cells))
 
 
 def _cell(entry: Any) -> Any:
     term = entry[0] if isinstance(entry, tuple) and len(entry) == 2 else entry  # (term, command)
-    if isinstance(term, float) and math.isnan(term):  # an empty cell of a frame
+    if isinstance(term, float) and math.isnan(term):  # an empty cell of a DataFrame
         return None
     if isinstance(term, float):
         return int(term) if term.is_integer() else term
@@ -109,7 +116,10 @@ def _parse_cell(cell: str) -> int | str | None:
 
 
 def _log(name: str, cells: tuple[Any, ...] | None, indexes: int) -> Log | None:
-    """Checks the cells, and returns their terms, with ``GAP`` (0) for a gap. ``indexes``: how many the heading has."""
+    """Validates the cells, and returns their terms, with ``GAP`` (0) for a gap.
+
+    ``indexes`` is the number of indexes in the heading.
+    """
     if cells is None:
         return None
     if len(cells) > MAX_TERM_OR_LENGTH:
@@ -137,20 +147,23 @@ def _log(name: str, cells: tuple[Any, ...] | None, indexes: int) -> Log | None:
 
 
 def _looks_like_name(cell: Any, name: str) -> bool:
-    """Whether a cell in the log of the peer ``name`` is a word with a colon, or differs from it only in its number."""
+    """Whether a cell in the log of the peer ``name`` looks like the name of another peer.
+
+    This is the case for a word that ends with a colon, or that differs from ``name`` only in its number.
+    """
     if not isinstance(cell, str) or not cell[0:1].isalpha():
         return False
     return cell.endswith(":") or (cell != name and re.sub(r"\d+", "9", cell) == re.sub(r"\d+", "9", name))
 
 
 def written(log: Log | None) -> str:
-    """Returns a log as text. A single term of several digits gets brackets, or it could be several entries."""
+    """Formats a log as text. A lone multi-digit term is bracketed, so that it is not mistaken for several entries."""
     return f"[{log[0]}]" if log and len(log) == 1 and log[0] > 9 else log_text(log)
 
 
 def as_argument(logs: Mapping[str, Log | None]) -> str:
-    """Returns the logs as Python, in a form that has only one reading."""
-    # The text "12" could be two entries, so a log with such a term becomes a list. There a gap (0) is written as None.
+    """Formats the logs as Python code for the argument ``logs``, in an unambiguous form."""
+    # The string "12" could be two entries, so a log with a multi-digit term is written as a list, with None for a gap.
     values = {
         name: [term or None for term in log] if log and max(log) > 9 else log_text(log) for name, log in logs.items()
     }

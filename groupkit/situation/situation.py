@@ -1,11 +1,12 @@
-"""``Situation``: peers with given logs, and the questions about them.
+"""``Situation``: a set of Raft peers with given logs, and methods that answer questions about them.
 
-This file has the public class, and puts its answers into words. ``past.py`` searches how the logs can have arisen, and
-``future.py`` which peers can still lead. Both return *paths*: lists with one ``Turn`` for each term, which has the
-leader and all logs at the end of that term.
+This module defines the public class and formats its answers. ``past.py`` searches for a way in which the logs could
+have arisen, and ``future.py`` finds the peers that can still become the leader. Both return *paths*. A path is a list
+with one ``Turn`` per term, which holds the leader of that term and all logs at its end.
 
-A log is a tuple of the terms of its entries. ``_known_logs()`` has the whole logs. ``_shown_logs()`` has them from the
-index ``first`` on, as the searches take them; a ``place`` is a position in these, from 1.
+A log is represented as a tuple of the terms of its entries. ``_known_logs()`` returns the complete logs.
+``_shown_logs()`` returns them from the index ``first`` onwards, which is the form that the searches use. A variable
+called ``place`` is a 1-based index into these shortened logs.
 """
 
 from __future__ import annotations
@@ -54,56 +55,74 @@ if TYPE_CHECKING:
     import pandas as pd
     from matplotlib.axes import Axes
 
-SECONDS: Final = 10  # of processor time, after which a search gives up
+SECONDS: Final = 10  # the default CPU time after which a search gives up
 IMPOSSIBLE: Final = "Raft cannot arrive at them: past() says why"
 RULES: Final = "the peers follow figure 2 of the paper: none loses its disk, and none joins or leaves"
 
 
 class Situation(GivenLogs):
-    """Peers of Raft with given logs, as figures 7 and 8 of the paper draw them.
+    """A set of Raft peers with given logs, like those in figures 7 and 8 of the Raft paper.
 
-    It answers questions about the logs. It is also a protocol: ``Cluster(given)``, ``Stepper(given)``,
-    ``explore(given)`` and ``storm(seed, node=given)`` begin with these logs. The command of each entry is its term.
+    The methods ``elections``, ``entries``, ``overwrite`` and ``past`` answer questions about the logs. You can also run
+    a situation: ``Cluster(given)``, ``Stepper(given)``, ``explore(given)`` and ``storm(seed, node=given)`` all start
+    with its logs. Each entry uses its term as its command.
 
     Parameters
     ----------
     logs : list, dict or str
-        The log of each peer, as the term of each entry: ``"1 1 3"``, ``"1, 1, 3"`` or ``[1, 1, 3]``. ``""`` is an empty
-        log, and ``"?"`` is any log, for ``past``. The peers of a list are named "a", "b" and so on. One text has a line
-        for each peer, such as ``S1: 1 1 3``. A text with several readings gives a warning or an error.
+        The log of each peer, written as the terms of its entries: ``"1 1 3"``, ``"1, 1, 3"`` or ``[1, 1, 3]``. ``""``
+        is an empty log, and ``"?"`` is an unknown log, which only ``past`` supports. If you pass a list of logs without
+        names, the peers are named "a", "b" and so on. If you pass a single string, write one line per peer, such as
+        ``S1: 1 1 3``. Ambiguous input causes a warning or an error (see Notes).
     term : int or dict, optional
-        The present term of all peers, or of those named. The default is the term of the newest entry.
+        The current term of all peers, or a dict that maps peer names to terms. The default is the highest term of any
+        entry.
     leader : str, optional
-        The peer that leads now, in its term. It begins with a heartbeat. Without it, no peer leads.
+        The peer that is currently the leader of its term. When a run starts, it sends a heartbeat. By default, there is
+        no leader.
     down : str or list of str, default ()
         The peers that are down. They keep their logs, and may come back.
     gone : str or list of str, default ()
-        The peers that are down for good. A majority is still counted from all peers.
+        The peers that are down permanently. They still count as members, so the size of a majority does not change.
     first : int, optional
-        The index of the first given entry; before it, all logs are equal. The default is 1, or the first number of a
-        row of indexes above the logs.
+        The index of the first entry that you specify. All logs are assumed to be identical before this index. The
+        default is 1, unless the string has a row of indexes above the logs, in which case it is the first of these.
     committed : int or dict, optional
-        The commit index of the named peers, or of all peers that have the entries up to it. The default is 0.
+        A dict that maps peer names to commit indexes, or a single commit index for all peers that have the entries up
+        to that index. The default is 0.
     node : class, default textbook.Raft
-        A subclass of ``textbook.Raft`` with other rules.
+        A subclass of ``textbook.Raft`` with different rules. ``elections`` uses it to decide the votes. ``entries``,
+        ``overwrite`` and ``past`` support only ``textbook.Raft`` itself, and raise ``TypeError`` for a subclass.
 
     Notes
     -----
-    One text may also be a pasted table with a row for each peer, ``"1 1 3 / 1 / -"``, or ``str(given)``. For ``past``,
-    ``_`` is a gap. Terms and lengths go up to 200, and ``first`` up to 10,000. Comments begin with ``#``. Those that
-    ``str(given)`` writes are read back, such as ``# leads`` and ``# term 4``. An argument overrides a comment.
+    **Formats.** A single string can also be a pasted table with one row per peer, a line of logs separated by slashes
+    (``"1 1 3 / 1 / -"``), or the output of ``str(given)``. In a log, ``_`` is a gap (a missing entry), which only
+    ``past`` accepts. Terms and log lengths can be at most 200, and ``first`` can be at most 10,000.
 
-    Some texts have several readings. A row ``Slot: 1 2 3`` above ``S1: 1 1 3`` may be a heading or a peer. ``113``
-    beside ``1 2`` may be one term or three, ``S1, S2: 1 1`` one peer or two, and the dash in ``S1 - 1 1`` a gap or not.
-    By default each row is a peer, and each number an entry. If that reading is possible, it is used, with a
-    ``ReadingWarning``. Otherwise there is a ``ValueError``.
+    A comment starts with ``#``. The comments that ``str(given)`` writes, such as ``# leads`` and ``# term 4``, set the
+    corresponding arguments. An explicit argument overrides a comment.
 
-    ``entries`` and ``overwrite`` refuse logs with a gap, a term that falls, or an entry of a later term than its peer.
-    For logs that are impossible in a less obvious way, they answer, with a note. If a search has given up, ``if
+    **Ambiguous input.** Some input can be interpreted in several ways:
+
+    - The row ``Slot: 1 2 3`` above ``S1: 1 1 3`` may be a heading or a peer.
+    - The log ``113``, next to a log such as ``1 2``, may be one entry or three.
+    - ``S1, S2: 1 1`` may be one peer or two.
+    - The dash in ``S1 - 1 1`` may be a gap or a separator.
+
+    By default, each row is a peer and each number is an entry. If this interpretation is plausible, it is used, and you
+    get a ``ReadingWarning``. Otherwise, ``ValueError`` is raised.
+
+    **Impossible logs.** ``entries`` and ``overwrite`` raise ``ValueError`` if a log has a gap, if the terms in a log
+    decrease, or if an entry's term is higher than the current term of its peer. If the logs are impossible in a less
+    obvious way, these methods still answer, and add a warning or a note if they detect the problem.
+
+    **Time limits.** If the search of ``overwrite`` or ``past`` gives up, the answer is neither yes nor no, and ``if
     answer:`` raises ``ValueError``.
 
-    A run that begins with these logs can be saved, replayed and forked. In it, the entries before ``first`` have term
-    1, and a peer that is ``gone`` begins as down. A peer that restarts has only what is on its disk.
+    **Runs.** A run that starts from a situation can be saved, replayed and forked. In such a run, the entries before
+    ``first`` have term 1, and a peer that is ``gone`` is initially down. A peer that restarts has only the state that
+    is on its disk.
 
     Examples
     --------
@@ -132,7 +151,7 @@ class Situation(GivenLogs):
         if remarks.unread and not (term or leader or down or gone or committed):
             text = f"the comment {short_repr(remarks.unread)} was left out: give term=, leader=, down= or committed="
             warnings.warn(text, ReadingWarning, stacklevel=2)
-        # An argument counts more than a remark in the text.
+        # An explicit argument overrides a comment in the text.
         if leader is None and remarks.leader not in (*down, *gone):
             leader = remarks.leader
         gone = gone or [name for name in remarks.gone if name != leader and name not in down]
@@ -141,21 +160,26 @@ class Situation(GivenLogs):
         committed = remarks.committed if committed is None else committed
         self.first, self.gone = checked_first(first), tuple(name for name in shown if name in gone)
         super().__init__(checked_states(shown, first, term, leader, [*down, *gone], committed), node)
-        self._term_is_open = term is None and leader is None  # then ``past`` may need later terms
+        self._term_is_open = term is None and leader is None  # if so, ``past`` may also try later terms
 
     @classmethod
     def random(cls, seed: int, peers: int = 5, *, trap: bool | str = False) -> Situation:
-        """Returns a new question: logs that can arise and that differ, with at least one safe and one open entry.
+        """Generates a random situation, for use as an exam or quiz question.
+
+        The logs can arise in Raft, and are not all identical. At least one entry is "safe" and at least one is "open"
+        (see ``entries``).
 
         Parameters
         ----------
         seed : int
-            The same seed gives the same logs.
+            The random seed. The same seed produces the same logs.
         peers : int, default 5
             The number of peers, from 3 to 15.
         trap : bool or str, default False
-            A mistake that the question invites. "longest": a longest log cannot win. "shorter": a log can win that
-            would lose by its length alone. "majority": an entry on a majority is not safe. True: one of these.
+            Makes sure that the logs have a feature that tends to mislead students. With "longest", a peer that has the
+            longest log cannot win an election. With "shorter", a peer can win although it would lose if voters compared
+            only the lengths of the logs. With "majority", an entry is stored on a majority but is not safe. With True,
+            one of these three is chosen at random.
 
         Returns
         -------
@@ -176,17 +200,20 @@ class Situation(GivenLogs):
 
     @property
     def logs(self) -> dict[str, tuple[int, ...] | None]:
-        """The log of each peer, as the terms of its entries from the index ``first``; None for "?", 0 for a gap."""
+        """A dict that maps each peer to its log, as a tuple of the terms of its entries from index ``first`` onwards.
+
+        An unknown log ("?") is None, and a gap in a log is 0.
+        """
         return {name: peer.log and peer.log[self.first - 1 :] for name, peer in self._peers.items()}
 
     @property
     def term(self) -> int:
-        """The highest term that a peer is in."""
+        """The highest current term of any peer."""
         return max(self._terms.values())
 
     @property
     def committed(self) -> dict[str, int]:
-        """The commit index of each peer for which it is not 0."""
+        """A dict that maps peers to their commit indexes. Peers whose commit index is 0 are omitted."""
         return {name: peer.committed for name, peer in self._peers.items() if peer.committed}
 
     @property
@@ -195,11 +222,11 @@ class Situation(GivenLogs):
 
     @property
     def _remaining(self) -> list[str]:
-        """The peers that are not gone. Those that are up come first, so that stories prefer them."""
+        """The peers that are not gone. Those that are up come first, so that answers prefer to use them."""
         return sorted((name for name in self._peers if name not in self.gone), key=self.down.__contains__)
 
     def _known_logs(self) -> dict[str, Log]:
-        """Returns the whole log of each peer. Raises ``ValueError`` for states that only ``past`` can use."""
+        """Returns the complete log of each peer. Raises ``ValueError`` for states that only ``past`` supports."""
         if why := conflict(self._peers):
             raise ValueError(f"Raft cannot arrive at these logs. {why}")
         return super()._known_logs()
@@ -207,16 +234,20 @@ class Situation(GivenLogs):
     # -- questions
 
     def elections(self) -> pd.DataFrame:
-        """Returns what happens if a peer stands for election, alone and in a term that no peer has reached yet.
+        """Returns the outcome of an election for each peer, assuming that it is the only candidate.
 
-        The handlers of ``node`` decide the votes. Peers that are down neither stand nor vote.
+        Each election takes place in a term that no peer has reached yet, and the handlers of the ``node`` class decide
+        the votes. Peers that are down neither start an election nor vote.
 
         Returns
         -------
         DataFrame
-            A row for each candidate, with the columns "votes", "refusals" and "can win"; also "down" if a peer is.
-            If the peers are in different terms, "at first try" says whether it already wins its own next term,
-            and still leads after all answers. The answer of one peer in an even later term makes it step down.
+            One row per candidate. The columns "votes" and "refusals" list the peers that grant and refuse their vote,
+            and "can win" says whether the candidate is elected. If any peer is down, there is also a column "down".
+
+            If the peers that are up are in different terms, there is also a column "at first try". It says whether the
+            candidate wins if it only increments its own term, and is still the leader after all responses have arrived.
+            A single response from a peer in a higher term makes it step down.
         """
         require("pandas")
         import pandas as pd
@@ -234,20 +265,22 @@ class Situation(GivenLogs):
 
     @interruptible()
     def entries(self, *, seconds: float = SECONDS) -> pd.DataFrame:
-        """Returns the fate of each entry: "safe" if every later leader has it, "lost" if none has, else "open".
+        """Returns the fate of each log entry, which is "safe", "lost" or "open".
 
-        Peers that are down may come back, unless they are ``gone``. No peer leads now but ``leader``, and no earlier
-        message is on its way.
+        An entry is "safe" if every possible future leader has it, "lost" if none has it, and "open" otherwise.
+
+        The analysis assumes that peers that are down may come back, unless they are ``gone``. It also assumes that no
+        peer other than ``leader`` currently acts as a leader, and that no earlier messages are still in flight.
 
         Parameters
         ----------
         seconds : float, default 10
-            After so much processor time, the search raises ``TimeoutError``.
+            The CPU time after which the search gives up and raises ``TimeoutError``.
 
         Returns
         -------
         DataFrame
-            A row for each different entry, with the columns "index", "term", "stored by" and "fate".
+            One row per distinct entry, with the columns "index", "term", "stored by" and "fate".
         """
         require("pandas")
         import pandas as pd
@@ -263,22 +296,23 @@ class Situation(GivenLogs):
 
     @interruptible()
     def overwrite(self, index: int, term: int | None = None, *, seconds: float = SECONDS) -> Answer:
-        """Returns whether an entry can still vanish from all logs: yes and how, or no and why.
+        """Determines whether an entry can still be removed from all logs.
 
-        The logs of peers that are ``gone`` do not count.
+        The logs of peers that are ``gone`` do not count, so the entry may remain in those.
 
         Parameters
         ----------
         index : int
-            The index of the entry, from 1.
+            The index of the entry. Log indexes start at 1.
         term : int, optional
-            Its term. It is needed if the logs have different entries at this index.
+            The term of the entry. It is required if the logs have different entries at this index.
         seconds : float, default 10
-            The search gives up after so much processor time.
+            The CPU time after which the search gives up.
 
         Returns
         -------
         Answer
+            "yes" with a sequence of events that removes the entry, "no" with the reason why it is safe, or "gave up".
         """
         term, logs = self._term_of_entry(index, term), self._shown_logs()
         place, peers = index - self.first + 1, self._remaining
@@ -314,19 +348,23 @@ class Situation(GivenLogs):
 
     @interruptible()
     def past(self, *, seconds: float = SECONDS) -> Answer:
-        """Returns whether Raft can arrive at these logs: yes and how, or no and why.
+        """Determines whether Raft can produce these logs, starting from empty logs.
 
-        With ``term`` or ``leader``, the logs must arise by that term. Without both, later terms are tried, too.
-        With ``committed``, a leader on the way must have committed these entries.
+        If the situation specifies ``term`` or ``leader``, the logs must arise no later than the current term. If it
+        specifies neither, later terms are tried too. If it specifies ``committed``, some leader must have committed
+        those entries along the way.
 
         Parameters
         ----------
         seconds : float, default 10
-            The search gives up after so much processor time.
+            The CPU time after which the search gives up.
 
         Returns
         -------
         Answer
+            "yes" with a sequence of events that produces the logs, or "no" with the reason why they are impossible. The
+            verdict is "gave up" if the time ran out, or if the search could neither find such a sequence nor rule one
+            out.
         """
         self._check_rules("past", seconds)
         question = self._question
@@ -343,7 +381,8 @@ class Situation(GivenLogs):
             return Answer("no", f"{found}.", [f"no peer is beyond term {question.last}{later}", *self._rules])
         empty: Logs = dict.fromkeys(self._peers, ())
         node, leader = OneEntryAtATime if needs_single_entries(empty, found) else Raft, None
-        # The entries before ``first`` have term 1. So a leader of term 1 has written them, and needs no election.
+        # The entries before ``first`` have term 1, so the leader of term 1 has already written them, and does not need
+        # to be elected.
         if self.first > 1 and found and found[0].term == 1:
             leader, found[0] = found[0].leader, found[0]._replace(voters=())
         start = Situation(empty, first=self.first, leader=leader, node=node)
@@ -382,15 +421,15 @@ class Situation(GivenLogs):
         return Question(self.logs, None if self._term_is_open else self._terms, self.leader, committed, self.first)
 
     def _contradiction(self, seconds: float) -> str:
-        """Returns why the logs, the leader and the commit indexes do not fit together, or ""."""
+        """Returns a reason why the logs, the leader and the commit indexes are inconsistent, or else ""."""
         logs = {name: peer.log or () for name, peer in self._peers.items()}
-        # First the checks without a search. ``conflict`` finds for example a gap, and ``contradiction`` a term that
-        # falls within a log.
+        # Start with the checks that need no search. For example, ``conflict`` finds a gap, and ``contradiction`` finds
+        # a log whose terms decrease.
         if why := conflict(self._peers) or contradiction(logs):
             return why
         leader = self.leader
-        # A majority must still accept the log of a leader of the highest term. This does not hold for a stale leader:
-        # its voters may have got newer entries since.
+        # If the leader is in the highest term, a majority must still be willing to vote for its log. This does not hold
+        # for a stale leader, whose voters may have received newer entries since its election.
         if leader and self._terms[leader] == self.term and 2 * len(voters := voters_of(leader, logs)) <= len(logs):
             refusing = listed(name for name in logs if name not in voters)
             return f"{leader} cannot have been elected in term {self.term}, since {refusing} refused. {VOTING_RULE}"
@@ -404,7 +443,7 @@ class Situation(GivenLogs):
         return ""
 
     def _leaders(self, peers: list[str], seconds: float) -> list[list[Turn]]:
-        """Returns a path to each log with which one of these peers can lead, now or later."""
+        """Returns a path for each log with which one of these peers can be the leader, now or later."""
         if 2 * len(peers) <= len(self._peers):
             raise ValueError(
                 f"only {len(peers)} of {len(self._peers)} peers are not gone, so no leader is ever elected again: "
@@ -413,7 +452,7 @@ class Situation(GivenLogs):
         return later_leaders(self._shown_logs(), self._terms, self.leader, peers, seconds)
 
     def _term_of_entry(self, index: int, term: int | None) -> int:
-        """Returns the term of the entry that the arguments of ``overwrite`` name."""
+        """Returns the term of the entry that the arguments of ``overwrite`` identify, or raises ``ValueError``."""
         logs = self._known_logs().values()
         terms = sorted({log[index - 1] for log in logs if self.first <= whole(index, "index") <= len(log)})
         if not terms:
@@ -430,7 +469,7 @@ class Situation(GivenLogs):
     def _joined(self, names: Iterable[str]) -> str:
         return (", " if any(" " in name for name in self._peers) else " ").join(names)
 
-    # -- pictures and text
+    # -- plots and text
 
     def plot(self, *, ax: Axes | None = None) -> Axes:
         """Draws the logs, with the indexes above them. Committed entries have a thick border.
@@ -438,7 +477,7 @@ class Situation(GivenLogs):
         Parameters
         ----------
         ax : Axes, optional
-            Where to draw, in place of a new figure.
+            The axes to draw on. By default, a new figure is created.
 
         Returns
         -------
@@ -461,7 +500,7 @@ class Situation(GivenLogs):
         return image([self._panel()], str(self)) or f"<pre>{escape(str(self))}</pre>"
 
     def __str__(self) -> str:
-        """Returns a text that ``Situation`` reads back. It lacks only ``node``."""
+        """Returns a string that ``Situation`` can parse. It includes every argument except ``node``."""
         panel, lines = self._panel(), []
         for name, log in self.logs.items():
             remarks = ", ".join(filter(None, [panel.state(name), panel.notes[name]]))
@@ -471,7 +510,7 @@ class Situation(GivenLogs):
         return "\n".join(head + lines)
 
     def __repr__(self) -> str:
-        """Returns the call that makes this situation. Printed cells use it."""
+        """Returns the constructor call for this situation. Generated notebook cells use this text."""
         arguments = [as_argument(self.logs)]
         if not self._term_is_open:
             arguments.append(f"term={self.term if len(set(self._terms.values())) == 1 else self._terms}")
@@ -486,7 +525,7 @@ class Situation(GivenLogs):
 
 
 def _fates(logs: Logs, paths: list[list[Turn]], first: int = 1) -> dict[tuple[int, int], str]:
-    """Returns the fate of each entry, by its index and its term. ``paths`` lead to all later leaders."""
+    """Returns the fate of each entry, keyed by (index, term). ``paths`` must cover all possible future leaders."""
     leading, fates = [path[-1].logs[path[-1].leader] for path in paths], {}
     for place, term in sorted({entry for log in logs.values() for entry in enumerate(log, 1)}):
         kept = [has(log, place, term) for log in leading]

@@ -1,10 +1,11 @@
-"""Raft in whole terms: logs as tuples of terms, and the rules that can be read from the logs alone.
+"""A term-level view of Raft, in which a log is a tuple of terms, and the rules that depend only on the logs.
 
-A peer handles terms in rising order, so the events of every run can be sorted by term. A term is then one move, a
-``Turn``: a peer is elected, appends entries, and copies a part of its log to each of the others.
+Each peer goes through the terms in increasing order, so the events of any run can be sorted by term. A whole term can
+then be treated as one move, a ``Turn``: a peer is elected, appends entries, and copies a prefix of its log to each of
+the other peers.
 
-A beginning that all logs have in common changes no vote and no copy. So the searches leave it out, and count indexes
-from the first entry that is given.
+A prefix that all logs share affects neither voting nor replication. The searches therefore omit it, and count indexes
+from the first entry that the user specified. Section numbers refer to the Raft paper.
 """
 
 from __future__ import annotations
@@ -16,34 +17,34 @@ from groupkit.internal.bases import GroupkitError
 
 Log = tuple[int, ...]  # the term of each entry
 Logs = Mapping[str, Log]
-GAP: Final = 0  # in place of a term: the log has no entry at this index, but a later one
-MAX_TERM_OR_LENGTH: Final = 200  # a limit, since an answer lists steps for each term and each entry
+GAP: Final = 0  # used instead of a term if the log has no entry at this index, but has a later one
+MAX_TERM_OR_LENGTH: Final = 200  # limited because an answer lists steps for every term and every entry
 VOTING_RULE: Final = (
     "A peer votes only for a log that is at least as up to date as its own (Election Restriction, 5.4.1)"
 )
 
 
 class Turn(NamedTuple):
-    """One term, and the logs at its end. Without ``voters``, its leader was elected before."""
+    """One term, and the logs at its end. If ``voters`` is empty, the leader was elected before this turn."""
 
     term: int
     leader: str
     voters: tuple[str, ...]
     logs: Logs
-    commits: int = 0  # the index up to which the leader commits, if the question is about that
+    commits: int = 0  # the index up to which the leader commits, if the question involves commit indexes
 
 
 class OutOfTime(GroupkitError):
-    """The seconds of a search have passed."""
+    """A search has reached its time limit."""
 
 
 def end(log: Log) -> tuple[int, int]:
-    """Returns what a voter compares: the last term, and then the length (5.4.1)."""
+    """Returns the key by which voters compare logs: the last term, followed by the length (5.4.1)."""
     return (log[-1] if log else 0), len(log)
 
 
 def common(one: Log, other: Log) -> int:
-    """Returns the number of entries with which both logs begin."""
+    """Returns the length of the longest common prefix of two logs."""
     return next((position for position, (x, y) in enumerate(zip(one, other)) if x != y), min(len(one), len(other)))
 
 
@@ -53,7 +54,7 @@ def has(log: Log, index: int, term: int) -> bool:
 
 
 def voters_of(candidate: str, logs: Logs) -> tuple[str, ...]:
-    """Returns the peers whose logs let them vote for the candidate, which is one of them."""
+    """Returns the peers whose logs allow them to vote for the candidate, including the candidate itself."""
     return tuple(name for name, log in logs.items() if end(log) <= end(logs[candidate]))
 
 
@@ -69,8 +70,11 @@ def listed(names: Iterable[str]) -> str:
 
 
 def contradiction(logs: Logs) -> str:
-    """Returns why one log, or a pair of logs, cannot arise; "" if only a search can find that out."""
-    first_seen: dict[int, tuple[str, Log]] = {}  # for each term: a peer with entries of it, and its entries before them
+    """Returns the reason why one log, or a pair of logs, is impossible in Raft.
+
+    Returns "" if these simple checks find nothing. A search may still show that the logs are impossible.
+    """
+    first_seen: dict[int, tuple[str, Log]] = {}  # term -> a peer that has entries from it, and the entries before them
     for name, log in logs.items():
         for position, term in enumerate(log):
             if position and term < log[position - 1]:

@@ -1,16 +1,17 @@
-"""Splits a text with the logs of several peers into its heading and its rows.
+"""Splits a string that contains the logs of several peers into a heading and rows.
 
-The grammar, with a line for each part of a text::
+The grammar is as follows, with examples on the right::
 
     text    = ["# term " NUMBER] [heading] row {row}
     heading = [HEADING_NAME] indexes       index: 4 5 6
     row     = [name] log ["#" comment]     S1: 1 1 3  # leads
 
-A text of one line has its rows side by side, as in "1 1 3 / 1 1". Code fences, borders of tables and other lines of
-comment are skipped. ``names.py`` splits off each name. Logs and comments stay text here.
+If the string is a single line, its rows are side by side, as in "1 1 3 / 1 1". Code fences, table borders and other
+comment lines are skipped. ``names.py`` splits off the name of each row. Logs and comments are not parsed in this
+module.
 
-A line that may be a log is never dropped: a doubt raises ``ValueError``, or the line stays a row, for which
-``ambiguities.py`` offers the other readings.
+A line that might be a log is never dropped. In case of doubt, either ``ValueError`` is raised, or the line is kept as a
+row and ``ambiguities.py`` suggests other interpretations.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from groupkit.situation.remarks import term_in
 from groupkit.situation.rows import BLANK, LONGEST_ROW, plain
 
 MAX_LINES: Final = 3 * MOST_PEERS  # This only bounds the work. The rows are counted later.
-MAX_CALL_CHARS: Final = 1000  # of a call that a message suggests
+MAX_CALL_CHARS: Final = 1000  # the maximum length of a call that an error or warning suggests
 
 SPREADSHEET_ERROR: Final = re.compile(r"#N/A|#[A-Z/0]{3,6}[!?]")  # such as #REF! or #DIV/0!
 MARKDOWN_RULE: Final = re.compile(r"(?=.*\|)(?=.*-)[-|: ]+")  # the line below the heading of a table: |---|:-:|
@@ -39,19 +40,19 @@ DECORATION: Final = re.compile(
     """,
     re.VERBOSE,
 )
-# What separates the rows in a text of one line. A comma does so only before "name:", since it also separates entries.
+# Separates the rows in a single-line string. A comma counts only before "name:", because commas also separate entries.
 ROW_SEPARATOR: Final = re.compile(rf"[/;]|,(?=\s*+{NAME_START}\w*+\s*+:)")
-# The words that a heading may have above the names of the peers, and above their logs.
+# The words that a heading may contain above the peers' names (HEADING_NAME), and above their logs (COLUMN_WORDS).
 HEADING_NAME: Final = re.compile(r"(log[ _]?)?(index|indexes|indices|idx)|(log|peer|server|node|name)s?", re.IGNORECASE)
 COLUMN_WORDS: Final = frozenset({"log", "logs", "index", "idx", "entry", "entries", "terms"})
 
 
 class RawRow(NamedTuple):
-    """One log as the user has given it. Nothing is checked yet, so from a dict or a list it can hold any values."""
+    """One log as the user passed it. It has not been validated, so a row from a dict or a list can hold any values."""
 
-    name: Any  # None if it has none
+    name: Any  # None if the row has no name
     log: Any
-    line: str = ""  # name and log as they were typed, if they are from a text
+    line: str = ""  # the name and the log as they were typed, if they come from a string
     comment: str = ""
 
 
@@ -61,7 +62,7 @@ class RawTable(NamedTuple):
     rows: list[RawRow]
     heading: str = ""  # the line with the indexes
     term: int | None = None  # from a comment such as "# term 4" above all rows
-    is_stacked: bool = False  # the rows are lines of a text, one below the other, so they may form columns
+    is_stacked: bool = False  # whether the rows are separate lines of a string, so that they may form columns
 
 
 class _Line(NamedTuple):
@@ -76,7 +77,7 @@ class _Line(NamedTuple):
 
 
 def split_text(text: str, first: int | None) -> RawTable:
-    """Returns the parts of a text. ``first`` is the user's argument ``first=``, which helps to recognise a heading."""
+    """Splits a string into its heading and rows. The user's argument ``first`` helps to recognise a heading."""
     lines, term = _split_off_comments(text)
     is_stacked = len(lines) != 1
     if not is_stacked:
@@ -105,7 +106,7 @@ def numbers_in(text: str) -> list[int]:
 
 
 def shortened(call: str) -> str:
-    """Returns the text of a call for a message, without its middle if it is very long."""
+    """Returns the code of a suggested call for use in a message, omitting the middle if it is very long."""
     if len(call) <= MAX_CALL_CHARS:
         return call
     return f"{call[:100]} … {call[-100:]}"
@@ -115,7 +116,7 @@ def shortened(call: str) -> str:
 
 
 def _split_off_comments(text: str) -> tuple[list[_Line], int | None]:
-    """Returns the lines that are more than a comment, and the term if "# term 4" stands above them."""
+    """Returns the lines that are not just comments, and the term from a comment such as "# term 4" above them."""
     lines: list[_Line] = []
     common_term = None
     for line in plain(text, MOST_PEERS * LONGEST_ROW).splitlines():
@@ -134,14 +135,14 @@ def _split_off_comments(text: str) -> tuple[list[_Line], int | None]:
 
 
 def _split_off_comment(line: str) -> _Line:
-    # "#" may head a column of a table, so a comment begins only after the last bar.
+    # "#" may be a column heading in a table, so a comment can start only after the last "|".
     cells, bar, rest = line.rpartition("|")
     rest, _, comment = rest.partition("#")
     return _Line(cells + bar + rest, comment.strip())
 
 
 def _split_single_line(line: _Line) -> list[_Line]:
-    """Splits a text of one line, such as "1 1 3 / 1 / -", into a line for each peer."""
+    """Splits a single-line string, such as "1 1 3 / 1 / -", into one line per peer."""
     parts = ROW_SEPARATOR.split(line.content, maxsplit=MOST_PEERS + 1)
     if len(parts) > 1:
         # An empty part is an empty log. The comment belongs to none of the peers.
@@ -162,7 +163,7 @@ def _split_single_line(line: _Line) -> list[_Line]:
 
 
 def _without_decoration(lines: list[_Line]) -> list[_Line]:
-    """Returns the lines without code fences and borders. ``plain`` refuses any other line that is too long."""
+    """Returns the lines without code fences and borders. ``plain`` raises an error if a remaining line is too long."""
     kept = [line for line in lines if not DECORATION.fullmatch(line.content.strip())]
     return _trimmed([_Line(plain(line.content), line.comment) for line in kept])
 
@@ -184,7 +185,8 @@ def _rows_of(lines: list[_Line]) -> list[RawRow]:
     if len(filled) > MAX_LINES:
         raise ValueError(f"the text has {len(filled):,} lines: give one for each peer, and at most {MOST_PEERS} peers")
 
-    # Among logs with names, ",,," is an empty row of a spreadsheet. A name in the first line may be that of a heading.
+    # If the logs have names, ",,," is an empty spreadsheet row. The first line is ignored when looking for names,
+    # because it may be a heading.
     later_rows = map(_parse_row, filled[1:])
     if any(row.name is not None for row in later_rows):
         filled = [line for line in filled if line.content.strip(" \t,;")]
@@ -225,7 +227,10 @@ def _begins_with_heading(rows: list[RawRow], is_markdown: bool) -> bool:
 
 
 def _counts_from(first: int | None, rows: list[RawRow]) -> bool:
-    """Whether the top row has bare indexes, as "10 11 12" has with ``first=10``, above logs with lower terms."""
+    """Whether the top row consists of consecutive indexes that start at ``first`` and exceed all terms below them.
+
+    An example is the row "10 11 12" with ``first=10``.
+    """
     top, *others = rows
     if top.name:
         return False
@@ -238,9 +243,10 @@ def _counts_from(first: int | None, rows: list[RawRow]) -> bool:
 
 
 def _checked_heading(row: RawRow) -> str:
-    """Returns the line of a heading, or "" for a mere title such as "Logs:".
+    """Returns the heading line, or "" if it is only a title such as "Logs:".
 
-    Raises ``ValueError`` unless the columns after the names are indexes, or one column for the whole log.
+    Raises ``ValueError`` unless the columns after the names are either log indexes or a single column for the whole
+    log.
     """
     columns = row.log
     quoted = short_repr(row.line.strip())
