@@ -1,7 +1,7 @@
 """The checker's warning classes, and heuristics that detect when a linearizable history proves little.
 
-For example, a history without reads is linearizable even if the system stores nothing. A message that points out such a
-weakness is called a *doubt*.
+For example, a history that contains only writes is linearizable even if the system stores nothing. A message that
+points out such a weakness is called a *doubt*.
 """
 
 from __future__ import annotations

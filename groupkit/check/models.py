@@ -295,7 +295,7 @@ class CounterModel:
     - ``("reset",)`` sets the count to 0.
 
     If ``inc``, ``dec`` or ``reset`` returns a number, it is checked against the new count. Any other output, such as
-    None or "ok", is ignored.
+    None or "ok", is ignored. So is an instance of a subclass of ``int``, such as True or a log ``Index``.
 
     Parameters
     ----------

@@ -71,7 +71,7 @@ class LinearizabilityResult:
       end of the failing prefix.
     - ``order``: a linearization, which is an order of the operations that explains their outputs. After a failure, it
       covers ``prefix`` without the return of ``failed``, or less if ``shortest`` is false. An operation that never
-      returned is included only if it takes effect in this order.
+      returned is included only if it takes effect in this order. If the verdict is unknown, ``order`` is empty.
     - ``failure``: the details of the failure, or None.
     - ``memory``: a message if the search reached the memory limit, and "" otherwise.
     """
@@ -105,8 +105,8 @@ class LinearizabilityResult:
     def doubt(self) -> str:
         """The reason why this history proves little although it is linearizable, or "" if none was found.
 
-        For example, a history without reads would pass even if the system stored nothing. ``bool(result)`` issues this
-        text as a ``HistoryWarning``.
+        For example, a history that contains only writes would pass even if the system stored nothing. ``bool(result)``
+        issues this text as a ``HistoryWarning``.
         """
         return doubt(self.history, self.unread) if self.linearizable else ""
 

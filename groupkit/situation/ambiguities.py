@@ -247,6 +247,7 @@ def _in_series(name: str, names: Sequence[str]) -> bool:
     """Whether the name forms a *series* with another name, like S1 and S3, or a and b.
 
     Two names form a series if they differ only in their numbers, or only in their last letters and these are adjacent.
+    In the second case, the letter must not follow a lower-case letter, where it would be the end of a word.
     """
     if re.search(r"\d", name):
         return sum(re.sub(r"\d+", "9", other) == re.sub(r"\d+", "9", name) for other in names) > 1

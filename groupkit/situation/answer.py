@@ -34,7 +34,7 @@ class Answer(Story):
 
     - ``verdict``: "yes", "no" or "gave up".
     - ``why``: an explanation of the verdict. For "no", it states the Raft rule that applies.
-    - ``story``: for "yes", a list with one line of text per term.
+    - ``story``: for "yes", a list with one line of text for each term that has a leader.
     - ``logs``: the logs of all peers after each line of the story.
     - ``steps``: the individual messages, timeouts and requests with which the story was simulated, using the real Raft
       handlers.

@@ -18,14 +18,14 @@ the length. The algorithm uses these terms:
   entries. For example, a leader with (1, 1, 3) cuts (1, 4, 4) to (1, 1).
 
 Consider a log ``target`` that cannot win now. Until it can, every elected leader has a better log. The *stem* of a
-better log is its longest prefix that is not better than ``target``. For the target (1, 2), the stem of (1, 1, 3) is (1,
-1), and the stem of (1, 4) is (1,). There are two cases:
+better log is its longest prefix that is not better than ``target``. For the target (1, 2), the stem of (1, 1, 3) is
+(1, 1), and the stem of (1, 4) is (1,). There are two cases:
 
 - All logs that can win have the same stem. Any log that they overwrite then receives that stem and at least one more
   entry. This makes it better than ``target``, so ``target`` never gains a vote.
 - Two logs that can win have different stems. Then ``target`` can win too. One of the two, the *cutter*, replaces the
-  entries of the other with a prefix of its own log. In the example, (1, 1, 3) cuts (1, 4) to (1, 1), which accepts (1,
-  2). The cutter can do the same to any peer, once the other log has overwritten that peer.
+  entries of the other with a prefix of its own log. In the example, (1, 1, 3) cuts (1, 4) to (1, 1), which accepts
+  (1, 2). The cutter can do the same to any peer, once the other log has overwritten that peer.
 
 The most up-to-date log, ``best``, can always win. Let ``other`` be the most up-to-date of the better logs whose stem
 differs from that of ``best``. Then ``target`` can win if and only if ``other`` exists and can win. In the example,

@@ -7,9 +7,9 @@ logs at the end of the term. Section numbers refer to the Raft paper.
 How it works
 ------------
 The search goes backwards, one term at a time. Its state consists of one *set* per peer, which contains the logs that
-the peer may have at the end of the current term. Initially, each set contains only the peer's given log, or all logs if
-that log is unknown. To step back over a term, the search chooses the leader, the leader's log and the voters, and then
-computes the sets before the term:
+the peer may have at the end of the term being examined. Initially, each set contains only the peer's given log, or all
+logs if that log is unknown. To step back over a term, the search chooses the leader, the leader's log and the voters,
+and then computes the sets before the term:
 
 - The leader had the same log, without the entries of this term.
 - If a peer's set contains a prefix of the leader's log, the peer could have received that prefix during this term.
@@ -22,7 +22,7 @@ log.
 
 Commit indexes
 --------------
-An index is committed in a term if the leader of that term replicates one of its own entries, at that index or a later
+An index is committed in a term if the leader replicates an entry from that same term, at that index or a later
 one, to a majority. That entry can never be overwritten, so it appears in the given logs. The search runs once for each
 choice of such entries, and keeps only the states in which a majority has the entry at the end of its term. Heartbeats
 can then spread the commit index to every peer that has the entries.
@@ -247,8 +247,8 @@ class _Search:
                 before = list(unchanged)
                 for position in present:
                     # If the peer may end with (1, 3) and the leader has (1, 3, 3), the peer could have copied (1, 3) in
-                    # this term. Before that, it may have had any older log that does not start with (1, 3), such as (1,
-                    # 2).
+                    # this term. Before that, it may have had any older log that does not start with (1, 3), such as
+                    # (1, 2).
                     if copied := sets[position] & self._prefixes[log]:  # its highest bit is the longest such prefix
                         before[position] |= older & ~self._extensions[self._logs[copied.bit_length() - 1]]
                 for elected in self._elected_with[log] if log[-1:] == (term,) else [log]:

@@ -6,7 +6,7 @@ Only the format that ``str(situation)`` writes is recognised, so that a printed 
     remark  = "leads" | "is down" | "is gone" | "term " NUMBER | "committed " NUMBER
 
 Any other comment is ignored entirely. If it looks like an attempt to set an argument, ``Situation`` warns that it was
-ignored.
+ignored, unless the user has also passed ``term``, ``leader``, ``down``, ``gone`` or ``committed``.
 """
 
 from __future__ import annotations

@@ -64,8 +64,8 @@ class Situation(GivenLogs):
     """A set of Raft peers with given logs, like those in figures 7 and 8 of the Raft paper.
 
     The methods ``elections``, ``entries``, ``overwrite`` and ``past`` answer questions about the logs. You can also run
-    a situation: ``Cluster(given)``, ``Stepper(given)``, ``explore(given)`` and ``storm(seed, node=given)`` all start
-    with its logs. Each entry uses its term as its command.
+    a situation. For a situation called ``given``, the calls ``Cluster(given)``, ``Stepper(given)``, ``explore(given)``
+    and ``storm(seed, node=given)`` all start with its logs. Each entry uses its term as its command.
 
     Parameters
     ----------
@@ -76,7 +76,7 @@ class Situation(GivenLogs):
         ``S1: 1 1 3``. Ambiguous input causes a warning or an error (see Notes).
     term : int or dict, optional
         The current term of all peers, or a dict that maps peer names to terms. The default is the highest term of any
-        entry.
+        entry, or 1 if there is a leader but no entry.
     leader : str, optional
         The peer that is currently the leader of its term. When a run starts, it sends a heartbeat. By default, there is
         no leader.

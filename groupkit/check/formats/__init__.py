@@ -92,10 +92,10 @@ def read_history(
     - For a ``cas``, ``true`` or ``false``: whether the value was swapped.
     - For a read, ``null``, ``nil``, ``None`` or an empty cell: there was no value.
 
-    Note two special cases. If a client has written one of these status words, such as ``failed``, to the key x, then
-    a ``get x`` with the result ``failed`` is taken to have read that string. And for a call that no built-in model
-    supports, ``fail`` is passed to your model as an ordinary result, because a refusal can be incorrect too, for
-    example if a ``lock`` call fails although the lock is free.
+    Note two special cases. If a client has written a status word such as ``failed`` to the key x, then a ``get x`` that
+    returns the same word is taken to have read that string. For a call that no built-in model supports, ``fail`` is
+    passed to your model as an ordinary result, because a refusal can be incorrect too, for example if a ``lock`` call
+    fails although the lock is free.
 
     **Values in tables.** The words of a call are separated by spaces. To keep a word exactly as written, put it in
     quotes, as in ``put 'x,' '1.10'``. Spaces around a cell are stripped, even in a DataFrame, so quote a result that

@@ -5,7 +5,8 @@ and which state it produces (*gives*). For example, a read of 3 needs the state 
 operation is *pending* if it never returned, and *waiting* if it could be next in the order. Operations are of the same
 *kind* if they have equal inputs and outputs.
 
-If any operation that changes the state has no hint, nothing is pruned. Otherwise, these rules apply:
+Nothing is pruned if the hints are insufficient, for example because an operation that changes the state has no hint
+(see ``_find_needs``). The rules are:
 
 - If an operation needs a state that is not the initial state and is never written, no order exists (``is_impossible``).
 - A state must not be overwritten if an operation still needs it and no later operation can write it again (``Guard``).
@@ -119,9 +120,9 @@ class Lookahead:
         return state == self._dead
 
     def guard(self, state: int, waiting: tuple[int, ...], used: int) -> Guard | None:
-        """Returns a ``Guard`` if this state is needed and at most the waiting operations can write it again, or None.
+        """Returns a ``Guard`` if this state is needed and no later or unused pending operation can write it again.
 
-        ``used`` is a bitmask of the pending operations that are already in the order.
+        Otherwise, returns None. ``used`` is a bitmask of the pending operations that are already in the order.
         """
         needed, table = self._needed, self._table
         current = self._model.token(state) if needed is not None else None
