@@ -1,4 +1,4 @@
-"""The text alternative of a matplotlib figure: the ``alt`` of its image in a notebook, and the title of its SVG."""
+"""Adds alt text to a matplotlib figure. It becomes the ``alt`` of the image in a notebook, and the title of an SVG."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from matplotlib.figure import Figure
 
 
 class Story(Artist):
-    """The text alternative of one axes. It draws nothing; as an artist it goes when the axes are cleared."""
+    """An invisible artist that holds the alt text of one ``Axes``, so that clearing the axes also removes the text."""
 
     def __init__(self, text: str) -> None:
         super().__init__()
@@ -23,27 +23,30 @@ class Story(Artist):
 
 
 def describe(ax: Axes, text: str) -> None:
-    """Makes ``text`` the alternative of ``ax``. matplotlib has no hook for that, so its figure gets two methods."""
+    """Adds ``text`` to the alt text of ``ax``.
+
+    matplotlib has no hook for alt text, so this sets ``_repr_mimebundle_`` and ``savefig`` on the figure instance.
+    """
     ax.add_artist(Story(text))
-    figure: Any = ax.figure.figure  # ``ax.figure`` may be a subfigure; ``.figure`` gives the whole figure in any case
+    figure: Any = ax.figure.figure  # ``ax.figure`` may be a subfigure. Its ``.figure`` is the top-level figure.
     figure._repr_mimebundle_ = partial(_image_with_alt, figure)
     figure.savefig = partial(_save_with_title, figure)
 
 
 def alternative(figure: Figure) -> str:
-    """Returns the stories of all axes of a figure, each after the title that the user gave it."""
+    """Joins the alt texts of all axes in a figure. Each text is prefixed with the user's title for its axes, if any."""
     stories = [(story.axes.get_title(), story.text) for story in figure.findobj(Story) if isinstance(story.axes, Axes)]
     return " ".join(f"{title}: {text}" if title else text for title, text in stories)
 
 
 def _image_with_alt(figure: Figure, **_: Any) -> tuple[dict[str, str], dict[str, Any]] | None:
-    """Returns the image as HTML, since JupyterLab shows a plain image without any ``alt``."""
+    """Returns the figure as an HTML ``<img>``, because JupyterLab displays a plain image without an ``alt``."""
     from IPython.core.getipython import get_ipython  # only IPython calls this function
 
     shell, text = get_ipython(), alternative(figure)
     if shell is None or shell.display_formatter is None or not text:
         return None
-    image = shell.display_formatter.formatters["image/png"](figure)  # with the user's settings of the inline backend
+    image = shell.display_formatter.formatters["image/png"](figure)  # respects the user's inline backend settings
     data, size = image if isinstance(image, tuple) else (image, {})
     if not isinstance(data, str):
         return None
@@ -53,7 +56,7 @@ def _image_with_alt(figure: Figure, **_: Any) -> tuple[dict[str, str], dict[str,
 
 
 def _save_with_title(figure: Figure, fname: Any, *args: Any, **options: Any) -> None:
-    """Saves the figure as matplotlib does. An SVG gets the story as its title, unless the user gives another."""
+    """Calls matplotlib's ``savefig``. An SVG gets the alt text as its title, unless the user passes a title."""
     path = os.fsdecode(fname) if isinstance(fname, str | os.PathLike) else ""
     kind = options.get("format") or os.path.splitext(path)[1][1:] or plt.rcParams["savefig.format"]
     if kind.lower() in ("svg", "svgz") and (text := alternative(figure)):

@@ -1,4 +1,4 @@
-"""Helpers for any matplotlib axes: the theme that suits them, text without formulas, and a title on the left."""
+"""Helpers for any matplotlib ``Axes``: choosing a colour theme, escaping text, and adding a left-aligned title."""
 
 from __future__ import annotations
 
@@ -11,17 +11,21 @@ from matplotlib.text import Text
 
 from groupkit.internal.colours import Theme, theme
 
-WIDTH = 9.0  # inches, of a figure made here
+WIDTH = 9.0  # the width of a new figure, in inches
 TITLE_PADDING = 4.0  # points around a title
 
 
 def literal(text: str) -> str:
-    """Escapes dollar signs. matplotlib would take the text between two of them as a formula."""
+    """Escapes dollar signs, because matplotlib renders the text between two of them as a formula."""
     return text.replace("$", r"\$")
 
 
 def theme_of(ax: Axes) -> Theme:
-    """Returns the theme that suits the background of ``ax`` or of its figure; if both are transparent, the text."""
+    """Returns the light or dark theme, whichever suits the background of ``ax``.
+
+    If the axes are transparent, the figure's background is used. If that is transparent too, the theme is inferred from
+    matplotlib's default text colour.
+    """
     opaque = [colour for colour in (ax.get_facecolor(), ax.figure.get_facecolor()) if to_rgba(colour)[3] >= 0.5]
     red, green, blue, _ = to_rgba(opaque[0] if opaque else rcParams["text.color"])
     is_dark = 0.2126 * red + 0.7152 * green + 0.0722 * blue < 0.5
@@ -29,7 +33,7 @@ def theme_of(ax: Axes) -> Theme:
 
 
 def quiet_axes(ax: Axes, points: float = 0.75) -> None:
-    """Leaves only the lower edge of the axes, and makes ticks and labels grey. ``points``: the width of that edge."""
+    """Hides all spines except the bottom one, whose width is ``points``, and makes the ticks and labels grey."""
     colours = theme_of(ax)
     ax.spines[["left", "right", "top"]].set_visible(False)
     ax.spines["bottom"].set(color=colours.rule, linewidth=points)
@@ -39,15 +43,19 @@ def quiet_axes(ax: Axes, points: float = 0.75) -> None:
 
 
 def title_support(ax: Axes, height: float = 0.1) -> Axes:
-    """Adds an empty inset above ``ax``, of ``height`` as a share of theirs. matplotlib puts titles above insets."""
+    """Adds an invisible inset above ``ax`` to push its titles up, since matplotlib places titles above insets.
+
+    ``height`` is a fraction of the height of ``ax``.
+    """
     inset = ax.inset_axes((0, 1, 1, height))
-    inset.xaxis.set_visible(False)  # in a style without ticks, such as seaborn's, the title would go above its numbers
+    # Otherwise, in a style without ticks (such as seaborn's), the title would move above the inset's tick labels.
+    inset.xaxis.set_visible(False)
     inset.set(in_layout=False, navigate=False, visible=False)
     return inset
 
 
 def left_title(ax: Axes, text: str) -> None:
-    """Adds a title on the left, over the axes. A later ``ax.set_title()`` goes above it."""
+    """Adds a left-aligned title above the axes. A title added later with ``ax.set_title()`` appears above this one."""
     height = float(ax.get_window_extent().height) / ax.figure.dpi * 72
     title_support(ax, TITLE_PADDING / max(1.0, height))
     title = ax.set_title(literal(text), loc="left", fontsize=10, fontweight="bold", verticalalignment="top")
@@ -55,10 +63,13 @@ def left_title(ax: Axes, text: str) -> None:
 
 
 class _LeftTitle(Text):
-    """A title that hangs below its position. All titles of axes have one position, so the others stand above it."""
+    """A title that is drawn below its nominal position.
+
+    All titles of an ``Axes`` share one vertical position, so lowering this title leaves the others above it.
+    """
 
     def convert_yunits(self, y: Any) -> Any:
-        """Moves this text down. matplotlib calls it to draw and to measure the text, but not to place other titles."""
+        """Shifts this text down. matplotlib calls this to draw and measure the text, but not to place other titles."""
         ax = self.axes
         if not isinstance(ax, Axes):
             return y

@@ -1,4 +1,4 @@
-"""The calls of clients in a space-time diagram: each call above the line of its peer, and its answer below it."""
+"""Draws client requests in a space-time diagram: each request above its peer's line, and the response below it."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ from groupkit.sim.recorder import Row
 from groupkit.timeline.schema import TIME
 from groupkit.timeline.short_texts import command_text
 
-# The kinds of marks, as in the legend.
+# The kinds of mark. These strings are also the legend labels.
 CALL, ANSWER, FAILURE = "call of a client", "answer to it", "refused or not answered"
-MARK_OFFSET: Final = 0.13  # of a mark from its line, in lanes
+MARK_OFFSET: Final = 0.13  # the distance between a mark and its peer's line, as a fraction of a lane's height
 FONT_SIZE: Final = 8
-MAX_LABEL_CHARS: Final = 24  # characters of a label
+MAX_LABEL_CHARS: Final = 24
 MAX_LABELS: Final = 40
 MAX_LABELLED_PEERS: Final = 12
-CHAR_WIDTH: Final = 0.55  # on average, as a share of the font size
+CHAR_WIDTH: Final = 0.55  # the average width of a character, as a fraction of the font size
 
 
 class CallMark(NamedTuple):
-    """A call that reaches ``peer``, or the end of that call."""
+    """A marker for the arrival of a request at ``peer``, or for the outcome of that request."""
 
     time: float
     peer: str
@@ -34,9 +34,10 @@ class CallMark(NamedTuple):
 
 
 def call_marks(rows: Iterable[Row]) -> Iterator[CallMark]:
-    """Yields a mark for each command, query and request among these rows, and one for each outcome.
+    """Yields a mark for each command, query and request in the recorded events ``rows``, and for each outcome.
 
-    Rows "command" are Raft's writes. Rows "call" are requests to a user's node, and calls to a peer that is down.
+    Rows of kind "command" are Raft writes. Rows of kind "call" are requests to a user-defined node, or to a peer that
+    is down.
     """
     for row in rows:
         match row:
@@ -45,7 +46,7 @@ def call_marks(rows: Iterable[Row]) -> Iterator[CallMark]:
                 yield CallMark(time, peer, CALL, _call_text(first) + more)
             case (time, "command", peer, _, "committed", _):
                 yield CallMark(time, peer, ANSWER, "committed")
-            case (time, "call", peer, _, "answered", answer):  # runs of earlier versions lack the answer
+            case (time, "call", peer, _, "answered", answer):  # older recordings do not store the response
                 yield CallMark(time, peer, ANSWER, str(answer or ""))
             case (time, "command" | "call", peer, _, "refused" | "lost" | "unknown" | "offline" as outcome, _):
                 yield CallMark(time, peer, FAILURE, outcome)
@@ -58,7 +59,7 @@ def call_marks(rows: Iterable[Row]) -> Iterator[CallMark]:
 
 
 def _call_text(value: object) -> str:
-    """Returns a call in short. A tuple that begins with a name looks as in a history: ``write 7``."""
+    """Returns a short label for a request. A tuple that starts with a name is shown as in a history: ``write 7``."""
     match call := opened(value):
         case (str(name), *arguments) if type(call) is tuple:
             return f"{name} {', '.join(map(short_repr, arguments))}".rstrip()
@@ -66,7 +67,7 @@ def _call_text(value: object) -> str:
 
 
 def draw_calls(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
-    """Draws the visible calls and answers, with labels if there are few. Returns entries for the legend."""
+    """Draws the visible requests and responses, with labels if there are not too many. Returns the legend entries."""
     rows = [row for row in scene.rows if scene.start <= row[TIME] <= scene.end]
     marks = [mark for mark in call_marks(rows) if mark.peer in lane_of]
     theme, legend = scene.theme, []
@@ -86,13 +87,14 @@ def _point(mark: CallMark, lane_of: dict[str, int]) -> tuple[float, float]:
 
 
 def _label(scene: Scene, marks: Iterable[CallMark], lane_of: dict[str, int]) -> None:
-    """Writes the text of each mark above or below it, unless it would cover the one before."""
-    free_from: dict[float, float] = {}  # the time at which the last label ends, by the height of its mark
+    """Labels each mark, skipping any label that would overlap the previous one."""
+    free_from: dict[float, float] = {}  # maps the y of a mark to the time at which the last label at that y ends
     for mark in marks:
         time, y = _point(mark, lane_of)
         text = cut(mark.text, MAX_LABEL_CHARS)
         width = scene.seconds(len(text) * FONT_SIZE * CHAR_WIDTH * scene.dpi / 72)  # converts pixels to seconds
-        left = max(scene.start, time + scene.seconds(6) - width)  # the messages that it causes leave to the right
+        # The label extends to the left, because the messages that the request triggers are drawn to the right.
+        left = max(scene.start, time + scene.seconds(6) - width)
         if not text or left < free_from.get(y, -inf):
             continue
         free_from[y], is_above = left + width, mark.kind == CALL

@@ -1,4 +1,4 @@
-"""Argument checks of the plot functions, and the time range that ``start``, ``end`` and ``around`` give."""
+"""Validates the arguments of the plot functions, and derives a time range from ``start``, ``end`` and ``around``."""
 
 from __future__ import annotations
 
@@ -15,7 +15,11 @@ from groupkit.timeline.timeline import Timeline
 
 
 def check_run(timeline: Any, ax: Any, needs: str = "", **moments: Any) -> None:
-    """Raises an error for a wrong timeline, axes or time, or if the run lacks the attribute that the plot ``needs``."""
+    """Validates the timeline, the axes and the time arguments (``moments``) of a plot.
+
+    ``needs`` is the name of a node attribute that the plot requires. Raises ``ValueError`` if the run does not record
+    it.
+    """
     if not isinstance(timeline, Timeline):
         raise TypeError(f"a plot takes a Timeline, such as cluster.timeline, not {timeline!r}")
     check_axes(ax)
@@ -34,7 +38,7 @@ def check_run(timeline: Any, ax: Any, needs: str = "", **moments: Any) -> None:
 
 
 def check_axes(ax: Any) -> None:
-    """Raises ``TypeError`` unless ``ax`` is matplotlib axes or None."""
+    """Raises ``TypeError`` unless ``ax`` is a matplotlib ``Axes`` or None."""
     if ax is not None and not isinstance(ax, Axes):
         raise TypeError(f"ax takes matplotlib axes, such as plt.figure().subplots(), not {ax!r}")
 
@@ -50,12 +54,12 @@ def check_scale(scale: Any) -> None:
 def window(
     timeline: Timeline, start: float | None, end: float | None, around: float | None
 ) -> tuple[float | None, float | None]:
-    """Returns ``start`` and ``end``. With ``around`` they enclose that moment, and the time that an election takes."""
+    """Returns ``start`` and ``end``. If ``around`` is given, returns a range around it that can hold an election."""
     if around is None:
         return start, end
     if start is not None or end is not None:
         raise ValueError(f"give around={around:g}, or start and end, not both")
-    if not timeline.start <= around <= timeline.end + 0.001:  # reports round the time of a violation, which ends a run
+    if not timeline.start <= around <= timeline.end + 0.001:  # a violation ends a run, and reports round its time
         run = f"{timeline.start:g} to {timeline.end:g} s"
         raise ValueError(f"around={around:g} is outside the run, which goes from {run}")
     _, highest_latency = Latencies.of_run(timeline.meta).extremes()
@@ -64,7 +68,7 @@ def window(
 
 
 def limits(timeline: Timeline, start: float | None, end: float | None) -> tuple[float, float]:
-    """Returns the first and the last time of a plot, in virtual seconds. None stands for that end of the run."""
+    """Returns the time limits of a plot, in virtual seconds. ``start`` and ``end`` default to those of the run."""
     first = timeline.start if start is None else float(start)
     last = timeline.end if end is None else float(end)
     if not (math.isfinite(first) and math.isfinite(last)):
@@ -75,5 +79,5 @@ def limits(timeline: Timeline, start: float | None, end: float | None) -> tuple[
             f"to {timeline.end:g} s; give start before end"
         )
     if last == first:
-        last = first + 1.0  # a run that has not begun
+        last = first + 1.0  # avoids a zero-width axis, for example if the run has not started
     return first, last

@@ -1,4 +1,4 @@
-"""Plots of the frame of a sweep: cumulative distributions and heat maps."""
+"""Plots the DataFrame that ``sweep`` returns, as cumulative distributions or as a heat map."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ from groupkit.plot.setting_labels import labels_of, numbered
 from groupkit.timeline.sentences import counted
 
 DASHES: tuple[Any, ...] = ("-", (0, (5, 2)), (0, (1, 1.5)), (0, (6, 2, 1, 2)), (0, (3, 1)), (0, (8, 2, 1, 2, 1, 2)))
-PALETTE = "viridis"  # not the colours of terms; also readable in grey and for the colour-blind
-MOST_LINES = 40  # more cannot be distinguished
-LEGEND_ROWS = 12  # lines named in one column of the legend
+PALETTE = "viridis"  # distinct from the term colours, and readable in greyscale and with colour blindness
+MOST_LINES = 40  # more lines than this cannot be told apart
+LEGEND_ROWS = 12  # the maximum number of entries per legend column
 SLANTED: dict[str, Any] = {"rotation": 25, "ha": "right", "rotation_mode": "anchor"}
 
 
@@ -39,29 +39,35 @@ def cdf(
     ax: Axes | None = None,
     errors: Literal["drop", "count"] | None = None,
 ) -> Axes:
-    """Draws the cumulative distribution of a result of a sweep: the share of runs in which it was at most so much.
+    """Draws the cumulative distribution function (CDF) of one result of a sweep.
 
-    Runs that ended in an error or have no value are left out, and the title says how many. Infinite values count, so
-    the line ends below 1. In an ``ax`` that has curves already, the new ones get other colours.
+    For each value on the x axis, the curve shows the fraction of runs whose result was at most that value.
+
+    Runs that ended in an error or have no value are omitted, and the title says how many there were. Infinite values
+    count towards the total, so a curve that includes them ends below 1. If ``ax`` already contains curves, the new ones
+    get different colours.
 
     Parameters
     ----------
     frame : pandas.DataFrame
-        The frame that ``sweep`` returned.
+        The DataFrame that ``sweep`` returned.
     value : str
-        The column with the result.
+        The name of the column to plot.
     by : str or list of str, optional
-        Columns of parameters. Each of their values, or combinations of values, gets a line.
+        The parameter columns to group by. Each value, or combination of values, gets its own curve.
     scale : float, default 1.0
-        A factor for the values. 1000 shows seconds as milliseconds.
+        A factor to multiply the values by. For example, pass 1000 to show seconds as milliseconds.
     log : bool, default False
-        Whether the x axis is logarithmic. Values of 0 or less are then left of it.
+        Whether to use a logarithmic x axis. Values of 0 or less then lie beyond its left edge.
     ax : Axes, optional
-        Where to draw, in place of a new figure.
+        The axes to draw into. By default, a new figure is created.
     errors : {"drop", "count"}, optional
-        What to do with a run that ended in an error and has a value all the same, as in ``frame.seconds.fillna(30)``.
-        By default such runs give a ``SweepWarning`` and are dropped. But they count if all other runs have one and the
-        same value, as in ``frame.error.isna()``. In ``frame.error.notna()`` they count without a warning.
+        Whether to omit or include runs that ended in an error but still have a value. This can happen in a column that
+        you computed, such as ``frame.seconds.fillna(30)``.
+
+        By default, such runs are dropped with a ``SweepWarning``. However, if all successful runs have the same value,
+        as in ``frame.error.isna()``, the failed runs are included, still with a warning. If the column equals
+        ``frame.error.notna()``, they are included without a warning.
 
     Returns
     -------
@@ -82,9 +88,9 @@ def cdf(
         raise ValueError(f"no {value!r} is above 0, so a logarithmic axis has no place for any: leave out log=True")
     ax = ax or plt.figure(figsize=(WIDTH, 3.8), layout="constrained").subplots()
     for (name, part), (colour, dash) in zip(groups, _line_styles(ax, len(groups))):
-        label = literal(f" {name}" if name.startswith("_") else name)  # matplotlib leaves "_…" out of a legend
+        label = literal(f" {name}" if name.startswith("_") else name)  # matplotlib's legends skip "_…" labels
         values = np.sort(part[value].to_numpy(dtype=float) * scale)
-        values, shares = np.append(values[:1], values), np.arange(len(values) + 1) / len(values)  # it begins at 0
+        values, shares = np.append(values[:1], values), np.arange(len(values) + 1) / len(values)  # start the curve at 0
         ax.step(values, shares, where="post", color=colour, linestyle=dash, label=label or None, linewidth=1.6)
     ax.set_ylim(0, 1.02)
     if log:
@@ -112,29 +118,33 @@ def heatmap(
     ax: Axes | None = None,
     errors: Literal["drop", "count"] | None = None,
 ) -> Axes:
-    """Draws a result of a sweep over two parameters, as a table of coloured cells with their numbers.
+    """Draws one result of a sweep against two parameters, as a grid of coloured cells labelled with their values.
 
-    Runs that ended in an error or have no value are left out, and the title says how many. A cell without runs stays
-    empty. For the share of errors, draw the mean of a column ``frame.error.notna()``.
+    Runs that ended in an error or have no value are omitted, and the title says how many there were. A cell with no
+    runs is left empty. To plot the error rate, add ``frame.error.notna()`` as a column and pass ``how="mean"``.
 
     Parameters
     ----------
     frame : pandas.DataFrame
-        The frame that ``sweep`` returned.
+        The DataFrame that ``sweep`` returned.
     value : str
-        The column with the result.
+        The name of the column to plot.
     x, y : str
-        The columns of the two parameters.
+        The names of the parameter columns for the two axes.
     how : str or callable, default "median"
-        How the runs of a cell become one number: "median", "mean", "max", or a function of a series.
+        How to aggregate the runs in each cell: "median", "mean", "max", or a function that takes a Series and returns a
+        number.
     scale : float, default 1.0
-        A factor for the values. 1000 shows seconds as milliseconds.
+        A factor to multiply the values by. For example, pass 1000 to show seconds as milliseconds.
     ax : Axes, optional
-        Where to draw, in place of a new figure.
+        The axes to draw into. By default, a new figure is created.
     errors : {"drop", "count"}, optional
-        What to do with a run that ended in an error and has a value all the same, as in ``frame.seconds.fillna(30)``.
-        By default such runs give a ``SweepWarning`` and are dropped. But they count if all other runs have one and the
-        same value, as in ``frame.error.isna()``. In ``frame.error.notna()`` they count without a warning.
+        Whether to omit or include runs that ended in an error but still have a value. This can happen in a column that
+        you computed, such as ``frame.seconds.fillna(30)``.
+
+        By default, such runs are dropped with a ``SweepWarning``. However, if all successful runs have the same value,
+        as in ``frame.error.isna()``, the failed runs are included, still with a warning. If the column equals
+        ``frame.error.notna()``, they are included without a warning.
 
     Returns
     -------
@@ -146,7 +156,7 @@ def heatmap(
         raise TypeError(f'how is "median", "mean", "max", or a function of a series, not {how!r}')
     _check_columns(frame, [value, x, y])
     if errors is None and _marks_errors(frame, value):
-        frame = frame.assign(error=None)  # the title need not name them
+        frame = frame.assign(error=None)  # the plot itself shows the errors, so the title need not count them
     runs = _valid_runs(frame, value, errors)
     columns, rows = _distinct_values(frame[x]), _distinct_values(frame[y])
     table = np.full((len(rows), len(columns)), np.nan)
@@ -158,7 +168,7 @@ def heatmap(
     x_labels, y_labels = labels_of(columns), labels_of(rows)
     letters = max(len(label) for label in x_labels)
     inches = WIDTH - 2 if ax is None else ax.get_window_extent().width / ax.figure.dpi
-    horizontal = letters * len(columns) <= 11 * inches  # whether the labels of the columns have room
+    horizontal = letters * len(columns) <= 11 * inches  # whether the column labels fit without being rotated
     if ax is None:
         ax = plt.figure(
             figsize=_heatmap_size(len(columns), len(rows), letters, horizontal), layout="constrained"
@@ -183,8 +193,8 @@ def heatmap(
 
 
 def _line_styles(ax: Axes, count: int) -> list[tuple[Any, Any]]:
-    """Returns the colour and the dashes of ``count`` new lines. No line in ``ax`` has one of these colours."""
-    darkest, lightest = (0.3, 1.0) if theme_of(ax).dark else (0.0, 0.85)  # the part that is visible on the background
+    """Returns a colour and a dash pattern for each of ``count`` new lines, avoiding the colours already in ``ax``."""
+    darkest, lightest = (0.3, 1.0) if theme_of(ax).dark else (0.0, 0.85)  # the range that shows on this background
     colours = list(mpl.colormaps[PALETTE](np.linspace(darkest, lightest, count)))
     taken = [to_rgb(line.get_color()) for line in ax.lines]
     first_dash = 0
@@ -193,7 +203,7 @@ def _line_styles(ax: Axes, count: int) -> list[tuple[Any, Any]]:
         choices = mpl.colormaps[PALETTE](np.linspace(darkest, lightest, 256))[:, :3]
         for number in range(count):
             distances = [np.linalg.norm(choices - colour, axis=1) for colour in taken]
-            colours[number] = choices[np.min(distances, axis=0).argmax()]  # the farthest from all that are taken
+            colours[number] = choices[np.min(distances, axis=0).argmax()]  # the farthest from any colour in use
             taken.append(colours[number])
     return [(colour, DASHES[number % len(DASHES)]) for number, colour in enumerate(colours, first_dash)]
 
@@ -209,7 +219,7 @@ def _as_list(names: str | Sequence[str] | None) -> list[str]:
 
 
 def _distinct_values(column: pd.Series[Any]) -> list[Any]:
-    """Returns the different values of a column, in the order in which they first appear. Missing ones are None."""
+    """Returns the distinct values of a column, in order of first appearance. Missing values become None."""
     try:
         return list(dict.fromkeys(None if _missing(value) else value for value in column))
     except TypeError as error:
@@ -245,19 +255,20 @@ def _check_columns(frame: pd.DataFrame, columns: Sequence[str]) -> None:
 
 
 def _valid_runs(frame: pd.DataFrame, value: str, errors: str | None) -> pd.DataFrame:
-    """Returns the runs to draw. They have a number in the column ``value``."""
+    """Returns the runs to plot: those with a number in the column ``value``, filtered according to ``errors``."""
     if errors not in (None, "drop", "count"):
         raise ValueError(f'errors is "drop" or "count", not {errors!r}')
-    # A run with an error has no results, but it has a value in a derived column such as ``frame.downtime > 1``.
+    # A failed run has no results, but it can have a value in a derived column such as ``frame.downtime > 1``.
     runs = frame[frame[value].notna()]
     failed_with_value, succeeded = _count_errors(runs), runs[~_has_error(runs)]
     is_unclear = errors is None and failed_with_value > 0 and not _marks_errors(frame, value)
-    if errors is None:  # a single value is not worth a plot, so there the failed runs must be the point
+    # If the successful runs all have the same value, assume that the user wants to see the failed runs.
+    if errors is None:
         errors = "count" if len(set(map(str, succeeded[value]))) <= 1 else "drop"
     if errors == "drop":
         runs = succeeded
     if runs[value].dtype.kind == "O" and all(isinstance(result, numbers.Real | np.bool_) for result in runs[value]):
-        runs = runs.assign(**{value: runs[value].astype(float)})  # bools, with missing values where a run failed
+        runs = runs.assign(**{value: runs[value].astype(float)})  # e.g. bools, with gaps where a run failed
     if runs[value].dtype.kind not in "biuf" and not runs.empty:
         raise TypeError(f"the column {value!r} holds no numbers, but {frame[value].dtype}: draw another one")
     if runs.empty:
@@ -279,7 +290,7 @@ def _marks_errors(frame: pd.DataFrame, value: str) -> bool:
 
 
 def _has_error(frame: pd.DataFrame) -> pd.Series[bool]:
-    """Returns whether each run has the text of an error. After ``frame.fillna(0)``, the others have 0 in its place."""
+    """Returns whether each run has an error message. Avoids ``notna()``, which is wrong after ``frame.fillna(0)``."""
     errors = frame["error"].tolist() if "error" in frame.columns else [None] * len(frame)
     return pd.Series([isinstance(error, str) and error != "" for error in errors], index=frame.index, dtype=bool)
 
@@ -289,16 +300,16 @@ def _count_errors(frame: pd.DataFrame) -> int:
 
 
 def _heatmap_size(columns: int, rows: int, letters: int, horizontal: bool) -> tuple[float, float]:
-    """Returns the width and height in inches, with room for horizontal or slanted labels of so many ``letters``."""
+    """Returns the figure size in inches, allowing for horizontal or slanted labels of ``letters`` characters."""
     width = 3.0 + (max(0.9, 0.09 * letters) if horizontal else 0.9) * columns
     return min(WIDTH, width), min(WIDTH, 1.6 + 0.5 * rows + (0.0 if horizontal else 0.04 * letters))
 
 
 def _grouped(runs: pd.DataFrame, names: Sequence[str]) -> list[tuple[str, pd.DataFrame]]:
-    """Returns the label and the runs of each combination of values in the columns ``names``."""
+    """Groups the runs by the columns ``names``, and returns a (label, runs) pair for each group."""
     distinct = [_distinct_values(runs[name]) for name in names]
     labels_by_column = [labels_of(values) for values in distinct]
-    # By position, since the values themselves may be missing or have no order.
+    # Group by position, because the values themselves may be missing or unsortable.
     groups = runs.groupby([_positions(runs[name], values) for name, values in zip(names, distinct)], sort=False)
     texts, parts = [], []
     for key, part in groups:

@@ -1,7 +1,8 @@
-"""Paints a finished drawing, such as a sequence diagram, into a figure of its own size.
+"""Renders a finished drawing, such as a sequence diagram, into a matplotlib figure of the same size.
 
-The shapes are those of ``pictures/shapes.py``. They always fill the axes, whatever limits these get. If a title
-or another size of the figure changes the size of the axes, the letters follow, so the labels keep their distances.
+A drawing is a list of shapes from ``pictures/shapes.py``. The shapes fill the axes regardless of the axis limits. If
+the axes change size, for example because the user adds a title or resizes the figure, the text is scaled with them so
+that the labels keep their spacing.
 """
 
 from __future__ import annotations
@@ -27,17 +28,17 @@ from groupkit.plot.axes import theme_of
 from groupkit.plot.glyphs import drawable
 from groupkit.plot.pixels import unit_width
 
-PIXELS: Final = 100  # of the drawing to an inch: matplotlib's usual resolution
-POINTS: Final = 72 / PIXELS  # to a pixel
+PIXELS: Final = 100  # drawing pixels per inch, which is matplotlib's default resolution
+POINTS: Final = 72 / PIXELS  # points per pixel
 
 
 def text_width(text: str, size: float) -> float:
-    """Returns the width of a text in matplotlib's present font."""
+    """Returns the width of ``text`` in matplotlib's current font, in the same unit as ``size``."""
     return unit_width(drawable(text), FontProperties()) * size
 
 
 def figure_of_shapes(shapes: Sequence[Shape], width: float, height: float, alternative: str) -> Axes:
-    """Paints areas, lines and labels into a new figure of ``width`` and ``height`` pixels. Returns its axes."""
+    """Draws areas, lines and labels in a new figure of ``width`` by ``height`` pixels, and returns its axes."""
     margins = ConstrainedLayoutEngine(w_pad=0, h_pad=0)
     ax = plt.figure(figsize=(width / PIXELS, height / PIXELS), layout=margins).subplots()
     ax.set(xlim=(0, width), ylim=(height, 0), xticks=[], yticks=[])
@@ -45,7 +46,7 @@ def figure_of_shapes(shapes: Sequence[Shape], width: float, height: float, alter
     colours = palette(theme_of(ax))
     ax.set_facecolor(colours["paper"])
     place = Affine2D().scale(1 / width, -1 / height).translate(0, 1) + ax.transAxes
-    common = {"transform": place, "in_layout": False, "zorder": 1}  # in the given order, below what users add
+    common = {"transform": place, "in_layout": False, "zorder": 1}  # drawn in order, below anything the user adds
     sizes: dict[Text, float] = {}
     for shape in shapes:
         match shape:
@@ -62,19 +63,19 @@ def figure_of_shapes(shapes: Sequence[Shape], width: float, height: float, alter
                 text.set(ha=align, size=size * POINTS, weight="bold" if bold else "normal", **common)
                 sizes[text] = size
     ax.add_artist(_Letters(ax, sizes, width, height))
-    ax.legend(handles=[]).set_visible(False)  # the drawing needs none, but programs move or remove that of a plot
+    ax.legend(handles=[]).set_visible(False)  # unused, but user code may move or remove a plot's legend
     describe(ax, alternative)
     return ax
 
 
 def _on_paper(colour: str, opacity: float, paper: str) -> tuple[float, float, float]:
-    """Returns the opaque colour that a transparent one has on this paper. PostScript has no transparency."""
+    """Blends a translucent colour with the background colour ``paper``, because PostScript has no transparency."""
     red, green, blue = (opacity * own + (1 - opacity) * below for own, below in zip(to_rgb(colour), to_rgb(paper)))
     return red, green, blue
 
 
 class _Letters(Artist):
-    """Scales the texts with their axes, just before they are drawn. ``sizes`` has their sizes in pixels."""
+    """Scales the labels to match their axes just before they are drawn. ``sizes`` holds their font sizes in pixels."""
 
     zorder = 0
 

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
 MOST_COLUMNS = 36
-MOST_HORIZONTAL = 12  # columns; the labels of more are vertical
+MOST_HORIZONTAL = 12  # with more columns than this, the labels are rotated
 
 
 def elections(
@@ -39,24 +39,27 @@ def elections(
     end: float | None = None,
     around: float | None = None,
 ) -> Axes:
-    """Draws the votes of each election, with a row for each peer and a column for each election.
+    """Draws who voted for whom, with a row for each peer and a column for each election.
 
-    The star is the candidate, in the colour of the term. A filled mark is a yes, a hollow one a no, and a grey cross a
-    peer that was down. An empty cell did not answer. Below stand term, time and outcome (a grey column: not won).
+    A star in the colour of the term marks the candidate. A filled circle is a vote granted, a hollow circle is a vote
+    refused, and a grey cross is a peer that was down. An empty cell means that the peer did not respond. Each column is
+    labelled with the term, the start time and the outcome. Elections that were lost or timed out have a grey
+    background.
 
-    "pre" is a pre-vote. If it was won it is not drawn, as the election itself follows. Equal pre-votes of one peer in a
-    row share a column ("×3"). If there are very many elections, only the newest are drawn, and the title says so.
+    Columns labelled "pre" are pre-votes. A successful pre-vote is not drawn, because the real election follows it.
+    Consecutive identical pre-votes by the same peer share one column, with a count such as "×3". If there are too many
+    columns, only the most recent are drawn, and the title says so.
 
     Parameters
     ----------
     timeline : Timeline
-        The run, such as ``cluster.timeline``.
+        The run to plot, such as ``cluster.timeline``.
     ax : Axes, optional
-        Where to draw, in place of a new figure.
+        The axes to draw into. By default, a new figure is created.
     start, end : float, optional
-        Only elections that began between these times are drawn, in virtual seconds. By default all are.
+        Draw only the elections that began between these times, in virtual seconds. Defaults to the whole run.
     around : float, optional
-        A moment, such as that of a crash, in place of ``start`` and ``end``.
+        A time to zoom in on, such as the time of a crash. Cannot be combined with ``start`` or ``end``.
 
     Returns
     -------
@@ -68,7 +71,7 @@ def elections(
     columns = _columns(scene)
     shown = columns[-MOST_COLUMNS:]
 
-    scene = scene._replace(start=-0.6, end=max(4, len(shown)) - 0.4)  # from here on x is the number of a column
+    scene = scene._replace(start=-0.6, end=max(4, len(shown)) - 0.4)  # from here on, x is the column number
     scene.ax.set_xlim(scene.start, scene.end)
     scene.ax.set_xlabel("")
     lane_of = add_lanes(scene, scene.peers)
@@ -84,7 +87,7 @@ def elections(
 
 
 class ElectionColumn(NamedTuple):
-    """One column of the plot: an election, how many equal rounds it stands for, and the votes (True: yes)."""
+    """One column of the plot: an election, how many identical rounds it represents, and the votes (True if granted)."""
 
     election: Election
     rounds: int
@@ -92,7 +95,7 @@ class ElectionColumn(NamedTuple):
 
 
 def _columns(scene: Scene) -> list[ElectionColumn]:
-    """Returns a column for each election that began in the time of the scene, except for pre-votes that were won."""
+    """Returns the columns for the elections that began in the scene's time range, except successful pre-votes."""
     periods = periods_of(scene.timeline.recorder)
     columns: list[ElectionColumn] = []
     for election, candidacy in zip(periods.elections(scene.timeline.end), periods.candidacies):
@@ -131,7 +134,7 @@ def _draw_column(scene: Scene, x: int, column: ElectionColumn, lane_of: dict[str
 
 
 def _draw_crosses(scene: Scene, shown: Sequence[ElectionColumn], lane_of: dict[str, int]) -> None:
-    """Draws a grey cross for each peer that was down when an election began, and has not voted in it."""
+    """Draws a grey cross for each peer that was down when an election began and did not vote in it."""
     down = [span for span in scene.roles if span.role == "down" and span.peer in lane_of]
     cells = [
         (x, lane_of[span.peer])
@@ -145,7 +148,7 @@ def _draw_crosses(scene: Scene, shown: Sequence[ElectionColumn], lane_of: dict[s
 
 
 def _label_columns(scene: Scene, shown: Sequence[ElectionColumn]) -> None:
-    """Writes term, time and outcome under each column; vertically if there are many."""
+    """Labels each column with its term, time and outcome. The labels are rotated if there are many columns."""
     labels = []
     for election, rounds, _ in shown:
         name = f"pre {election.term}" if election.pre else f"term {election.term}"

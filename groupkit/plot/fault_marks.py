@@ -1,4 +1,4 @@
-"""Draws the cuts in a space-time diagram: a bar along the time axis while links are cut."""
+"""Marks network partitions and other *cuts* (faults that disconnect links) along a space-time diagram's time axis."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from groupkit.timeline.analysis.links import link_names
 from groupkit.timeline.content.names import short_names
 from groupkit.timeline.verbs import CUTTING, DISABLING, word_of
 
-BAR = 0.018  # the height of a bar along the time axis, as a share of the axes' height
-LABEL_Y = BAR * 1.4  # of the text above such a bar
+BAR = 0.018  # the height of a bar on the time axis, as a fraction of the height of the axes
+LABEL_Y = BAR * 1.4  # the y position of the label above such a bar
 
 
 def draw_cuts(scene: Scene) -> list[LegendEntry]:
-    """Draws a bar along the time axis while links are cut, with the verb and the sides. Returns the legend's entry."""
+    """Draws a labelled bar on the time axis for each period in which links are cut. Returns the legend entries."""
     all_faults = faults(scene.rows, scene.peers, scene.timeline.end, Latencies.of_run(scene.timeline.meta))
     cuts = [fault for fault in all_faults if fault.verb in CUTTING and scene.inside(fault.start, fault.end)]
     if not cuts:
@@ -46,7 +46,7 @@ def _at_same_moment(scene: Scene, cuts: Sequence[Fault]) -> list[list[Fault]]:
 
 
 def _cuts_text(cuts: Sequence[Fault]) -> str:
-    """Returns one label for several cuts: ``isolated: a b``, or the label of each in turn."""
+    """Returns one label for several cuts: either a merged one, such as ``isolated: a b``, or their labels joined."""
     verb = cuts[0].verb
     if verb in DISABLING and all(cut.verb == verb for cut in cuts):
         return f"{word_of(verb)}: {short_names(sorted(str(cut.peer) for cut in cuts))}"
@@ -65,7 +65,7 @@ def _cut_text(cut: Fault) -> str:
 
 
 def _write_fitting(scene: Scene, start: float, end: float, choices: Sequence[str]) -> None:
-    """Writes the first of ``choices`` that fits between two times, above the bar of the cuts."""
+    """Writes the first of ``choices`` that fits between ``start`` and ``end``, just above the bar."""
     left, right = scene.clip(start, end)
     if text := scene.fitting(choices, 8, scene.pixels(right - left)):
         style: StyleOptions = {"ha": "left", "va": "bottom", "color": scene.theme.ink, "fontsize": 8}

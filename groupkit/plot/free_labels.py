@@ -1,4 +1,4 @@
-"""``FreeLabels``: writes texts into a plot so that none covers another."""
+"""``FreeLabels``: adds text labels to a plot without letting them overlap."""
 
 from __future__ import annotations
 
@@ -14,25 +14,25 @@ Point = tuple[float, float]
 
 
 class FreeLabels:
-    """Places labels in ``ax``. Make it when all else is drawn, since the title and the legend change the layout."""
+    """Places labels in ``ax``. Create it after drawing everything else, since titles and legends change the layout."""
 
     def __init__(self, ax: Axes) -> None:
         self._ax = ax
         figure: Any = ax.figure
-        if layout := figure.figure.get_layout_engine():  # ``ax.figure`` may be a part of a figure
+        if layout := figure.figure.get_layout_engine():  # ``ax.figure`` may be a subfigure
             layout.execute(figure.figure)
         self._taken = [text.get_window_extent() for text in ax.texts]
 
     def write(self, text: str, points: Sequence[Point], offsets: Sequence[Point], **style: Any) -> bool:
-        """Writes ``text`` at the first free place. Returns False if there is none.
+        """Writes ``text`` at the first free position. Returns False if there is none.
 
-        The places are ``points``, in data units, each moved by one of ``offsets``, in points. With an offset to the
-        left the text ends there; otherwise it begins there.
+        The candidate positions are all combinations of ``points`` (in data coordinates) and ``offsets`` (in typographic
+        points). The text is right-aligned if the offset is to the left, and left-aligned otherwise.
         """
         label = self._ax.annotate(
             literal(text), (0, 0), (0, 0), textcoords="offset points", va="center", zorder=6, in_layout=False, **style
         )
-        label.set_annotation_clip(False)  # or it has no size
+        label.set_annotation_clip(False)  # a clipped annotation cannot be measured
         width, height = label.get_window_extent().size
         pixels_per_point = self._ax.figure.dpi / 72
         for right, up in offsets:

@@ -1,4 +1,4 @@
-"""Makes users' values drawable. For a character that its fonts lack, matplotlib warns and draws an empty box."""
+"""Escapes characters that matplotlib's fonts lack, for which it would otherwise warn and draw an empty box."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from matplotlib.font_manager import FontProperties, findfont, get_font
 
 
 def drawable(text: str, bold: bool = False) -> str:
-    """Returns ``text`` with a Python escape for each character that no font of ``rcParams["font.family"]`` has."""
+    """Replaces each character that no font in ``rcParams["font.family"]`` contains with its Python escape sequence."""
     if text.isascii():
         return text
     weight, paths = "bold" if bold else "normal", []

@@ -1,4 +1,4 @@
-"""The committed index of the group as a line of matplotlib, which users can read, restyle and remove."""
+"""Draws the group's commit index as a matplotlib ``Line2D``, which users can inspect, restyle and remove."""
 
 from __future__ import annotations
 
@@ -13,14 +13,15 @@ from matplotlib.transforms import Transform
 from groupkit.pictures.shapes import Line
 from groupkit.timeline.analysis.steps import Steps
 
-DASHES = (0, (1.8, 2.2))  # in widths of the line
+DASHES = (0, (1.8, 2.2))  # in multiples of the line width
 
 
 class CommittedLine(Line2D):
-    """A step line that has the colours of its leaders until it is given one, and is a slope where its steps are tiny.
+    """A step line that is coloured by leader, and drawn as a slope where the steps are too small to see.
 
-    For that it draws itself in the ``pieces`` that the lanes have laid out, each with all styles of this line. With
-    markers, another ``drawstyle`` or other data, it is drawn as any other line.
+    To achieve this, it draws the segments that ``Lanes`` stores in ``pieces``, applying its own style to each. If the
+    user sets a colour, that colour replaces the leaders' colours. If the user adds markers, or changes the
+    ``drawstyle`` or the data, it is drawn like any other ``Line2D``.
     """
 
     def __init__(self, steps: Steps, now: float, **style: Any) -> None:
@@ -28,8 +29,8 @@ class CommittedLine(Line2D):
         super().__init__([*times, max(times[-1], now)], [*values, values[-1]], drawstyle="steps-post", **style)
         self._first_data = np.array(self.get_xydata())
         self.has_own_colour = False
-        self.pieces: Sequence[Line] = ()  # their colours are those of matplotlib
-        self.place: Transform | None = None  # of their points
+        self.pieces: Sequence[Line] = ()  # these hold matplotlib colours, not palette names
+        self.place: Transform | None = None  # the transform for the points in ``pieces``
 
     def set_color(self, color: Any) -> None:
         super().set_color(color)

@@ -1,4 +1,8 @@
-"""The legend of a plot over time. Lanes have labels, so it is hidden. It exists since programs move or remove it."""
+"""Adds a hidden legend to the plots in ``over_time.py``.
+
+These plots label their lanes directly, so they need no legend. One is created anyway, because user code may try to move
+or remove it.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ from groupkit.pictures.figure.layout import BAND_OPACITY
 
 
 def add_hidden_legend(ax: Axes, colours: Mapping[str, str], *, font_size: float, has_line: bool) -> None:
-    """Gives the axes a hidden legend, unless they have a legend. ``font_size`` is in points."""
+    """Adds a hidden legend to ``ax``, unless it already has a legend. ``font_size`` is in points."""
     if ax.get_legend() is not None:
         return
 
@@ -31,15 +35,15 @@ def add_hidden_legend(ax: Axes, colours: Mapping[str, str], *, font_size: float,
 
     legend = ax.legend(handles=entries, loc="upper left", fontsize=font_size)
     legend.set_visible(False)
-    legend.__class__ = HiddenLegend  # Only ``ax.legend`` makes the legend of axes, and it takes no subclass.
+    legend.__class__ = HiddenLegend  # ``ax.legend`` has no way to create an instance of a subclass.
 
 
 class HiddenLegend(Legend):
-    """A legend that names no entries while it is hidden. pandas would copy them into the legend of its own lines."""
+    """A legend that reports no entries while it is hidden, so that pandas does not copy them into its own legend."""
 
     @property
     def legend_handles(self) -> list[Artist | None]:  # type: ignore[override]
-        """The signs of the entries. This property covers the attribute that ``Legend`` has set."""
+        """The symbols of the entries. This property shadows the instance attribute that ``Legend`` sets."""
         if not self.get_visible():
             return []
         return list(vars(self)["legend_handles"])

@@ -1,11 +1,11 @@
-"""The least height of a pane, which decides whether a given ``figsize`` has room for automatic close-ups.
+"""Estimates the minimum height of a pane, which decides whether a ``figsize`` has space for automatic close-ups.
 
-Programs unpack ``figure.axes``, so a call must give the same number of axes in every release. This file therefore
-estimates the height from what there is to show, with the sizes of release 0.11.0. Its numbers are frozen: do not adapt
-them to a new look. No drawing uses them. Lengths are pixels.
+Each pane is one ``Axes``. User code unpacks ``figure.axes``, so a given call must produce the same number of axes in
+every release. This module therefore estimates the height from the pane's content, using the sizes of release 0.11.0. Do
+not update these constants when the design changes; they are not used for drawing. Lengths are in pixels.
 
-If you reword the first label of a fault, account for the difference in ``_label_length``.
-``tests/plot/test_least_height.py`` has heights that must stay.
+If you reword the first label of a fault, compensate for the change in ``_label_length``.
+``tests/plot/test_least_height.py`` lists heights that must not change.
 """
 
 from __future__ import annotations
@@ -23,35 +23,35 @@ from groupkit.timeline.content.bars.harm import stuck_bars
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
-READABLE_SHARE = 0.65  # A pane can be read down to this share of its full height.
+READABLE_SHARE = 0.65  # A pane remains readable down to this fraction of its full height.
 
 # The heights of the parts of a pane
-ROW = 22  # Of leaders, or of faults.
-THIN_ROW = 16  # Of any other bars.
+ROW = 22  # A row of leader or fault bars.
+THIN_ROW = 16  # A row of any other bars.
 MIN_LEADERS_LANE = 30
 GAP_BELOW_LEADERS = 4
 GAP_ABOVE_FAULTS = 8
 CAPTION = 20
-SUMMARY = 19  # A line of text, which close-ups lack.
-LOST_WRITES_SUMMARY = 40  # Further lines, if writes were lost.
+SUMMARY = 19  # A line of text that close-ups do not have.
+LOST_WRITES_SUMMARY = 40  # Additional lines if writes were lost.
 TIME_AXIS = 28
 
-LINE_PLOT_FACTOR = 1.1  # A middle lane with a line counts so many times its height.
-MIDDLE_TO_BARS = 0.75  # The least height of the middle lane, as a share of that of all bars.
-LOW_LANES = 240  # Lanes that are lower in all have no extra rows for the labels of faults,
-RAISED_LANES = 260  # so they count with this height if they need such rows.
+LINE_PLOT_FACTOR = 1.1  # The height of a middle lane that shows a line is multiplied by this factor.
+MIDDLE_TO_BARS = 0.75  # The minimum height of the middle lane, as a fraction of the total height of the bars.
+LOW_LANES = 240  # Below this total height, the lanes get no extra rows for fault labels.
+RAISED_LANES = 260  # Lanes that need such rows are counted as having this height instead.
 
 # The rows of faults
 MAX_FAULT_ROWS = 5
-MAX_ROWS_FOR_LABELS = 4  # Up to so many are used just to give each label room.
+MAX_ROWS_FOR_LABELS = 4  # The maximum number of rows to use merely to make space for labels.
 MAX_LABELLED_FAULTS = 24
 LETTER_WIDTH = 5.8
-PADDING_INSIDE = 5  # What a label needs beyond its letters, if it stands in its bar.
-PADDING_BESIDE = 26  # The same if it stands beside its bar.
+PADDING_INSIDE = 5  # The space that a label needs in addition to its text, when it is inside its bar.
+PADDING_BESIDE = 26  # The same, when the label is beside its bar.
 
 
 def least_height(timeline: Timeline, pane: Pane, width: float) -> float:
-    """Returns the height below which a pane of this width cannot be read."""
+    """Returns the minimum height at which a pane of this width is readable."""
     layout = pane.unlimited_layout(width)
     fault_rows = _fault_rows(pane.content.faults, layout.time, rows_for_labels=MAX_ROWS_FOR_LABELS)
     bars = _height_above(len(layout.leader_rows)) + _height_below(fault_rows, _thin_rows(timeline, pane))
@@ -93,7 +93,7 @@ def _height_of_texts(pane: Pane) -> int:
 
 
 def _thin_rows(timeline: Timeline, pane: Pane) -> int:
-    """Returns the number of rows for all but leaders and faults: one for each kind that occurs."""
+    """Returns the number of rows for everything except leaders and faults: one for each kind of item present."""
     content = pane.content
     kinds = [
         content.outages,
@@ -104,13 +104,17 @@ def _thin_rows(timeline: Timeline, pane: Pane) -> int:
         without_discards(content.marks),
     ]
     rows = sum(1 for kind in kinds if kind)
-    if content.original:  # The run that was forked has one for its leaders, and one for its faults.
+    if content.original:  # A fork also shows the original run, with one row for leaders and one for faults.
         rows += 2
     return rows
 
 
 def _fault_rows(faults: Sequence[Bar], time: Scale, rows_for_labels: int) -> int:
-    """Returns the number of rows of faults. If they are too many, bursts are merged, and then labels get no room."""
+    """Returns the number of fault rows.
+
+    If there would be too many, bursts of faults are merged. If there are still too many, no space is reserved for
+    labels.
+    """
     single = shown(faults, time)
     merged = with_bursts(single, time.low, time.high)
 
@@ -124,8 +128,8 @@ def _fault_rows(faults: Sequence[Bar], time: Scale, rows_for_labels: int) -> int
 
 
 def _count_rows(bars: Sequence[Bar], time: Scale, with_labels: bool) -> int:
-    """Returns the rows that these bars take, if each stands in the first row that has room for it."""
-    rows: list[set[int]] = []  # The pixels that are taken in each.
+    """Returns the number of rows needed if each bar is placed in the first row in which it fits."""
+    rows: list[set[int]] = []  # The occupied pixels of each row.
     for bar in sorted(bars, key=lambda bar: (bar.start, -bar.end)):
         pixels = _pixels_taken(bar, time, with_labels)
         free_rows = [row for row in rows if row.isdisjoint(pixels)]
@@ -137,7 +141,7 @@ def _count_rows(bars: Sequence[Bar], time: Scale, with_labels: bool) -> int:
 
 
 def _pixels_taken(bar: Bar, time: Scale, with_label: bool) -> range:
-    """Returns the pixels that a bar takes in its row. Its label stands in it, or else right of it, or else left."""
+    """Returns the pixels that a bar occupies. Its label goes inside it if it fits, else to its right, else its left."""
     left = int(time.clipped(bar.start)) + 1
     right = max(int(time.clipped(bar.end)), left + 1)
     label = int(LETTER_WIDTH * _label_length(bar))
@@ -151,7 +155,7 @@ def _pixels_taken(bar: Bar, time: Scale, with_label: bool) -> range:
 
 
 def _label_length(bar: Bar) -> int:
-    """Returns the number of letters in the first label of a fault, without the two words that 0.11.0 did not have."""
+    """Returns the length of a fault's first label, excluding the two words that were added after 0.11.0."""
     length = len(bar.texts()[0])
 
     has_duration = bar.has_length and not bar.began_earlier

@@ -1,4 +1,4 @@
-"""The lines of the peers in a space-time diagram, with their roles, crashes and faults."""
+"""Draws each peer's horizontal line in a space-time diagram, showing its roles, crashes and faults."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from groupkit.timeline.analysis.periods import Band, periods_of
 from groupkit.timeline.analysis.spans import RoleSpan
 from groupkit.timeline.content.names import short_names
 
-# The thickness of a line, in lanes. Raft's roles have a style of their own, and "peer" stands for no role.
+# Line thicknesses, as fractions of a lane's height. "peer" is the role recorded for a node that has none.
 THICKNESS = {"leader": 0.2, "candidate": 0.12, "follower": 0.06, "observer": 0.06, "peer": 0.06}
-OWN_ROLE = 0.15  # of any other role: there is room for its name
-FAULT = 0.38  # of the hatching behind a line
+OWN_ROLE = 0.15  # for any other role; thick enough to hold the role's name
+FAULT = 0.38  # for the hatching behind a line
 HATCHES = ("////", "....", "\\\\\\\\", "xxxx", "||||")
-LAST_ROLE = 50  # pixels. A role that begins when the run ends, as at a violation, is drawn so long.
+LAST_ROLE = 50  # in pixels: the length drawn for a role that begins just as the run ends, as at a violation
 FONT_SIZE = 7
 
 
 def draw_lifelines(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
-    """Draws the line of each peer, with its roles, crashes, restarts and faults. Returns entries for the legend."""
+    """Draws each peer's line, with its roles, crashes, restarts and faults. Returns the legend entries."""
     colours = _colours_of_own_roles(scene)
     spans = _visible_roles(scene, lane_of)
     for span in spans:
@@ -45,7 +45,7 @@ def draw_lifelines(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
 
 
 def name_roles(scene: Scene, lane_of: dict[str, int], labels: FreeLabels) -> None:
-    """Writes "leader", and each role of a user's protocol, into the line of its peer, if the name fits."""
+    """Writes "leader", or the name of a user-defined role, inside a peer's line wherever the name fits."""
     lane_points = scene.ax.bbox.height / scene.dpi * 72 / (len(lane_of) + 0.2)
     colours = _colours_of_own_roles(scene)
     for span in _visible_roles(scene, lane_of):
@@ -60,10 +60,11 @@ def name_roles(scene: Scene, lane_of: dict[str, int], labels: FreeLabels) -> Non
 
 
 def _visible_roles(scene: Scene, lane_of: dict[str, int]) -> list[RoleSpan]:
-    """Returns the roles of running peers.
+    """Returns the visible role intervals of the peers that are up.
 
-    The roles that last until the end of the run are drawn until the newest of them can be seen. They all end together,
-    or two leaders at a violation would look like one after the other.
+    Roles that last until the end of the run are extended so that the most recent one is long enough to see. They are
+    all extended to the same time. Otherwise, two simultaneous leaders at a violation would look as if one had succeeded
+    the other.
     """
     roles = [span for span in scene.roles if span.role != "down" and span.peer in lane_of]
     newest = max((span.start for span in roles if span.open), default=0.0)
@@ -77,7 +78,7 @@ def _visible_roles(scene: Scene, lane_of: dict[str, int]) -> list[RoleSpan]:
 
 
 def _colours_of_own_roles(scene: Scene) -> dict[str, int]:
-    """Gives each role of a user's protocol the colour of a term, by its number, if that protocol has no terms."""
+    """Maps each user-defined role to a term number whose colour it borrows. Empty if the protocol has terms."""
     if "term" in scene.has:
         return {}
     roles = dict.fromkeys(span.role for span in scene.roles if span.role not in THICKNESS and span.role != "down")
@@ -93,7 +94,8 @@ def _draw_crashes(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
     restarts: list[tuple[float, float]] = []
     last_role: dict[str, RoleSpan] = {}
     for span in scene.roles:
-        # A peer that is down at the beginning of ``last()`` has crashed earlier. One that leaves does not restart.
+        # A peer that is already down at the start of an excerpt, such as ``last()``, crashed before the excerpt. A peer
+        # that leaves the group gets no restart marker.
         before, last_role[span.peer] = last_role.get(span.peer), span
         if span.peer not in lane_of:
             continue
@@ -107,7 +109,7 @@ def _draw_crashes(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
 
 
 def _draw_faults(scene: Scene, lane_of: dict[str, int]) -> list[LegendEntry]:
-    """Hatches the line of a peer while it has a fault, such as a slow disk. A further line would look like a peer."""
+    """Hatches a peer's line while it has a fault, such as a slow disk. A separate line would look like another peer."""
     by_verb: dict[str, list[Band]] = {}
     for band, verbs in periods_of(scene.timeline.recorder).faulty(scene.timeline.end, scene.start):
         if band.label in lane_of and scene.inside(band.start, band.end):

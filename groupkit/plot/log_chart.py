@@ -1,4 +1,4 @@
-"""``plot.logs``: the logs of all peers at one moment, as a table of entries."""
+"""``plot.logs``: the logs of all peers at one point in time, as a grid of entries."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
 
-UNCOMMITTED, MISSING = (0, (3, 2)), (0, (1, 2))  # dashes of the border of a log entry
+UNCOMMITTED, MISSING = (0, (3, 2)), (0, (1, 2))  # dash patterns for the border of a log entry
 
 
 def logs(
@@ -40,28 +40,33 @@ def logs(
     indexes: tuple[int, int] | None = None,
     commands: bool = False,
 ) -> Axes:
-    """Draws the logs at one moment, with a row for each peer that has not left, and a column for each index.
+    """Draws the peers' logs at one point in time, with a row for each peer and a column for each log index.
 
-    Colour and text of a cell give the term of its entry. Under bonded quorum, the text also names the leader. A solid
-    border means that this peer knows that the entry is committed, and a pale, dashed cell that it does not yet. A
-    dotted, empty cell is an entry that only other peers have. A grey cell with a dot is no longer recorded.
+    Each cell is coloured and labelled with the term of its entry. With a bonded quorum, the label also names the
+    leader. Peers that have left the group are omitted. The style of a cell shows the state of the entry:
+
+    - Solid border: this peer knows that the entry is committed.
+    - Pale, with a dashed border: this peer has the entry, but does not know it to be committed.
+    - Empty, with a dotted border: only other peers have an entry at this index.
+    - Grey, with a dot: the recording no longer contains the entry.
 
     Parameters
     ----------
     timeline : Timeline
-        The run, such as ``cluster.timeline``.
+        The run to plot, such as ``cluster.timeline``.
     at : float, optional
-        The moment, in virtual seconds. By default it is ``end``, or now.
+        The time at which to show the logs, in virtual seconds. Defaults to ``end``, or to the end of the timeline.
     ax : Axes, optional
-        Where to draw, in place of a new figure.
+        The axes to draw into. By default, a new figure is created.
     start : float, optional
-        The columns begin with the first index that was written since this time.
+        Start the columns at the lowest index that has been written since this time.
     end : float, optional
-        The moment, if ``at`` is not given.
+        The time at which to show the logs, if you do not pass ``at``.
     indexes : (int, int), optional
-        The first and the last column, both included. Without it and ``start``, they are the newest that fit.
+        The first and last log index to show, inclusive. If you pass neither ``indexes`` nor ``start``, the plot shows
+        as many of the most recent entries as fit.
     commands : bool, default False
-        Whether the text of a cell is its command, in place of its term.
+        Whether to label each cell with its command instead of its term.
 
     Returns
     -------
@@ -73,7 +78,7 @@ def logs(
     scene = make_scene(timeline, ax, None, None, height=height_of(len(timeline.peers)) * 0.9)
     log_of = entries_at(scene.rows, scene.peers, moment)
     gone = {peer for time, _, peer in rows_of_kind(scene.rows, "leave") if time <= moment}
-    gone -= {span.peer for span in scene.roles if span.includes(moment)}  # it has joined again
+    gone -= {span.peer for span in scene.roles if span.includes(moment)}  # these peers have rejoined
     scene = scene._replace(peers=[peer for peer in scene.peers if peer not in gone])
     log_of = {peer: log_of[peer] for peer in scene.peers}
     longest = max((log.last for log in log_of.values()), default=0)
@@ -117,7 +122,7 @@ class LogCell(NamedTuple):
 
 
 def _check_log(timeline: Timeline) -> None:
-    """Raises ``ValueError``, and names what the nodes lack, unless they have a log that can be drawn."""
+    """Raises a ``ValueError`` that explains what is missing if the nodes have no log that can be drawn."""
     has = attributes_of(timeline.recorder)
     if "log" in has:
         return
@@ -136,8 +141,8 @@ def _check_log(timeline: Timeline) -> None:
 
 
 def _moment(timeline: Timeline, at: float | None, start: float | None, end: float | None) -> float:
-    """Checks the times, and returns the moment whose logs are drawn."""
-    last = timeline.end if end is None else min(float(end), timeline.end)  # other plots accept a later end too
+    """Validates the time arguments, and returns the time at which to show the logs."""
+    last = timeline.end if end is None else min(float(end), timeline.end)  # like other plots, allow a later end
     if start is not None and end is not None and not start <= end:
         raise ValueError(f"the window from {start:g} s to {end:g} s is empty: give start before end")
     moment = last if at is None else float(at)
@@ -219,7 +224,7 @@ def _command(command: Any, pixels: float, font_size: float) -> str:
 
 
 def _label_roles(scene: Scene, moment: float) -> None:
-    """Writes "leads", "stands" or "down" after the name of each peer with such a role."""
+    """Appends "leads", "stands" or "down" to the name of each peer that is a leader, a candidate or down."""
     roles = {span.peer: span.role for span in scene.roles if span.includes(moment)}
     words = {"leader": " leads", "candidate": " stands", "down": " down"}
     shown = [scene.peers[int(lane)] for lane in scene.ax.get_yticks()]

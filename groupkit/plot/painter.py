@@ -1,4 +1,4 @@
-"""Turns the shapes of lanes into matplotlib's artists. It decides nothing about what is shown, or where."""
+"""Converts the shapes of a plot's lanes to matplotlib artists. It makes no decisions about content or layout."""
 
 from __future__ import annotations
 
@@ -21,23 +21,26 @@ from groupkit.plot.glyphs import drawable
 from groupkit.plot.group_line import DASHES
 
 RING_WIDTH = 1.3  # Pixels.
-# Dashes are measured in widths of their line, so a line of up to so many pixels needs longer ones.
+# Dash lengths are multiples of the line width, so lines up to this width (in pixels) need a longer pattern.
 THIN_LINE_WIDTH = 1.5
 THIN_DASHES = (0, (3, 3))
-BASELINE_DROP = 0.35  # From the middle of a label down to its baseline, in font sizes.
+BASELINE_DROP = 0.35  # The distance from a label's vertical centre to its baseline, as a fraction of the font size.
 
 
 @dataclass(frozen=True)
 class Painter:
-    """Makes the artists for one drawing of some lanes."""
+    """Creates the artists for one draw of a ``Lanes`` object."""
 
-    colours: Mapping[str, str]  # matplotlib's colour for each name that shapes use.
+    colours: Mapping[str, str]  # Maps the colour names used by shapes to matplotlib colours.
     font: FontProperties
     points: Callable[[float], float]  # Converts a length from pixels to points.
     transform: Transform  # Converts a position from pixels to dots.
 
     def artists(self, shapes: Iterable[Shape]) -> list[Artist]:
-        """Returns artists for the shapes, in order. Consecutive areas or lines become one: a long run has thousands."""
+        """Returns artists for the shapes, in order.
+
+        Consecutive areas or lines are merged into one collection, because a long run has thousands of them.
+        """
         artists: list[Artist] = []
         for kind, group in groupby(shapes, type):
             alike = list(group)

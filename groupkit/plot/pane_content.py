@@ -1,7 +1,8 @@
-"""``Pane``: what one axes of a plot over time shows, whatever its size. Lengths are pixels.
+"""``Pane``: the content of one ``Axes`` in a plot from ``over_time.py``, independent of its size.
 
-From the top, a pane has a heading, the lane of the leaders, the *middle lane* with the plot itself, and the lanes of
-faults and clients. A figure has one pane for its whole time, and one for each *close-up* of a short outage.
+From top to bottom, a pane has a heading, the leader lane, the *middle lane* with the main chart, and the fault and
+client lanes. A figure has one pane for its whole time range, and one for each *close-up* of a short outage. Lengths are
+in pixels.
 """
 
 from __future__ import annotations
@@ -23,13 +24,14 @@ from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.content.chart import Content
 from groupkit.timeline.content.headline import Headline
 
-BADGE_ROOM = 2 * BADGE_RADIUS + 6  # For the number of a close-up, before its caption.
+BADGE_ROOM = 2 * BADGE_RADIUS + 6  # The space for a close-up's number, to the left of its caption.
 
-# A narrower or lower pane is *small*: it has a caption in place of the lines about the protocol and the ending.
+# A pane that is narrower or shorter than this is *small*. It shows a caption instead of the lines that describe the
+# protocol and how the run ended.
 FULL_HEADING_WIDTH = 500
 FULL_HEADING_HEIGHT = 260
 
-# A small pane names the cause only if it has a height for each line of that, in addition to one for its plot.
+# A small pane shows the cause of the problem only if it is tall enough for those lines as well as for its chart.
 HEIGHT_PER_CAUSE_LINE = 50
 HEIGHT_FOR_LINE_PLOT = 150
 HEIGHT_FOR_ROWS = 100
@@ -38,18 +40,18 @@ HEIGHT_FOR_ROWS = 100
 class Middle(Protocol):
     """The content of the middle lane: ``CommittedIndex``, or ``Rows`` of peers."""
 
-    beside: str  # The widest text that can stand right of the lane, or "".
+    beside: str  # The widest text that can appear to the right of the lane, or "".
 
     @property
     def line(self) -> Steps | None:
-        """The committed index of the group, or None if the lane has rows."""
+        """The group's commit index, or None if the lane shows rows of bars."""
 
     @property
     def names(self) -> Sequence[str]:
-        """The possible labels of the y axis, from the longest to the shortest."""
+        """Alternative labels for the y axis, longest first."""
 
     def limits(self, sharing: Sequence[Middle]) -> tuple[float, float]:
-        """Returns the bottom and the top of a y axis, for all the middle lanes ``sharing`` it."""
+        """Returns the bottom and top limits of a y axis that is shared by the middle lanes in ``sharing``."""
 
     def ticks(self, y: Scale) -> Sequence[float]:
         """Returns the values that have a label on the y axis."""
@@ -62,18 +64,22 @@ class Middle(Protocol):
 
 
 class Pane(NamedTuple):
-    """What one axes shows. Pickled figures hold the fields by position, so a new one comes last and has a default."""
+    """The content of one ``Axes``.
+
+    Pickled figures store the fields by position, so a new field must come last and have a default.
+    """
 
     start: float  # In virtual seconds, as is ``end``.
     end: float
     content: Content
     middle: Middle
-    captions: Sequence[str] = ()  # Wordings of one line, for a pane that is small or has no headline. Longest first.
+    # Alternative wordings of a one-line caption, longest first. Used if the pane is small or has no headline.
+    captions: Sequence[str] = ()
     note: str = ""  # The last line of a full heading.
     headline: Headline | None = None
-    closeups: Sequence[CloseUp] = ()  # Their numbers stand in this pane.
-    number: int = 0  # Close-ups count from 1. The pane of the whole time has 0.
-    middle_height: float = 0.0  # What the middle lane should get in a new figure.
+    closeups: Sequence[CloseUp] = ()  # The close-ups whose numbers are marked in this pane.
+    number: int = 0  # Close-ups are numbered from 1. The main pane has the number 0.
+    middle_height: float = 0.0  # The preferred height of the middle lane in a new figure.
 
     @property
     def is_closeup(self) -> bool:
@@ -82,22 +88,22 @@ class Pane(NamedTuple):
 
     @property
     def has_line(self) -> bool:
-        """Whether the middle lane has the line of the committed index. Otherwise it has rows."""
+        """Whether the middle lane shows the commit index line, rather than rows of bars."""
         return self.middle.line is not None
 
     def unlimited_layout(self, width: float) -> Layout:
-        """Returns the lanes at this width if they may have any height. It tells how much room they need."""
+        """Lays out the lanes at this width with unlimited height, to find out how much height they need."""
         time = Scale(self.start, self.end, 0, max(1.0, width))
         return Layout(self.content, time, math.inf, partial(width_in, FontProperties()))
 
     def heading(self, width: float, height: float, font: FontProperties) -> list[HeadingLine]:
-        """Returns the lines of text above lanes of this size."""
+        """Returns the lines of the heading for a pane of this size."""
         measure = partial(width_in, font)
         if self.is_closeup:
             text = fitting(self.captions, width - BADGE_ROOM, measure, TEXT)
             return [HeadingLine([(text, "soft")])]
 
-        width += NAMES_WIDTH  # This heading begins above the names of the lanes.
+        width += NAMES_WIDTH  # This heading also extends over the lane names on the left.
         wrapped = partial(text_lines, width=width, measure=measure)
         caption = wrapped(fitting(self.captions, width, measure, TEXT), "quiet")
         if self.headline is None:

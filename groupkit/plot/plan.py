@@ -1,10 +1,10 @@
-"""Decides which panes a plot over time has, what is in them, and how high they should be. It changes no figure.
+"""Plans the panes of a plot from ``over_time.py``: their number, content and height. It does not modify any figure.
 
-The *whole* pane shows all the time that was asked for. Below it stands a row of *close-ups*, each of which zooms in on
-an outage that is too short to be read there. ``closeups.py`` chooses these outages.
+The *whole* pane shows the entire requested time range. Below it is a row of *close-ups*, each of which zooms in on an
+outage that is too short to read in the whole pane. ``closeups.py`` chooses these outages.
 
-Each pane becomes one axes, and programs unpack ``figure.axes``. So the same call must keep its number of panes, even if
-the look changes: see ``least_height.py``. Lengths are pixels.
+Each pane becomes one ``Axes``, and user code unpacks ``figure.axes``. A given call must therefore keep producing the
+same number of panes even if the design changes; see ``least_height.py``. Lengths are in pixels.
 """
 
 from __future__ import annotations
@@ -33,18 +33,18 @@ from groupkit.timeline.content.times import moment_text
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
-# Makes a pane of one kind of plot. It gets the first time, the last time, and whether the pane is a close-up.
+# Builds a pane for one kind of plot, given the start time, the end time, and whether the pane is a close-up.
 PaneMaker = Callable[[float, float, bool], Pane]
 
-SIDE_MARGINS = 100  # Left and right of the lanes of the whole pane, together.
+SIDE_MARGINS = 100  # The left and right margins of the whole pane, combined.
 CLOSEUP_MARGINS = 50  # The same for a close-up, whose lanes have no names.
 TICKS_HEIGHT = 20  # Below a time axis.
 
-# The least height of the middle lane, as a multiple of the height of all bars above and below it.
+# The minimum height of the middle lane, as a multiple of the total height of the bars above and below it.
 LINE_TO_BARS = 0.75
 ROWS_TO_BARS = 1.05
 
-MANY_FAULTS = 4  # A close-up with at least so many bars of faults leaves out the harmless ones.
+MANY_FAULTS = 4  # A close-up with at least this many fault bars omits the harmless ones.
 
 
 class Plan(NamedTuple):
@@ -52,12 +52,12 @@ class Plan(NamedTuple):
 
     whole: Pane
     closeups: list[Pane]  # From left to right.
-    # What the whole pane needs above its time axis, and then the row of close-ups if there is one.
+    # The height that the whole pane needs above its time axis, followed by that of the row of close-ups, if any.
     heights: list[float]
 
 
 def plan_panes(timeline: Timeline, make_pane: PaneMaker, request: Request, width: float, max_height: float) -> Plan:
-    """Returns the plan of a plot of this ``width``. Automatic close-ups are left out if ``max_height`` is too low."""
+    """Plans a plot of this ``width``. Automatic close-ups are omitted if they do not fit within ``max_height``."""
     whole = _whole_pane(timeline, make_pane, request)
     whole_width = width - SIDE_MARGINS
     whole_height = _wanted_height(whole, whole_width)
@@ -69,7 +69,7 @@ def plan_panes(timeline: Timeline, make_pane: PaneMaker, request: Request, width
     closeups = [_closeup_pane(make_pane, closeup, number, whole) for number, closeup in enumerate(chosen, 1)]
     closeup_width = width / len(closeups) - CLOSEUP_MARGINS
 
-    # This must come before faults are left out: that is a part of the look, and may not change the number of panes.
+    # Check this before omitting harmless faults, which is a design choice and must not affect the number of panes.
     if request.closeups.is_automatic and max_height < math.inf:
         for_whole = least_height(timeline, whole, whole_width)
         for_closeups = max(least_height(timeline, pane, closeup_width) for pane in closeups)
@@ -85,7 +85,7 @@ def _whole_pane(timeline: Timeline, make_pane: PaneMaker, request: Request) -> P
     pane = make_pane(request.start, request.end, False)
 
     is_before_run = request.end <= timeline.start
-    is_after_run = timeline.start < timeline.end <= request.start  # A run of no length keeps its headline.
+    is_after_run = timeline.start < timeline.end <= request.start  # A run of zero length keeps its headline.
     if not request.headline or is_before_run or is_after_run:
         return pane
     return pane._replace(headline=headline_of(timeline, request.start, request.end))
@@ -105,11 +105,11 @@ def _wanted_height(pane: Pane, width: float) -> float:
     return lanes_height + height_of(heading)
 
 
-# -- which close-ups there are
+# -- choosing the close-ups
 
 
 def _choose_closeups(timeline: Timeline, whole: Pane, choice: CloseUpChoice, width: float) -> list[CloseUp]:
-    """Returns the periods that get a close-up in a plot of this width, the worst first."""
+    """Returns the intervals that get a close-up in a plot of this width, worst first."""
     limit = choice.limit
     if limit is None:
         fitting = int(width / MIN_CLOSEUP_WIDTH)
@@ -117,7 +117,7 @@ def _choose_closeups(timeline: Timeline, whole: Pane, choice: CloseUpChoice, wid
     if limit == 0:
         return []
 
-    # Of a client's wait, only the part in which the group works can get a close-up.
+    # Consider only those parts of a client's wait during which the group was available.
     content = whole.content._replace(stuck=stuck_bars(timeline, whole.start, whole.end))
     chosen = choose(
         content.bars(),
@@ -125,13 +125,16 @@ def _choose_closeups(timeline: Timeline, whole: Pane, choice: CloseUpChoice, wid
         election_time=election_time(timeline.meta),
         limit=limit,
         now=timeline.end,
-        commits=content.commits if choice.is_automatic else None,  # With them, close-ups of a flat line are left out.
+        commits=content.commits if choice.is_automatic else None,  # Passing these skips close-ups of a flat line.
     )
     return [_dated_by_arrow(closeup, content) for closeup in chosen]
 
 
 def _dated_by_arrow(closeup: CloseUp, whole: Content) -> CloseUp:
-    """Returns a close-up of lost writes with the time of their arrow, for its number and caption. Others stay."""
+    """Moves the time of a close-up's lost writes to that of their arrow, for use in its number and caption.
+
+    Close-ups of other problems are returned unchanged.
+    """
     loss = closeup.outage
     if loss.style != REVERTED:
         return closeup
@@ -141,7 +144,7 @@ def _dated_by_arrow(closeup: CloseUp, whole: Content) -> CloseUp:
     return closeup._replace(outage=loss._replace(start=time, end=time))
 
 
-# -- what a close-up shows
+# -- the content of a close-up
 
 
 def _closeup_pane(make_pane: PaneMaker, closeup: CloseUp, number: int, whole: Pane) -> Pane:
@@ -154,16 +157,20 @@ def _closeup_pane(make_pane: PaneMaker, closeup: CloseUp, number: int, whole: Pa
 
 
 def _with_all_falls(content: Content, whole: Content) -> Content:
-    """Returns a close-up's content with the falls of the whole pane, so that a branch looks lost in both."""
+    """Copies the whole pane's commit index drops (``falls``) into a close-up's content.
+
+    This makes a discarded branch of the log appear as lost in both panes.
+    """
     if content.commits is None or whole.commits is None:
         return content
-    if whole.commits.group_falls():  # The loss may be the group's, and the close-up would blame a branch that survives.
+    # The lost writes may be the group's own, in which case the close-up would blame a branch that survived.
+    if whole.commits.group_falls():
         return content
     return content._replace(commits=content.commits._replace(falls=whole.commits.falls))
 
 
 def _captions(outage: Bar) -> list[str]:
-    """Returns the wordings of the caption of a close-up, the longest first."""
+    """Returns alternative wordings of a close-up's caption, longest first."""
     if outage.start >= 1:
         when = time_text(round(outage.start, 1))
     else:  # Tenths of a second would be too coarse.
@@ -174,12 +181,12 @@ def _captions(outage: Bar) -> list[str]:
 
 
 def _without_harmless_faults(timeline: Timeline, closeup: Pane) -> Pane:
-    """Returns a close-up. If it has many faults, only those stay that may have a part in an outage or a wait."""
+    """If a close-up has many faults, keeps only those that may have contributed to an outage or a client's wait."""
     content = closeup.content
     if len(content.faults) < MANY_FAULTS:
         return closeup
     if content.writes or any(mark.style == VIOLATION for mark in content.marks):
-        return closeup  # Any fault may have a part in lost writes or in a violation.
+        return closeup  # Any fault may have contributed to lost writes or to a violation.
 
     of_group = outages_since(timeline, closeup.start)
     of_clients = waits(timeline, client_outages_since(timeline, closeup.start))
@@ -194,7 +201,11 @@ def _without_harmless_faults(timeline: Timeline, closeup: Pane) -> Pane:
 
 
 def _suspects(faults: Sequence[Bar], outage: Outage) -> list[Bar]:
-    """Returns the faults that began an outage of the group, if they explain it alone. Otherwise all during it."""
+    """Returns the faults that may have caused an outage.
+
+    If the faults that triggered a group outage are enough to explain it, only those are returned. Otherwise, all faults
+    that overlap the outage are returned.
+    """
     triggers = [fault for fault in faults if fault.start == outage.start]
     is_of_group = not outage.peer
     if triggers and is_of_group and not outage.has_further_faults:
@@ -204,12 +215,13 @@ def _suspects(faults: Sequence[Bar], outage: Outage) -> list[Bar]:
 
 def _with_only(content: Content, faults: list[Bar]) -> Content:
     """Returns the content with only these faults, and with a note that says so."""
-    # Other peers lose their lines, or they would lag for no visible reason. But the labels of branches need all peers.
+    # Drop the lines of unaffected peers, which would otherwise lag for no visible reason. If the log has diverged into
+    # branches, keep them, because the branch labels need all peers.
     commits = content.commits
     if commits is not None and not commits.branches:
         faulty = {peer for fault in faults for peer in fault.members}
         lines = {peer: line for peer, line in commits.peers.items() if peer in faulty}
         commits = commits._replace(peers=lines)
 
-    notes = content.notes or ["other faults not shown"]  # A pane has room for one note, and a fork's matters more.
+    notes = content.notes or ["other faults not shown"]  # A pane shows only one note, and a fork's note takes priority.
     return content._replace(faults=faults, commits=commits, notes=notes)

@@ -1,4 +1,4 @@
-"""Checks the arguments of a plot over time, and fills in their defaults."""
+"""Validates the arguments of the plots in ``over_time.py``, and fills in their defaults."""
 
 from __future__ import annotations
 
@@ -21,8 +21,9 @@ Size = tuple[float, float]  # Width and height.
 class CloseUpChoice(NamedTuple):
     """Which close-ups the user wants."""
 
-    limit: int | None  # At most so many. None stands for as many as fit side by side.
-    is_automatic: bool = False  # The user has not asked for any. So they are left out if they show little or lack room.
+    limit: int | None  # The maximum number of close-ups. None means as many as fit side by side, up to three.
+    # True if the user did not ask for close-ups. They are then omitted if they would show little or do not fit.
+    is_automatic: bool = False
 
 
 NO_CLOSEUPS = CloseUpChoice(limit=0)
@@ -31,12 +32,12 @@ AUTOMATIC_CLOSEUPS = CloseUpChoice(limit=None, is_automatic=True)
 
 
 class Request(NamedTuple):
-    """The checked arguments of a plot."""
+    """The validated arguments of a plot."""
 
     start: float  # In virtual seconds, as is ``end``.
     end: float
-    ax: Axes | FigureBase | None  # Where to draw. None asks for a new figure.
-    figsize: Size | None  # Of a new figure, in inches. It is None if there is an ``ax``.
+    ax: Axes | FigureBase | None  # Where to draw. None means a new figure.
+    figsize: Size | None  # The size of a new figure, in inches. Always None if ``ax`` is given.
     closeups: CloseUpChoice
     headline: bool
 
@@ -53,9 +54,10 @@ def parse_request(
     fold: bool | None,
     headline: bool,
 ) -> Request:
-    """Returns the arguments of a plot as a ``Request``. ``plot.committed`` explains them.
+    """Validates the arguments of a plot, and returns them as a ``Request``. See ``plot.committed`` for their meaning.
 
-    Raises an error for wrong arguments, or if the peers lack the attribute that the plot ``needs``, such as "leader".
+    ``needs`` is the name of a node attribute that the plot requires, such as "leader". Raises ``ValueError`` if the run
+    does not record it.
     """
     axes = None if isinstance(ax, FigureBase) else ax
     check_run(timeline, axes, needs, start=start, end=end, around=around)
@@ -68,7 +70,7 @@ def parse_request(
         choice = _parse_closeups(closeups, axes)
     elif ax is None and start is None and end is None and around is None:
         choice = AUTOMATIC_CLOSEUPS
-    else:  # A user who has chosen the place or the time expects no further axes.
+    else:  # A user who has chosen the axes or the time range does not expect additional axes.
         choice = NO_CLOSEUPS
 
     if figsize is not None:
@@ -96,7 +98,7 @@ def _parse_closeups(closeups: object, axes: Axes | None) -> CloseUpChoice:
 
 
 def _parse_fold(fold: object, closeups: object, axes: Axes | None) -> CloseUpChoice:
-    """Reads the old name of ``closeups``. Old programs give it with axes of any kind, so it refuses none."""
+    """Parses ``fold``, the old name of ``closeups``. Old programs pass it with any axes, so insets are accepted too."""
     if fold not in (True, False):
         raise TypeError(f"fold is the old name of closeups, and is True, False, or None, not {fold!r}")
     if closeups is not None:
@@ -108,7 +110,7 @@ def _parse_fold(fold: object, closeups: object, axes: Axes | None) -> CloseUpCho
 
 
 def _has_room_below(axes: Axes | None) -> bool:
-    """Whether close-ups can be added. They take a part of the axes' cell in a grid, and an inset has no such cell."""
+    """Whether close-ups can be added. They use part of the axes' grid cell, which an inset does not have."""
     return axes is None or axes.get_subplotspec() is not None
 
 

@@ -1,7 +1,8 @@
-"""Shrinks axes to their middle lane, to leave room for the heading and the other lanes.
+"""Shrinks an ``Axes`` to the middle lane of a plot, leaving space for the heading and the other lanes.
 
-matplotlib gives axes a *place* in the figure. Before each drawing it asks their *locator* where they really stand.
-``Room`` is such a locator. A second run in the same axes is nested in the middle lane of the first::
+matplotlib allocates an area of the figure to each ``Axes``. Before each draw, it asks the axes' *locator* for their
+actual position. ``Room`` is such a locator: it divides the allocated area between the heading, the lanes and the axes.
+If a second run is plotted in the same axes, it is nested in the middle lane of the first::
 
     heading                                   Placement.headroom
     leaders of the first run       y = 0   }
@@ -11,8 +12,8 @@ matplotlib gives axes a *place* in the figure. Before each drawing it asks their
     faults of the first run                }  Placement.below
     time axis
 
-*Twins*, the axes that ``twinx`` and ``twiny`` make, share one ``Room`` and shrink together. A room keeps no sizes, so
-none can be stale after a zoom or a resize. ``pixels.py`` explains pixels, points and dots.
+*Twins*, the axes created by ``twinx`` and ``twiny``, share one ``Room`` and shrink together. A room caches no sizes, so
+none can be stale after a zoom or a resize. See ``pixels.py`` for the units: pixels, points and dots.
 """
 
 from __future__ import annotations
@@ -41,7 +42,7 @@ class Placement(NamedTuple):
     """How the height of a room is divided, in pixels."""
 
     headroom: float  # The height of the heading.
-    layouts: list[Layout]  # One for each run, from the outside to the inside. Each has y = 0 at its own top.
+    layouts: list[Layout]  # One per run, from outermost to innermost. Each has y = 0 at its own top.
 
     @property
     def above(self) -> float:
@@ -60,15 +61,15 @@ class Placement(NamedTuple):
         return self.layouts[0].height - self.above - self.middle_height
 
     def axes_top(self, depth: int) -> float:
-        """Returns the y of the top of the axes in ``layouts[depth]``."""
+        """Returns the y coordinate of the top of the axes, relative to ``layouts[depth]``."""
         own, *inner = self.layouts[depth:]
         return own.top + sum(layout.top for layout in inner)
 
 
 class PaneArtist(Artist):
-    """All that a room knows of a run: its pane, its axes and its font. The subclass ``Lanes`` adds the drawing.
+    """The base class of ``Lanes``. It holds what a ``Room`` needs to know about a run: its pane, axes and font.
 
-    Pickled figures hold the attributes by name.
+    Pickled figures refer to the attributes by name.
     """
 
     def __init__(self, ax: Axes, pane: Pane, room: Room) -> None:
@@ -76,9 +77,9 @@ class PaneArtist(Artist):
         self.ax = ax
         self.pane = pane
         self.room = room  # All runs in these axes and their twins share it.
-        self._name = ""  # The label that ``name_y_axis`` has set. If the axis has another one, that is the user's.
+        self._name = ""  # The label last set by ``name_y_axis``. Any other label was set by the user.
 
-        # The style is read once: a figure is often drawn after its ``with plt.style.context(...)`` has ended.
+        # Capture the style here, since a figure is often drawn after its ``with plt.style.context(...)`` has ended.
         self._font = FontProperties()
         self._pixel = pixel_size()  # In inches.
 
@@ -87,26 +88,27 @@ class PaneArtist(Artist):
         return pixels * self._pixel * POINTS_PER_INCH
 
     def sized(self, box: Bbox) -> SizedPane:
-        """Returns the pane as it stands in ``box``, the place of its room in dots."""
+        """Returns the pane sized to ``box``, which is the area of its room in dots."""
         return SizedPane(pane=self.pane, ax=self.ax, box=box, font=self._font, pixel=self._pixel)
 
     def name_y_axis(self, height: float) -> None:
-        """Gives the y axis the longest name that fits into ``height`` pixels, unless the user has named it."""
+        """Labels the y axis with the longest name that fits in ``height`` pixels, unless the user has labelled it."""
         if self.ax.get_ylabel() == self._name:
             self._name = fitting(self.pane.middle.names, height, partial(width_in, self._font), TEXT)
             self.ax.yaxis.label.set_text(self._name)
 
 
 class Room:
-    """The locator of axes with lanes, and of their twins. After ``ax.clear()`` they get their whole place back.
+    """The locator for an ``Axes`` that has lanes, and for its twins.
 
-    Pickled figures hold its attributes and the method ``whole`` by name.
+    After ``ax.clear()``, the axes get their full area back. Pickled figures refer to the attributes and the method
+    ``whole`` by name.
     """
 
     def __init__(self, ax: Axes) -> None:
         self._ax = ax
-        self._outer: Callable[..., Bbox] | None = ax.get_axes_locator()  # The one that it replaces. An inset has one.
-        self._added: list[PaneArtist] = []  # It includes runs that the user has removed since, so read ``runs``.
+        self._outer: Callable[..., Bbox] | None = ax.get_axes_locator()  # The locator being replaced, as in an inset.
+        self._added: list[PaneArtist] = []  # May include runs that the user has since removed. Use ``runs`` instead.
 
     @classmethod
     def of(cls, ax: Axes) -> Room:
@@ -123,11 +125,11 @@ class Room:
         for twin in self.twins:
             twin.set_axes_locator(self)
 
-    # -- questions, which change nothing
+    # -- read-only queries
 
     @property
     def runs(self) -> list[PaneArtist]:
-        """The lanes of each run, from the outside to the inside."""
+        """The artist of each run, from outermost to innermost."""
         return [run for run in self._added if run in run.ax.artists]
 
     @property
@@ -136,19 +138,19 @@ class Room:
         return twins_of(self._ax)
 
     def whole(self, _ax: object = None, renderer: RendererBase | None = None) -> Bbox:
-        """Returns the place of the heading and all lanes, in fractions of the figure. It can serve as a locator."""
+        """Returns the area of the heading and all lanes, in figure coordinates. Can be used as a locator."""
         if self._outer is None:
             return self._ax.get_position(original=True)
         return self._outer(self._ax, renderer)
 
     @property
     def box(self) -> Bbox:
-        """The place of the heading and all lanes, in dots."""
+        """The area of the heading and all lanes, in dots."""
         return self.whole().transformed(self._ax.figure.transSubfigure)
 
     @property
     def panes(self) -> list[Pane]:
-        """The pane of each run, from the outside to the inside."""
+        """The pane of each run, from outermost to innermost."""
         return [run.pane for run in self.runs]
 
     @property
@@ -157,7 +159,7 @@ class Room:
         return any(str(twin.yaxis.get_label_position()) == "right" for twin in self.twins)
 
     def placement(self) -> Placement:
-        """Lays out all runs for the present size and limits of the axes. There must be at least one run."""
+        """Lays out all runs for the current size and limits of the axes. There must be at least one run."""
         outermost, *inner = [run.sized(self.box) for run in self.runs]
 
         # Plots side by side are meant to be compared, so their headings and middle lanes get the same height.
@@ -179,7 +181,7 @@ class Room:
         return Placement(headroom, layouts)
 
     def _neighbours(self) -> list[PaneArtist]:
-        """Returns the first run of each other axes in the figure whose place has the same top and bottom."""
+        """Returns the first run of every other ``Axes`` in the figure whose area has the same top and bottom."""
         neighbours = []
         for ax in self._ax.figure.axes:
             runs = runs_in([ax])
@@ -188,45 +190,48 @@ class Room:
         return neighbours
 
     def _middle_place(self, placement: Placement) -> Bbox:
-        """Returns the place of the middle lane, in fractions of the figure."""
+        """Returns the area of the middle lane, in figure coordinates."""
         box = self.box
         dots_per_pixel = self.runs[0].sized(box).dots_per_pixel
         bottom = box.y0 + placement.below * dots_per_pixel
         middle = Bbox.from_bounds(box.x0, bottom, box.width, placement.middle_height * dots_per_pixel)
         return middle.transformed(self._ax.figure.transSubfigure.inverted())
 
-    # -- what matplotlib calls
+    # -- methods called by matplotlib
 
     def __call__(self, ax: object, renderer: RendererBase) -> Bbox:
-        """Runs ``_fit_axes``, and returns the place of the axes. No other hook comes before they are measured."""
+        """Returns the position of the axes.
+
+        This also runs ``_fit_axes``, because matplotlib offers no other hook before it measures the axes.
+        """
         if not self.runs:
             return self.whole(ax, renderer)
         placement = _fit_axes(self)
         return self._middle_place(placement)
 
     def get_subplotspec(self) -> SubplotSpec | None:
-        """Returns the place of the axes in their grid, which ``tight_layout`` asks for."""
+        """Returns the grid cell of the axes. ``tight_layout`` calls this method."""
         return self._ax.get_subplotspec()
 
 
 def _are_level(one: Bbox, other: Bbox) -> bool:
-    """Whether two boxes have the same top and bottom, in whole dots."""
+    """Whether two boxes have the same top and bottom, rounded to whole dots."""
     return bool((one.intervaly.round() == other.intervaly.round()).all())
 
 
 def _fit_axes(room: Room) -> Placement:
-    """Makes all changes that the axes need before a drawing, and returns the placement that they then fit.
+    """Adjusts the limits, spines and labels of the axes before a draw, and returns the resulting placement.
 
-    matplotlib may ask for this any number of times. A second call changes nothing.
+    This function is idempotent, because matplotlib may call the locator any number of times.
     """
     runs = room.runs
     for run in runs:
         _follow_scale(run.ax.xaxis, run.ax.set_xbound)
         _follow_scale(run.ax.yaxis, run.ax.set_ybound)
-    placement = room.placement()  # It reads the limits, and nothing that is set below.
+    placement = room.placement()  # This depends on the limits, but not on anything that is set below.
 
     for twin in room.twins:
-        twin.set_axes_locator(room)  # The user may have made this twin after the plot.
+        twin.set_axes_locator(room)  # The user may have created this twin after plotting.
         if twin.xaxis.get_label_position() == "top":
             _move_time_axis(twin, "top", runs[0].points(placement.above))
         else:
@@ -237,7 +242,7 @@ def _fit_axes(room: Room) -> Placement:
 
 
 def _follow_scale(axis: Axis, set_bound: Callable[[float, float], None]) -> None:
-    """Moves each limit of an axis that its scale cannot show, such as 0 on a log scale."""
+    """Corrects any axis limit that is invalid for the axis's scale, such as 0 on a log scale."""
     low, high = sorted(axis.get_view_interval())
     valid_low, valid_high = axis.limit_range_for_scale(low, high)
     if (valid_low, valid_high) != (low, high):
@@ -245,19 +250,19 @@ def _follow_scale(axis: Axis, set_bound: Callable[[float, float], None]) -> None
 
 
 def _move_time_axis(ax: Axes, side: Literal["top", "bottom"], points: float) -> None:
-    """Moves the x axis away from the axes. To set a position resets the ticks, so only a new one is set."""
+    """Moves the x axis outwards by ``points``. Setting a position resets the ticks, so it is set only if it changed."""
     spine = ax.spines[side]
     if ax.xaxis.get_visible() and spine.get_position() != ("outward", points):
         spine.set_position(("outward", points))
 
 
 def runs_in(axes: Iterable[Axes]) -> list[PaneArtist]:
-    """Returns the runs in these axes, without those of their twins."""
+    """Returns the artists of the runs plotted in ``axes``, excluding those in their twins."""
     return [artist for ax in axes for artist in ax.artists if isinstance(artist, PaneArtist)]
 
 
 def twins_of(ax: Axes) -> list[Axes]:
-    """Returns ``ax``, and then its twins: the axes that share an axis with it and have the same place."""
+    """Returns ``ax`` followed by its twins: the axes that share an axis with it and have the same position."""
     sharing = {*ax.get_shared_x_axes().get_siblings(ax), *ax.get_shared_y_axes().get_siblings(ax)}
     place = ax.get_position(original=True).bounds
 

@@ -1,4 +1,4 @@
-"""A middle lane with a row for each peer. Its bars are high, and have their labels inside."""
+"""``Rows``: the main chart of ``leadership`` and ``roles``, with a row of labelled bars for each peer."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ from groupkit.plot.pane_content import Middle, Pane
 from groupkit.plot.state_bars import STATE
 from groupkit.timeline.content.bars.bar import DOWN, LEADERLESS, LEADS, MINORITY, Bar
 
-# Pixels
+# Lengths in pixels
 ROW_HEIGHT = 30
-PADDING = 5.0  # beside a label in a bar, together
-TIP = 5.0  # the length of the pointed end of a bar that goes on
-SMALLEST = 9.0  # the font size of a label in two lines, or in a low bar
+PADDING = 5.0  # the total horizontal padding around a label inside a bar
+TIP = 5.0  # the length of the pointed end of a bar that continues beyond the plot
+SMALLEST = 9.0  # the font size for a label that is too tall for its bar at the normal size
 
-LOW_BAR_SHARE = 0.62  # the height of other bars, as a share of the height of a leader's
-CANDIDATE, FOLLOWER, NO_WINNER = "candidate", "follower", "no winner"  # more styles of bars
+LOW_BAR_SHARE = 0.62  # the height of a low bar, such as a follower's, as a fraction of a leader's
+CANDIDATE, FOLLOWER, NO_WINNER = "candidate", "follower", "no winner"  # additional bar styles
 NO_LEADER = "no leader"  # the name of a row
 
 
 class Rows:
-    """A middle lane of named rows of bars, the first one at y = 0; see ``Middle``."""
+    """A middle lane with named rows of bars, the first at y = 0. Implements the ``Middle`` protocol."""
 
     beside = ""
     names = ()
@@ -35,12 +35,13 @@ class Rows:
 
     def __init__(self, rows: Sequence[tuple[str, Sequence[Bar]]]) -> None:
         self._rows = rows
-        self._order = [name for name, _ in rows]  # of the rows of the axis, which other runs may share
+        self._order = [name for name, _ in rows]  # the row order on the y axis, which other runs may share
 
     def limits(self, sharing: Sequence[Middle]) -> tuple[float, float]:
-        """Returns the bottom and the top of the y axis. Also gives all runs ``sharing`` it one order of the rows.
+        """Returns the bottom and top limits of the y axis, and gives all lanes in ``sharing`` the same row order.
 
-        That is the order of a run which has all rows. Without one, the peers are sorted, above the two special rows.
+        If one lane contains all the rows, its order is used. Otherwise the peers are sorted by name, followed by the
+        "no leader" and "no winner" rows.
         """
         lanes = [other for other in sharing if isinstance(other, Rows)]
         names = [[name for name, _ in other._rows] for other in lanes]
@@ -91,14 +92,14 @@ def _style(bar: Bar) -> Paint:
 
 
 def _bar(bar: Bar, time: Scale, top: float, bottom: float, measure: Measure) -> Iterator[Shape]:
-    """Yields a bar, and the first of its labels that fits."""
+    """Yields the shapes of a bar, including the first of its labels that fits."""
     (left, right), (fill, opacity, ink), y = ends(bar, time), _style(bar), (top + bottom) / 2
     before, after = time.cuts(bar.start, bar.end)
     if bar.style == DOWN:
         bar, after = worded(bar), after or bar.lasts
     corners = [(left, top), (right, top), *[(right + TIP, y)] * after, (right, bottom), (left, bottom)]
     corners += [(left - TIP, y)] * before
-    yield Area(corners, "paper")  # hides the line of the row, which would show through a pale bar
+    yield Area(corners, "paper")  # hides the row's grid line, which would show through a pale bar
     yield Area(corners, fill, opacity)
     if bar.style == CANDIDATE:
         yield Line([*corners, corners[0]], "soft", 1.0, dashed=True)

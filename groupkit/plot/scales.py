@@ -1,4 +1,4 @@
-"""The ``Scale`` of an axis of matplotlib, which follows the limits, the ticks and the scale that users set."""
+"""Adapts a matplotlib axis to the ``Scale`` interface, so that shapes follow the user's limits, ticks and scale."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from groupkit.pictures.shapes import Scale
 
 
 class AxisScale(Scale):
-    """The scale of an axis, with its lower limit at the pixel ``first`` and its higher one at ``last``."""
+    """A ``Scale`` that maps the lower limit of an axis to the pixel ``first``, and its upper limit to ``last``."""
 
     def __init__(self, axis: Axis, first: float, last: float) -> None:
         transform = axis.get_transform()
@@ -28,7 +28,7 @@ class AxisScale(Scale):
 
 
 class TickedScale(AxisScale):
-    """The scale of an axis with the ticks that the axis has, which users may set."""
+    """An ``AxisScale`` that also takes its ticks from the axis, where the user may have set them."""
 
     def __init__(self, axis: Axis, first: float, last: float) -> None:
         super().__init__(axis, first, last)

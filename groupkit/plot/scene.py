@@ -1,4 +1,8 @@
-"""``Scene``: axes with a lane for each peer, and the drawing that ``spacetime``, ``logs`` and ``elections`` share."""
+"""``Scene`` and the drawing helpers shared by ``spacetime``, ``logs`` and ``elections``.
+
+These plots give each peer a *lane*, a horizontal strip that is one unit high on the y axis. In this module, "pixels"
+are matplotlib's display coordinates, which ``pixels.py`` calls dots.
+"""
 
 from __future__ import annotations
 
@@ -27,16 +31,17 @@ from groupkit.timeline.timeline import Timeline
 if TYPE_CHECKING:
     from groupkit.sim.recorder import Row
 
-StyleOptions = dict[str, Any]  # keyword arguments of matplotlib
+StyleOptions = dict[str, Any]  # keyword arguments for matplotlib
 LegendEntry = Line2D | Patch
 MOST_LEGEND_COLUMNS = 7
 
 
 class Scene(NamedTuple):
-    """One plot: its axes, its colours, and the run that it shows.
+    """The context for drawing one plot: its axes, its colours, and the run that it shows.
 
-    ``start`` and ``end`` are the limits of the x axis. They are virtual seconds, until ``logs`` or ``elections``
-    replaces them by columns. ``has``: which of ``protocols.ATTRIBUTES`` the protocol of the run records.
+    ``start`` and ``end`` are the limits of the x axis. They are initially in virtual seconds, but ``logs`` and
+    ``elections`` replace them with column positions. ``rows`` holds the recorded events, and ``has`` is the subset of
+    ``protocols.ATTRIBUTES`` that the run's protocol records.
     """
 
     ax: Axes
@@ -60,11 +65,11 @@ class Scene(NamedTuple):
 
     @property
     def roles(self) -> list[RoleSpan]:
-        """Every period of one role in one term, with the roles that pictures show."""
+        """The role intervals of all peers; see ``roles_of``."""
         return roles_of(self.timeline)
 
     def bands(self, kind: str) -> list[Band]:
-        """Returns the visible periods of one kind, see ``analysis/periods.py``. They are not clipped."""
+        """Returns the visible periods of one kind (see ``analysis/periods.py``), without clipping them."""
         bands = periods_of(self.timeline.recorder).bands(kind, self.timeline.end, self.timeline.start)
         return [band for band in bands if self.inside(band.start, band.end)]
 
@@ -90,7 +95,7 @@ class Scene(NamedTuple):
 
 
 def roles_of(timeline: Timeline) -> list[RoleSpan]:
-    """Returns every period of one role in one term, with the roles that pictures show."""
+    """Returns each interval in which a peer had one role in one term. Roles are normalised by ``shown_role``."""
     shown: list[Row] = []
     for row in timeline.recorder.rows:
         if row[KIND] == "state":
@@ -104,7 +109,7 @@ def roles_of(timeline: Timeline) -> list[RoleSpan]:
 def make_scene(
     timeline: Timeline, ax: Axes | None, start: float | None, end: float | None, *, height: float = 3.6
 ) -> Scene:
-    """Prepares ``ax`` for a plot from ``start`` to ``end``. Without ``ax`` it makes a figure of ``height`` inches."""
+    """Prepares ``ax`` for a plot from ``start`` to ``end``. Without ``ax``, creates a figure ``height`` inches tall."""
     first, last = limits(timeline, start, end)
     if ax is None:
         ax = plt.figure(figsize=(WIDTH, height), layout="constrained").subplots()
@@ -117,14 +122,14 @@ def make_scene(
 
 
 def peers_by_place(timeline: Timeline) -> Sequence[str]:
-    """Returns the peers in the order of their names, but those of one place stand together."""
+    """Returns the peers grouped by datacentre (``place``), keeping the timeline's order within each one."""
     places = Latencies.of_run(timeline.meta).places
     order = list(dict.fromkeys(places.values()))
     return sorted(timeline.peers, key=lambda peer: order.index(places[peer]) if peer in places else len(order))
 
 
 def lane_names(timeline: Timeline) -> dict[str, str]:
-    """Returns the label of each peer's lane, with its place and its name, in the order of the lanes."""
+    """Returns the label of each peer's lane, in lane order. A label includes the peer's datacentre, if it has one."""
     places = Latencies.of_run(timeline.meta).places
     return {peer: f"{places[peer]} · {peer}" if peer in places else str(peer) for peer in peers_by_place(timeline)}
 
@@ -137,9 +142,9 @@ def draw_bars(
     full: bool = False,
     **style: Any,
 ) -> None:
-    """Draws rectangles over the visible ``periods``.
+    """Draws a rectangle for each of the visible ``periods``.
 
-    ``y`` is their lower edge and their height: in data units, or with ``full`` as shares of the axes' height.
+    ``y`` is (lower edge, height), in data coordinates or, if ``full`` is true, as fractions of the height of the axes.
     """
     shown = [scene.clip(*period) for period in periods if scene.inside(*period)]
     if shown:
@@ -150,7 +155,7 @@ def draw_bars(
 def draw_marks(
     scene: Scene, points: Sequence[tuple[float, float]], label: str, clip: bool = True, **style: Any
 ) -> list[LegendEntry]:
-    """Draws a marker at each visible (time, y). Returns the entry for the legend, if there is a marker."""
+    """Draws a marker at each visible (time, y) point. Returns [legend entry], or [] if no point is visible."""
     shown = [point for point in points if scene.start <= point[0] <= scene.end]
     style = {"linestyle": "none", "markeredgecolor": scene.theme.soft, "markeredgewidth": 0.8, **style}
     scene.ax.plot(*zip(*shown), zorder=6, clip_on=clip, **style)
@@ -158,7 +163,10 @@ def draw_marks(
 
 
 def add_lanes(scene: Scene, names: Sequence[str]) -> dict[str, int]:
-    """Gives each peer a lane, the first on top, and returns the y of each. Of very many only some get a label."""
+    """Assigns the peers to lanes from top to bottom, and returns the y coordinate of each.
+
+    If there are too many lanes for their labels to fit, only some are labelled.
+    """
     count = len(names)
     scene.ax.set_ylim(count - 0.4, -0.6)
     points_per_lane = float(scene.ax.get_window_extent().height) / scene.dpi * 72 / max(1, count)
@@ -176,18 +184,19 @@ def height_of(lane_count: int) -> float:
 
 
 def add_title(scene: Scene, title: str, *, shows_messages: bool = False) -> None:
-    """Adds a title over the axes, with a note if rules are off or records are missing."""
+    """Adds a title above the axes, with a note if rules are switched off or old records were dropped."""
     timeline = scene.timeline
-    # Both notes say which old records were dropped. ``timeline.note`` also counts messages; ``note_on_rows`` does not.
+    # Both notes report dropped records. ``timeline.note`` includes dropped messages, and ``note_on_rows`` does not.
     lines = [title, rules_note(timeline.meta), timeline.note if shows_messages else note_on_rows(timeline)]
     left_title(scene.ax, "\n".join(filter(None, lines)))
 
 
 def add_legend(scene: Scene, entries: Sequence[LegendEntry], points: float = 38) -> None:
-    """Adds a legend ``points`` below the axes, under the label of the x axis, with as many columns as fit.
+    """Adds a legend at a distance of ``points`` below the axes, using as many columns as fit.
 
-    It tries fewer and fewer columns; each ``ax.legend`` replaces the one before. The legend should not be wider than
-    the axes, or matplotlib's constrained layout would shrink them further each time that the figure is drawn.
+    The loop reduces the number of columns until the legend is no wider than the axes. Each ``ax.legend`` call replaces
+    the previous legend. A wider legend would make matplotlib's constrained layout shrink the axes further on every
+    draw.
     """
     if not entries:
         return

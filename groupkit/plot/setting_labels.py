@@ -1,4 +1,4 @@
-"""Short labels for the values of a sweep's parameter. Different values always get different labels."""
+"""Formats the values of a sweep parameter as short labels. Different values always get different labels."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from typing import Any
 
 from groupkit.plain import cut
 
-LONGEST_LABEL = 40  # characters, apart from the signs of a cut and a number
+LONGEST_LABEL = 40  # in characters, not counting an ellipsis or a number added to make the label unique
 
 
 def labels_of(values: Sequence[Any]) -> list[str]:
-    """Returns a label for each of the different ``values``. Long ones show the part in which they differ."""
+    """Returns a label for each of the distinct ``values``. Long labels are shortened to the part that differs."""
     full = _full_labels(values)
     for short in _shortened(full):
         if len(set(short)) == len(set(full)):
@@ -24,11 +24,11 @@ def labels_of(values: Sequence[Any]) -> list[str]:
 
 
 def numbered(labels: Sequence[str]) -> list[str]:
-    """Returns the labels. Those that are equal get their position, such as "Model (2)"."""
+    """Makes labels unique by appending its position to each duplicate, as in "Model (2)"."""
     counts = Counter(labels)
     if len(counts) == len(labels):
         return list(labels)
-    # The second round is for a label that looked like a numbered one.
+    # Recurse, because a numbered label may collide with a label that already looked like that.
     return numbered([f"{text} ({at})" if counts[text] > 1 else text for at, text in enumerate(labels, 1)])
 
 
@@ -44,7 +44,7 @@ def _full_labels(values: Sequence[Any]) -> list[str]:
 
 
 def _text(value: Any, values: Sequence[Any], *, with_defaults: bool) -> str:
-    """Returns the text of a value. For a dataclass it has only the fields that differ among ``values``."""
+    """Formats a value. For a dataclass, includes only the fields that differ among ``values``."""
     if isinstance(value, float):
         return f"{value:g}"
     if not dataclasses.is_dataclass(value) or isinstance(value, type):
@@ -62,14 +62,14 @@ def _text(value: Any, values: Sequence[Any], *, with_defaults: bool) -> str:
 
 
 def _shortened(full: Sequence[str]) -> Iterator[list[str]]:
-    """Yields ways to shorten the texts, the best first."""
+    """Yields alternative shortenings of the labels, best first."""
     yield [cut(text, LONGEST_LABEL) for text in full]
 
     first_difference = next(position for position, letters in enumerate(zip_longest(*full)) if len(set(letters)) > 1)
     start = max(0, first_difference - 8)
     yield [text if len(text) <= LONGEST_LABEL else f"…{text[start : start + LONGEST_LABEL]}" for text in full]
 
-    for separator in (", ", " "):  # whole settings, or else words
+    for separator in (", ", " "):  # first elide whole settings that all labels share, then single words
         parts_of_texts = [text.split(separator) for text in full]
         shared = set(parts_of_texts[0]).intersection(*parts_of_texts)
         shorter = []

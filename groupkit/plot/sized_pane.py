@@ -1,7 +1,7 @@
-"""``SizedPane``: computes the layout and the shapes of one run, for the size that its axes have at one moment.
+"""``SizedPane``: computes the layout and shapes of one run's plot for the current size of its axes.
 
-It only reads the axes, and knows neither the room nor any artist. Shapes are measured in pixels (see ``pixels.py``),
-from the top left corner of the lanes, with y downwards.
+It reads the axes without modifying them, and does not depend on ``Room`` or on any artist. Shapes are measured in
+pixels (see ``pixels.py``) from the top left corner of the lanes, with y increasing downwards.
 """
 
 from __future__ import annotations
@@ -25,18 +25,18 @@ from groupkit.plot.pane_content import BADGE_ROOM, Pane
 from groupkit.plot.pixels import POINTS_PER_INCH, width_in
 from groupkit.plot.scales import AxisScale, TickedScale
 
-BADGE_CLEARANCE = 4  # Pixels on each side of the middle of a close-up's number, which the labels of outages avoid.
+BADGE_CLEARANCE = 4  # The pixels on each side of the centre of a close-up's number that outage labels must avoid.
 
 
 @dataclass(frozen=True, kw_only=True)
 class SizedPane:
-    """A pane with its present size. Make a new one for each use, since the user may resize the figure."""
+    """A pane together with its current size. Create a new one for each use, since the user may resize the figure."""
 
     pane: Pane
     ax: Axes
-    box: Bbox  # The place of the heading and all lanes, in dots.
+    box: Bbox  # The area of the heading and all lanes, in dots.
     font: FontProperties
-    pixel: float  # In inches.
+    pixel: float  # The size of one pixel, in inches.
 
     # -- sizes and scales
 
@@ -63,7 +63,7 @@ class SizedPane:
         return self.ax.bbox.height / self.dots_per_pixel
 
     def _time_scale(self) -> Scale:
-        """Returns the scale of the time, from left to right even if the axis is inverted."""
+        """Returns the time scale, which runs from left to right even if the axis is inverted."""
         return AxisScale(self.ax.xaxis, 0.0, self.width)
 
     def _y_scale(self, axes_top: float) -> Scale:
@@ -81,11 +81,11 @@ class SizedPane:
         return self.pane.middle.ticks(AxisScale(self.ax.yaxis, self._axes_height(), 0.0))
 
     def layout(self, height: float) -> Layout:
-        """Returns where the lanes would stand in so many pixels of height."""
+        """Returns the layout of the lanes for a total height of ``height`` pixels."""
         return Layout(self.pane.content, self._time_scale(), height, self.measure)
 
     def extent(self) -> Bbox:
-        """Returns the box of the lanes in dots, with their names on the left and the last index on the right."""
+        """Returns the lanes' bounding box in dots, including the names on the left and the last index on the right."""
         box = self.box
         last_index_width = self.measure(self.pane.middle.beside, TEXT) * BOLD + LAST_INDEX_GAP
         left = box.x0 - NAMES_WIDTH * self.dots_per_pixel
@@ -101,12 +101,13 @@ class SizedPane:
     # -- shapes
 
     def lane_layers(self, layout: Layout, axes_top: float, *, is_outermost: bool, has_right_axis: bool) -> Layers:
-        """Returns the shapes of all lanes. ``axes_top`` is the y of the top of the axes."""
+        """Returns the shapes of all lanes. ``axes_top`` is the y coordinate of the top of the axes."""
         pane = self.pane
-        if not is_outermost:  # Only the outermost run has numbers of close-ups.
+        if not is_outermost:  # Only the outermost run shows close-up numbers.
             pane = pane._replace(closeups=())
 
-        # The numbers of close-ups stand above the plot. But a plot with a line puts those of moments at that line.
+        # Close-up numbers go above the chart. If the chart has a commit index line, the numbers for instantaneous
+        # events go on that line instead.
         styles = PERIODS if pane.has_line else PERIODS + MOMENTS
         badges: list[Shape] = []
         taken = []
@@ -125,9 +126,9 @@ class SizedPane:
         return layers
 
     def heading_shapes(self, lines: Sequence[HeadingLine], renderer: RendererBase, top: float) -> list[Shape]:
-        """Returns the heading, from y = ``top`` downwards. That of a close-up begins with its number."""
+        """Returns the shapes of the heading, starting at y = ``top``. A close-up's heading begins with its number."""
         if self.pane.is_closeup:
-            top += AIR  # The free space goes above the caption, to part it from the plot of the whole run.
+            top += AIR  # Put the spacing above the caption, to separate it from the plot of the whole run.
 
         shapes: list[Shape] = []
         for line in lines:
@@ -141,7 +142,7 @@ class SizedPane:
         return shapes
 
     def _heading_labels(self, renderer: RendererBase, line: HeadingLine, x: float, y: float) -> list[Label]:
-        """Returns a label for each colour in a line of the heading. Each begins exactly where the one before ends."""
+        """Returns a label for each coloured part of a heading line. Each starts exactly where the previous one ends."""
         font = self.font.copy()
         font.set_weight("bold" if line.bold else "normal")
         font.set_size(line.size * self.pixel * POINTS_PER_INCH)
@@ -155,7 +156,7 @@ class SizedPane:
         return labels
 
     def heading(self, panes: Sequence[Pane]) -> list[HeadingLine]:
-        """Returns the lines above the lanes. If the axes have several ``panes``, these are only their captions."""
+        """Returns the lines of the heading. If the axes show several ``panes``, it contains only their captions."""
         if len(panes) == 1:
             return self.pane.heading(self.width, self.height, self.font)
 
@@ -165,7 +166,10 @@ class SizedPane:
 
 
 def _rendered_width(renderer: RendererBase, text: str, font: FontProperties) -> float:
-    """Returns the exact width of a text in dots. A space at its end counts only if a letter follows, here a bar."""
+    """Returns the exact width of ``text`` in dots.
+
+    Trailing spaces are measured only if another character follows, so this appends "|" and subtracts its width.
+    """
     with_bar, _, _ = renderer.get_text_width_height_descent(f"{text}|", font, False)
     bar, _, _ = renderer.get_text_width_height_descent("|", font, False)
     return with_bar - bar

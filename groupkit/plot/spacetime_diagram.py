@@ -1,6 +1,9 @@
-"""``plot.spacetime``, the space-time diagram: a line for each peer, and messages as arrows between them.
+"""``plot.spacetime``: the space-time diagram, with a line for each peer and an arrow for each message.
 
-``lifelines.py`` draws the lines of the peers. The texts come last, when the layout is known: see ``free_labels.py``.
+``lifelines.py`` draws the peers' lines. Labels are added last, once the layout is known; see ``free_labels.py``.
+
+A message's *fate* is what happened to it, such as "delivered" or "cut". An arrow's *family* selects its line style and
+legend entry.
 """
 
 from __future__ import annotations
@@ -45,24 +48,25 @@ if TYPE_CHECKING:
 # Kinds of messages that have a style of their own.
 VOTES = ("prevote", "vote", "vote_reply")
 ENTRIES = ("append", "snapshot", "fetched", "forward")
-WITH_KEY = ("client_request", "answer", "refusal")  # between users' nodes. A retry has the key of its first attempt
-# If there are more than ``MOST_ARROWS``, these kinds are left out, one group after the other.
+# Messages between user-defined nodes that carry a request key. A retry has the same key as the first attempt.
+WITH_KEY = ("client_request", "answer", "refusal")
+# While there are more than ``MOST_ARROWS`` arrows, these groups of message kinds are omitted, one group at a time.
 LEFT_OUT_FIRST = (("heartbeat",), ("append_reply",), ("commit", "read", "read_reply", "forward_reply"))
 MOST_ARROWS = 700
 MOST_HEADS = 400
-MOST_STEPS = 30  # numbers on the axis
-MOST_LABELS = 60  # of arrows
-MOST_NAMED = 8  # new values that are written with the name of their attribute
-REPEATS = 3  # A user's message without content that is sent so often on one link is a heartbeat.
-LABEL_PLACES = (0.45, 0.3, 0.6, 0.8)  # where the label of an arrow may stand, as parts of its length
-STUB = (0.02, 0.3)  # the size of a message that is still on its way: a part of the plot's width, and of a lane
+MOST_STEPS = 30  # the maximum number of step labels on the x axis
+MOST_LABELS = 60  # the maximum number of arrow labels
+MOST_NAMED = 8  # with more state changes than this, values are shown without their attribute names
+REPEATS = 3  # A user-defined message with no payload counts as a heartbeat if it is sent this often on one link.
+LABEL_PLACES = (0.45, 0.3, 0.6, 0.8)  # candidate positions for an arrow's label, as fractions of its length
+STUB = (0.02, 0.3)  # the size of the arrow of an in-flight message, as fractions of the plot's width and of a lane
 LOST = ("lost", "lost beat")  # families of arrows
 PALE = ("other", "beat", "pre-request", "pre-vote")
-ARRIVED = ("delivered", "duplicate")  # the *fates* of messages that arrive; others say why not, such as "cut"
+ARRIVED = ("delivered", "duplicate")  # the fates of messages that arrived; other fates give the reason for the loss
 
 
 class _Limit(NamedTuple):
-    """At most ``most`` messages are drawn. ``before`` of them are sent before ``time``, if there are enough."""
+    """Limits the diagram to ``most`` messages, of which ``before`` should precede ``time`` if there are enough."""
 
     most: int
     time: float
@@ -78,33 +82,43 @@ def spacetime(
     around: float | None = None,
     messages: int = 150,
 ) -> Axes:
-    """Draws a space-time diagram: a horizontal line for each peer, and messages as arrows between them.
+    """Draws a space-time (Lamport) diagram, with a horizontal line for each peer and an arrow for each message.
 
-    The line of a peer has the colour of its term. It is thick and stronger while the peer leads, dashed while it is
-    a candidate, and hatched during a fault such as a freeze; × is a crash, ○ a restart. Arrows: dotted for requests for
-    a vote, dashed for votes, and pale for those of a pre-vote; thick for log entries (with their indexes) and
-    snapshots, thin for the rest; a hollow head is a refusal; amber with an × never arrived; a pale stub is still on its
-    way when the run ends. Of too many arrows, heartbeats and then answers are left out, and the title says so.
+    A peer's line has the colour of its current term. The line is thick and more strongly coloured while the peer is the
+    leader, dashed while it is a candidate, and hatched during a fault such as a freeze. × marks a crash, and ○ marks a
+    restart. Client requests are marked above the peer's line, and responses below it.
 
-    The call of a client stands above the line of its peer, and the answer below it.
+    The style of an arrow shows the kind of message:
 
-    In your own protocol, the line of a peer shows its ``role``, such as "primary", and new values of the attributes
-    that its class ``shows``. Messages have their kind as a label, where there is room. Requests and their replies also
-    have their key. Repeated messages without content, such as "alive", are pale, and only the legend names them.
+    - Vote requests are dotted, and votes are dashed. Both are pale in a pre-vote.
+    - Log entries (labelled with their indexes) and snapshots are thick. Other messages are thin.
+    - A hollow arrowhead marks a rejection.
+    - An amber line that ends in × is a message that never arrived.
+    - A short, pale line is a message that was still in flight when the run ended.
+
+    If there are too many arrows, heartbeats are omitted first, followed by responses. The title reports what was
+    omitted.
+
+    If you plot your own protocol, a peer's line shows its ``role``, such as "primary", and changes to the attributes
+    listed in its class's ``shows``. Messages are labelled with their kind where there is space, and requests and their
+    replies also show their key. Repeated messages without a payload, such as "alive", are drawn in a pale colour and
+    named only in the legend.
 
     Parameters
     ----------
     timeline : Timeline
-        The run, such as ``cluster.timeline``.
+        The run to plot, such as ``cluster.timeline``.
     ax : Axes, optional
-        Where to draw, in place of a new figure.
+        The axes to draw into. By default, a new figure is created.
     start, end : float, optional
-        The first and the last time, in virtual seconds.
+        The time range to show, in virtual seconds. If you omit either one, it is chosen to fit the number of
+        ``messages``. If you omit both, the diagram shows the last messages of the run.
     around : float, optional
-        A moment, such as that of a crash, in place of ``start`` and ``end``.
+        A time to zoom in on, such as the time of a crash. Cannot be combined with ``start`` or ``end``.
     messages : int, default 150
-        How many messages to show at most, unless both ``start`` and ``end`` are given. With ``around``, a third of them
-        are sent before that moment. The title counts those that are on their way in the same time, and not drawn.
+        The maximum number of messages to draw. Ignored if you pass both ``start`` and ``end``. With ``around``, about a
+        third of this number is reserved for messages sent before that time. The title reports how many other messages
+        were in flight during the period shown but are not drawn.
 
     Returns
     -------
@@ -113,10 +127,10 @@ def spacetime(
     check_run(timeline, ax, start=start, end=end, around=around)
     if not is_whole(messages) or messages < 1:
         raise ValueError(f"messages is how many to show, 1 or more, not {messages!r}")
-    limit: _Limit | None = None  # with both ``start`` and ``end`` there is none
+    limit: _Limit | None = None  # there is no limit if both ``start`` and ``end`` are given
     if around is not None:
         limit = _Limit(messages, around, before=messages // 3)
-        # Begin with the time that an election takes, and narrow it to the messages. It must still include ``around``.
+        # Start with a window that can hold an election, and narrow it to the messages, keeping ``around`` inside it.
         earliest, latest = window(timeline, start, end, around)
         first_message, _ = _window_of_messages(timeline, None, around, max(1, messages // 3))
         start = max(earliest or 0.0, first_message or 0.0)
@@ -131,7 +145,7 @@ def spacetime(
 
 
 def spacetime_around(timeline: Timeline, time: float, text: str, *, ax: Axes | None, start: float, end: float) -> Axes:
-    """Draws ``spacetime`` from ``start`` to ``end``, with a red line at ``time`` that has the label ``text``."""
+    """Draws ``spacetime`` from ``start`` to ``end``, with a red line labelled ``text`` at ``time``."""
     check_run(timeline, ax, start=start, end=end)
     return _diagram(timeline, ax, start, end, moment=(time, text))
 
@@ -178,7 +192,7 @@ def _mark_moment(scene: Scene, time: float, text: str) -> None:
 
 
 def number_steps(ax: Axes, step: float, count: int) -> Axes:
-    """Labels the time axis with the numbers of ``count`` steps, of which one happens every ``step`` seconds."""
+    """Labels the time axis with step numbers instead of times. There are ``count`` steps, ``step`` seconds apart."""
     start, end = ax.get_xlim()
     numbers = [number for number in range(1, count + 1) if start <= number * step <= end]
     numbers = numbers[:: len(numbers) // MOST_STEPS + 1]
@@ -199,10 +213,10 @@ class MessageArrow(NamedTuple):
     end: float
     src: int
     dst: int
-    reach: float  # the part of the way that is drawn; 1.0 if the message arrived
+    reach: float  # the fraction of the arrow that is drawn; 1.0 if the message arrived
     refuses: bool
-    family: str  # how it is drawn, see ``_draw_arrows``
-    text: str  # stands beside it
+    family: str  # selects the style in ``_draw_arrows``
+    text: str  # the arrow's label
 
     def tip(self) -> tuple[float, float]:
         """Returns the point where the arrow ends, as (time, lane)."""
@@ -227,11 +241,11 @@ def _window_of_messages(
     margin = (earlier[-1] - earlier[0]) * 0.02
     last = end if end is not None else min(timeline.end, earlier[-1] + _usual_latency(timeline) * 1.5 + margin)
     first = max(timeline.start, earlier[0] - margin)
-    return (first, last) if first < last else (None, end)  # a single moment cannot be drawn
+    return (first, last) if first < last else (None, end)  # a window of zero length cannot be drawn
 
 
 def _usual_latency(timeline: Timeline) -> float:
-    """Returns how long a message usually takes, in seconds. Messages that never arrived are drawn with it."""
+    """Returns the median latency of recent messages, in seconds. It is used to draw messages that never arrived."""
     recent = timeline.recorder.sent[-2000:]
     latencies = [arrival - sent for _, sent, arrival, _, _, _ in recent if arrival is not None]
     return median(latencies) if latencies else 0.01
@@ -241,7 +255,7 @@ def _arrows(scene: Scene, lane_of: dict[str, int]) -> list[MessageArrow]:
     """Returns an arrow for each message that is visible."""
     recorder, now = scene.timeline.recorder, scene.timeline.end
     usual_latency = _usual_latency(scene.timeline)
-    explained = recorded(recorder).messages  # the kinds that the legend explains: those of groupkit's Raft, or none
+    explained = recorded(recorder).messages  # the kinds covered by the legend; empty unless this is groupkit's Raft
     heartbeats = _heartbeats(scene, explained)
     arrows = []
     for number, sent, arrival, src, dst, message in recorder.messages:
@@ -270,20 +284,23 @@ def _arrows(scene: Scene, lane_of: dict[str, int]) -> list[MessageArrow]:
 
 
 def _arrow_text(message: Any, kind: str, family: str, explained: Sequence[str]) -> str:
-    """Returns the label of a message's arrow, or "" if the legend says enough."""
+    """Returns the label of a message's arrow, or "" if the legend is sufficient."""
     if kind not in explained:
         has_key = kind in WITH_KEY and "key" in message.payload
         return f"{kind.removeprefix('client_')}, key {value_text(message.payload['key'])}" if has_key else kind
     if kind == "snapshot":
         return f"snapshot up to {message.payload.get('index')}"
     if family == "refusal":
-        index = message.payload.get("index")  # all logs match at index 0, so a refusal with 0 is about the term
+        index = message.payload.get("index")  # all logs match at index 0, so 0 means a rejection due to the term
         return f"no match at [{index}]" if index else "later term"
     return _entries_text(message) if family == "entries" else ""
 
 
 def _entries_text(message: Any) -> str:
-    """Returns the indexes of the entries in an append, as "[5–7]" ("#" stops LaTeX); of others, their number."""
+    """Returns the index range of an append's entries, such as "[5–7]", or the entry count for other messages.
+
+    The label uses brackets because "#" would break LaTeX rendering.
+    """
     count = carried(message)
     if "prev_index" not in message.payload or not count:
         return str(count or "")
@@ -292,7 +309,7 @@ def _entries_text(message: Any) -> str:
 
 
 def _heartbeats(scene: Scene, explained: Sequence[str]) -> set[str]:
-    """Returns the kinds of a user's visible messages that have no content, and are repeated on one link."""
+    """Returns the visible user-defined message kinds that look like heartbeats: empty, and repeated on one link."""
     counts: Counter[tuple[str, str, str]] = Counter()
     with_content = set()
     for _, sent, _, src, dst, message in scene.timeline.recorder.messages:
@@ -306,19 +323,19 @@ def _heartbeats(scene: Scene, explained: Sequence[str]) -> set[str]:
 
 
 def _reach(fate: str) -> float:
-    """Returns the part of the way that a message with this fate is drawn."""
+    """Returns the fraction of the arrow to draw for a message with this fate."""
     if fate in ARRIVED:
         return 1.0
     return 0.96 if fate in ("down", "no bond") else 0.5  # it was refused at its destination, or lost on the link
 
 
 def _thinned(arrows: list[MessageArrow], limit: _Limit | None) -> tuple[list[MessageArrow], str]:
-    """Leaves out the arrows beyond ``limit``, and then heartbeats and answers while there are too many.
+    """Drops the arrows beyond ``limit``, and then heartbeats and responses for as long as there are too many.
 
-    Returns the rest, and a note for the title.
+    Returns the remaining arrows and a note for the title.
     """
     left_out: list[str] = []
-    if limit is not None and len(arrows) > limit.most:  # on slow links, many others are on their way in the same time
+    if limit is not None and len(arrows) > limit.most:  # on slow links, many other messages are also in flight
         earlier = sum(arrow.start < limit.time for arrow in arrows)
         first = max(0, min(earlier - limit.before, len(arrows) - limit.most))
         left_out.append(f"{len(arrows) - limit.most:,} sent earlier or later")
@@ -334,10 +351,10 @@ def _thinned(arrows: list[MessageArrow], limit: _Limit | None) -> tuple[list[Mes
 
 
 def _draw_arrows(scene: Scene, arrows: Sequence[MessageArrow]) -> list[LegendEntry]:
-    """Draws each arrow as a thin line, on a thicker one in the colour of its term. Returns entries for the legend."""
+    """Draws the arrows, and returns the legend entries. Votes and entries get an underlay in their term's colour."""
     ink, dots, dashes = scene.theme.ink, (0, (1, 1.6)), (0, (3, 1.6))
     beats = literal(", ".join(sorted({arrow.kind for arrow in arrows if arrow.family in ("beat", "lost beat")})))
-    styles: dict[str, tuple[float, float, Any, str, str]] = {  # width below, width, dashes, colour, label
+    styles: dict[str, tuple[float, float, Any, str, str]] = {  # underlay width, width, dashes, colour, label
         "pre-request": (0.0, 0.9, dots, scene.theme.faint, "request for a pre-vote"),
         "pre-vote": (0.0, 0.9, dashes, scene.theme.faint, "pre-vote"),
         "request": (0.0, 1.1, dots, ink, "request for a vote"),
@@ -378,8 +395,8 @@ def _draw_arrows(scene: Scene, arrows: Sequence[MessageArrow]) -> list[LegendEnt
 
 
 def _family(kind: str, fields: Mapping[str, Any], explained: Sequence[str]) -> str:
-    """Returns how a message that arrived is drawn. ``explained``: the kinds that need no label."""
-    if kind in explained:  # groupkit's Raft. In a user's protocol, "vote" may be the answer
+    """Returns the family of a message that arrived. ``explained`` lists the kinds that the legend covers."""
+    if kind in explained:  # groupkit's Raft. In a user-defined protocol, "vote" may be the response, not the request.
         if kind == "prevote":
             return "pre-request"
         if kind == "vote":
@@ -396,7 +413,7 @@ def _family(kind: str, fields: Mapping[str, Any], explained: Sequence[str]) -> s
 
 
 def _draw_heads(scene: Scene, arrows: Sequence[MessageArrow]) -> None:
-    """Draws the heads of the arrows. Of very many arrows only votes, entries and their refusals get one."""
+    """Draws the arrowheads. If there are too many arrows, pale ones and other user-defined messages get none."""
     if len(arrows) > MOST_HEADS:
         arrows = [arrow for arrow in arrows if arrow.family not in (*PALE, "named")][:MOST_HEADS]
     for arrow in arrows:
@@ -416,7 +433,7 @@ def _draw_heads(scene: Scene, arrows: Sequence[MessageArrow]) -> None:
 
 
 def _label_changes(scene: Scene, labels: FreeLabels) -> None:
-    """Writes the new values of the attributes that a user's node shows at the line of its peer, if there are few."""
+    """Labels each peer's line with changes to the attributes in its node's ``shows``, unless there are too many."""
     changes = only_changes(rows_of_kind(scene.rows, "values"), {})
     rows = [row for row in changes if scene.start <= row[TIME] <= scene.end]
     if len(rows) > 40 or len(scene.peers) > 12:
@@ -427,17 +444,17 @@ def _label_changes(scene: Scene, labels: FreeLabels) -> None:
             f"{name}={value_text(value)}" if len(rows) <= MOST_NAMED else value_text(value) for name, value in values
         ]
         scene.ax.plot(*point, marker="o", markersize=4, color=scene.theme.ink, zorder=6)
-        up = 11 if point[1] < len(scene.peers) / 2 else -12  # first on the outer side, which has fewer arrows
+        up = 11 if point[1] < len(scene.peers) / 2 else -12  # try the outer side first: it has fewer arrows
         offsets = [(4, up), (4, -up), (-4, up), (-4, -up)]
         labels.write(", ".join(texts), [point], offsets, fontsize=8, color=scene.theme.ink, bbox=_backing(scene))
 
 
 def _label_arrows(scene: Scene, arrows: Sequence[MessageArrow], labels: FreeLabels) -> None:
-    """Writes the text of each arrow beside it, where there is room. Of very many arrows only snapshots get a label."""
+    """Labels the arrows where there is space. If there are too many labels or peers, only snapshots are labelled."""
     named = [arrow for arrow in arrows if arrow.text]
     if len(named) > MOST_LABELS or len(scene.peers) > 12:
         named = [arrow for arrow in named if arrow.kind == "snapshot"][:MOST_LABELS]
-    named.sort(key=lambda arrow: arrow.family == "stub")  # these get the room that is left
+    named.sort(key=lambda arrow: arrow.family == "stub")  # in-flight messages get whatever space is left
     written = set()
     for arrow in named:
         sending = arrow.src, arrow.start, arrow.text  # the arrows of a broadcast share one label
@@ -446,7 +463,7 @@ def _label_arrows(scene: Scene, arrows: Sequence[MessageArrow], labels: FreeLabe
 
 
 def _label_arrow(scene: Scene, arrow: MessageArrow, labels: FreeLabels) -> bool:
-    """Returns whether there was room for the label."""
+    """Labels one arrow, and returns whether there was space for the label."""
     x, y = arrow.tip()
     if arrow.family == "stub":
         return labels.write(arrow.text, [(x, y)], [(2, 0), (2, -8), (2, 8)], fontsize=7, color=scene.theme.quiet)

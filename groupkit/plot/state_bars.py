@@ -1,7 +1,8 @@
-"""Bars that name what a peer shows, such as ``view=0, status=normal``, for the figure of a protocol without ``role``.
+"""Builds the bars that ``Timeline.plot`` draws for nodes that have no ``role`` attribute.
 
-A *state* is the values of the attributes in ``shows``, and of ``term``. An attribute that changes all the time is no
-part of it, or it would cut the bars into pieces without room for a label.
+Each bar is labelled with the peer's *state*, such as ``view=0, status=normal``. A state consists of the values of
+``term`` and of the attributes listed in the node's ``shows``. Attributes that change very often (*restless* attributes)
+are excluded, because they would split the bars into pieces too small to label.
 """
 
 from __future__ import annotations
@@ -23,20 +24,20 @@ from groupkit.timeline.short_texts import value_text
 if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
-NO_ROLE: Final = "peer"  # is recorded as the role of a node that has none
+NO_ROLE: Final = "peer"  # the role recorded for a node that has none
 STATE: Final = "state"  # the style of these bars
-FEW_CHANGES: Final = 12  # of an attribute at one peer, within the picture
-MOST_CHANGES: Final = 40  # the same for the attribute that changes least often
-MOST_SENTENCES: Final = 30  # of the text alternative
-WHOLE: Final = 10_000  # the most characters of a value in a ``Key``; so many that values are hardly ever shortened
+FEW_CHANGES: Final = 12  # an attribute is restless if it changes more often than this at one peer
+MOST_CHANGES: Final = 40  # a higher limit for the most stable attribute; see ``_too_often``
+MOST_SENTENCES: Final = 30  # the maximum number of states described in the alt text
+WHOLE: Final = 10_000  # the maximum length of a value in a ``Key``; large enough that truncation is rare
 
 Values = dict[str, Any]
-Moments = dict[float, Values]  # of one peer, by time
+Moments = dict[float, Values]  # one peer's values, keyed by time
 Key = tuple[tuple[str, str], ...]  # a state as sorted pairs of an attribute's name and the text of its value
 
 
 class _Period(NamedTuple):
-    """A state of one peer, from ``start`` to that of the next period."""
+    """An interval in which a peer's state is constant. It lasts from ``start`` until the next period starts."""
 
     start: float
     key: Key
@@ -44,9 +45,9 @@ class _Period(NamedTuple):
 
 
 class ShownStates:
-    """The states of the peers without a role, for a picture from ``start`` to ``end`` and for its close-ups.
+    """The states of the peers that have no role, for a plot from ``start`` to ``end`` and for its close-ups.
 
-    ``caption`` names the attributes that are left out.
+    ``caption`` lists the attributes that were omitted because they change too often.
     """
 
     def __init__(self, timeline: Timeline, start: float, end: float) -> None:
@@ -56,13 +57,13 @@ class ShownStates:
         visible = {peer: _between(moments, start, end) for peer, moments in recorded.items()}
         restless = _left_out(_changes(recorded), _changes(visible))
         self._periods = {peer: _periods(moments, restless) for peer, moments in visible.items()}
-        # For each peer, the time of its first change after the picture. Its last period ends there.
+        # For each peer, the time of its first change after the plot's time range. Its last period ends at that time.
         self._next = {peer: next((time for time in recorded[peer] if time > end), math.inf) for peer in recorded}
         self._colours = _colours(list(self._periods.values()))
         self.caption = f"changes too often to be shown: {drawable(', '.join(restless))}" if restless else ""
 
     def bars(self, span: RoleSpan) -> list[Bar]:
-        """Returns the bars of a peer while it is up; none if it shows nothing."""
+        """Returns the state bars for an interval in which a peer is up, or [] if it has no values to show."""
         return [bar._replace(labels=[drawable(label) for label in bar.labels]) for bar in self._bars(span)]
 
     def _bars(self, span: RoleSpan) -> list[Bar]:
@@ -70,7 +71,7 @@ class ShownStates:
         for place, (start, key, values) in enumerate(periods):
             end = periods[place + 1].start if place + 1 < len(periods) else self._next[span.peer]
             first, last = max(start, span.start), min(end, span.end)
-            # A run often ends with the change that somebody has waited for. That state gets a bar without a length.
+            # A run often ends with the change that the user was waiting for. That state gets a bar of zero length.
             begins_at_end_of_run = span.open and start == span.end
             if values and (first < last or begins_at_end_of_run):
                 before = periods[place - 1].key if place else ()
@@ -79,7 +80,7 @@ class ShownStates:
         return bars
 
     def in_words(self) -> str:
-        """Returns the bars as sentences, for the text alternative of the figure."""
+        """Describes the bars in sentences, for the figure's alt text."""
         bars = [bar for span in self._spans for bar in self._bars(span)]
         bars = [bar for bar in bars if bar.end >= self._start and bar.start <= self._end]
         bars.sort(key=lambda bar: bar.start)
@@ -90,7 +91,7 @@ class ShownStates:
 
 
 def _recorded(timeline: Timeline, peers: set[str]) -> dict[str, Moments]:
-    """Returns the values of these peers after each time at which one of them has changed."""
+    """Returns, for each peer, all of its values after each recorded change, keyed by time."""
     recorded: dict[str, Moments] = defaultdict(dict)
     latest: dict[str, Values] = defaultdict(dict)
     for row in timeline.recorder.rows:
@@ -103,13 +104,13 @@ def _recorded(timeline: Timeline, peers: set[str]) -> dict[str, Moments]:
 
 
 def _between(moments: Moments, start: float, end: float) -> Moments:
-    """Returns the last moment up to ``start``, and the later ones up to ``end``."""
+    """Returns the values that were current at ``start``, and all later ones up to ``end``."""
     first = max((time for time in moments if time <= start), default=start)
     return {time: values for time, values in moments.items() if first <= time <= end}
 
 
 def _changes(recorded: Mapping[str, Moments]) -> Counter[str]:
-    """Returns how often each attribute changes, at the peer where it does most often."""
+    """Counts the changes of each attribute, taking the maximum over all peers."""
     most: Counter[str] = Counter()
     for moments in recorded.values():
         changes: Counter[str] = Counter()
@@ -120,10 +121,11 @@ def _changes(recorded: Mapping[str, Moments]) -> Counter[str]:
 
 
 def _left_out(in_run: Counter[str], in_picture: Counter[str]) -> list[str]:
-    """Returns the attributes that are no part of a state, from the numbers of their changes.
+    """Returns the attributes to omit, given how often each changes in the whole run and in the plotted range.
 
-    Example: ``ticks`` changes all the time, and ``view`` rarely. A picture of a short time has room for the few values
-    of ``ticks`` in it. They are shown only if ``view`` does not change there, since they would hide that change.
+    For example, suppose that ``ticks`` changes constantly and ``view`` changes rarely. A plot of a short time range has
+    space for the few values of ``ticks`` in that range. They are shown only if ``view`` does not change in the range,
+    since they would obscure that change.
     """
     restless = _too_often(in_picture)
     restless_in_run = _too_often(in_run)
@@ -134,9 +136,10 @@ def _left_out(in_run: Counter[str], in_picture: Counter[str]) -> list[str]:
 
 
 def _too_often(changes: Counter[str]) -> list[str]:
-    """Returns the attributes with more than ``FEW_CHANGES`` changes.
+    """Returns the attributes that have more than ``FEW_CHANGES`` changes.
 
-    If that is all of them, the bars would show no change. Then those with the fewest stay, up to ``MOST_CHANGES``.
+    If this applies to every attribute that changes, the bars would show no change at all. In that case the attributes
+    with the fewest changes are kept, provided that they have at most ``MOST_CHANGES``.
     """
     fewest = min(changes.values(), default=0)
     allowed = fewest if FEW_CHANGES < fewest <= MOST_CHANGES else FEW_CHANGES
@@ -148,7 +151,7 @@ def _differ(old: Any, new: Any) -> bool:
 
 
 def _periods(moments: Moments, restless: Sequence[str]) -> list[_Period]:
-    """Returns the states of one peer, each from the time at which it began."""
+    """Returns the successive states of one peer, ignoring the ``restless`` attributes."""
     periods: list[_Period] = []
     for time, shown in moments.items():
         values = {name: value for name, value in shown.items() if name not in restless}
@@ -159,7 +162,7 @@ def _periods(moments: Moments, restless: Sequence[str]) -> list[_Period]:
 
 
 def _colours(peers: Sequence[list[_Period]]) -> dict[Key, int]:
-    """Gives each state one of the colours of terms. They are few, so they repeat, but not beside each other."""
+    """Assigns a term colour to each state. Colours are reused, but adjacent states differ whenever possible."""
     neighbours: dict[Key, set[Key]] = defaultdict(set)
     for periods in peers:
         for before, after in pairwise(periods):
@@ -176,14 +179,14 @@ def _colours(peers: Sequence[list[_Period]]) -> dict[Key, int]:
 
 
 def _labels(values: Values, new: Sequence[str]) -> list[str]:
-    """Returns the possible labels of a bar, the most complete first. ``new`` names the attributes that have changed.
+    """Returns alternative labels for a bar, most complete first. ``new`` lists the attributes that have changed.
 
-    For ``view=1, round=2, votes=3``, where ``view`` and ``round`` are new, they are:
+    For ``view=1, round=2, votes=3``, where ``view`` and ``round`` have changed, the labels are:
 
-    1. All values in one line, and then in two lines.
-    2. The new ones: "view=1, round=2, …", "view=1, round=2" and "1, 2".
-    3. Each new one alone: "view=1" and "round=2".
-    4. The first label, cut to fewer and fewer characters.
+    1. All values on one line, and then on two lines.
+    2. The changed values: "view=1, round=2, …", "view=1, round=2" and "1, 2".
+    3. Each changed value alone: "view=1" and "round=2".
+    4. The first label, truncated to fewer and fewer characters.
     """
     texts = {name: " ".join(value_text(value).split()) for name, value in values.items()}
     named = {name: f"{name}={text}" for name, text in texts.items()}
