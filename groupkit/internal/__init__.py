@@ -1,16 +1,18 @@
-"""Small helpers that several packages share. Users import nothing from here.
+"""Small helpers that several packages share. Users should not import from this package directly.
 
-- ``bases.py`` and ``warning_types.py``: the base classes of errors and warnings, and each kind of warning.
-- ``arguments.py``: checks of the arguments of public calls.
-- ``wrong_names.py``: errors that name the right call for a name that does not exist.
-- ``borrowed.py``: ``PrivateNameGuard``, for what rests on a private name of Python or of a library.
-- ``bytecode.py``: guesses what a user's function reads and sets, for warnings.
-- ``printing.py``: captures what users' code prints. ``console.py``: the encoding of the command line.
-- ``interruptible.py``: lets the stop button end a long computation in a cell that contains ``await``.
-- ``progress.py``: the progress bar of a call that takes long.
-- ``signal_errors.py``: the exception of a signal handler ends a sweep or a storm, and is no result of a run.
-- ``formulas.py``: keeps MathJax away from users' text.
+- ``bases.py`` and ``warning_types.py``: the base classes for errors and warnings, and the warning categories.
+- ``arguments.py``: validates the arguments of public functions.
+- ``wrong_names.py``: "Did you mean ...?" suggestions for names that do not exist.
+- ``borrowed.py``: ``PrivateNameGuard``, for features that rely on a private API of Python or of a library.
+- ``bytecode.py``: guesses what a user's function reads and assigns, for use in warnings.
+- ``colours.py``: the light and dark colour themes of the plots and widgets.
+- ``printing.py``: captures what user code prints or logs. ``console.py``: avoids encoding errors on the command line.
+- ``interruptible.py``: lets the stop button interrupt a long computation in a cell that contains ``await``.
+- ``progress.py``: shows a progress bar when a call takes a long time.
+- ``signal_errors.py``: makes an exception from a signal handler abort a sweep or a storm, instead of being recorded as
+  the result of a run.
+- ``formulas.py``: stops MathJax from rendering user text as a formula.
 - ``garbage.py``: pauses the garbage collector.
-- ``whole_files.py``: writes a file whole or not at all.
+- ``whole_files.py``: writes files atomically.
 - ``old_pickles.py``: keeps old module paths importable. Read it before you move a module or a class.
 """

@@ -1,7 +1,8 @@
-"""Checks of the arguments of public calls.
+"""Validates the arguments of public functions.
 
-Most functions here return the value in its plain form, or raise ``TypeError`` or ``ValueError``. Their parameter
-``what`` names the argument in that error, which also has the wrong value and the way out.
+Most functions here either return the value converted to a built-in type, or raise ``TypeError`` or ``ValueError``. The
+``what`` parameter is the name to use for the argument in the error message, which also shows the invalid value and says
+what is expected.
 """
 
 from __future__ import annotations
@@ -19,28 +20,28 @@ from typing import Any, Final, TypeGuard, TypeVar
 from groupkit.plain import short_repr
 
 LARGEST = 2**64 - 1
-SHORTEST: Final = 1e-6  # s; shorter intervals would make a run endless
-FASTEST: Final = 1000  # the highest rate of a clock; beyond it, nearly all events would be of one peer
+SHORTEST: Final = 1e-6  # in seconds; shorter intervals would make a run practically endless
+FASTEST: Final = 1000  # the maximum clock rate; above it, one peer would generate nearly all events
 ChoiceT = TypeVar("ChoiceT", bound=enum.Enum)
 
 
 def is_number(value: object) -> TypeGuard[float]:
-    """Whether ``value`` is a number, also of numpy or pandas, and no bool."""
+    """Whether ``value`` is a real number, including numpy and pandas numbers but excluding bools."""
     return isinstance(value, int | float | Real) and not _only_looks_like_a_number(value)
 
 
 def is_whole(value: object) -> TypeGuard[int]:
-    """Whether ``value`` is a whole number, also of numpy or pandas, and no bool."""
+    """Whether ``value`` is an integer, including numpy and pandas integers but excluding bools."""
     return isinstance(value, int | Integral) and not _only_looks_like_a_number(value)
 
 
 def _only_looks_like_a_number(value: object) -> bool:
-    """A ``numpy.timedelta64`` is an ``Integral``, too, which counts its own unit and not seconds."""
+    """Whether ``value`` is a bool or a ``numpy.timedelta64``, which is ``Integral`` but counts in its own unit."""
     return type(value).__name__ in ("bool", "timedelta64")
 
 
 def whole(value: object, what: str) -> int:
-    """Returns ``value`` as an int, and raises unless it is a whole number from 0 to 2**64-1."""
+    """Checks that ``value`` is an integer from 0 to 2**64-1, and returns it as an int."""
     if isinstance(value, bool) or not hasattr(value, "__index__"):
         raise TypeError(f"{what} is a whole number from 0, not {value!r} ({type(value).__name__})")
     number = operator.index(value)
@@ -50,13 +51,13 @@ def whole(value: object, what: str) -> int:
 
 
 def seconds(value: object, what: str, *, zero: bool = False) -> float:
-    """Returns ``value`` as a float, and raises unless it is a finite number above 0. ``zero`` also allows 0."""
+    """Checks that ``value`` is a finite, positive number, and returns it as a float. ``zero=True`` also allows 0."""
     lowest = "0 or more" if zero else "more than 0"
     if not is_number(value):
         raise TypeError(f"{what} is a number of seconds, not {value!r} ({type(value).__name__})")
     try:
         length = float(value)
-    except OverflowError:  # a whole number that no float holds
+    except OverflowError:  # an integer that is too large for a float
         length = math.inf
     if not math.isfinite(length) or length < 0 or (length == 0 and not zero):
         raise ValueError(f"{what} is a finite number of seconds, {lowest}, not {value!r}")
@@ -64,7 +65,7 @@ def seconds(value: object, what: str, *, zero: bool = False) -> float:
 
 
 def fraction(value: object, what: str) -> float:
-    """Returns ``value`` as a float, and raises unless it is a number from 0 to 1."""
+    """Checks that ``value`` is a number from 0 to 1, and returns it as a float."""
     if not is_number(value):
         raise TypeError(f"{what} is a fraction from 0 to 1, not {value!r}")
     if not 0 <= value <= 1:
@@ -73,7 +74,7 @@ def fraction(value: object, what: str) -> float:
 
 
 def latency_range(value: object) -> tuple[float, float]:
-    """Returns a latency as (low, high) in seconds. ``value`` is one number, or two in this order."""
+    """Returns a latency as (low, high), in seconds. ``value`` is either one number or such a pair."""
     bounds = value if isinstance(value, tuple | list) else (value, value)
     if len(bounds) != 2:
         raise ValueError(f"latency is a number of seconds or (low, high), not {value!r}")
@@ -84,7 +85,7 @@ def latency_range(value: object) -> tuple[float, float]:
 
 
 def choice(kind: type[ChoiceT], value: object) -> ChoiceT:
-    """Returns the member of the enum ``kind`` that ``value`` is or names."""
+    """Returns the member of the enum ``kind`` for ``value``, which is a member or its string value in any case."""
     if isinstance(value, kind):
         return value
     for member in kind:
@@ -95,13 +96,13 @@ def choice(kind: type[ChoiceT], value: object) -> ChoiceT:
 
 
 def check_switch(value: object, what: str) -> None:
-    """Raises unless ``value`` is True or False. Otherwise the text "no" would count as True."""
+    """Raises ``TypeError`` unless ``value`` is a bool. Without this check, the string "no" would count as true."""
     if not isinstance(value, bool):
         raise TypeError(f"{what} is True or False, not {value!r}")
 
 
 def check_rate(rate: object) -> float:
-    """Returns the rate of a drifting clock as a float, and raises unless it is within the limits."""
+    """Checks that the rate of a drifting clock is within the allowed range, and returns it as a float."""
     if not is_number(rate):
         raise TypeError(f"drift takes a rate, a number above 0, not {rate!r}")
     if not 0 < rate < math.inf:
@@ -114,11 +115,11 @@ def check_rate(rate: object) -> float:
 def check_function(function: object, what: str, *arguments: object, **named: object) -> None:
     """Raises ``TypeError`` unless ``function`` can be called with these arguments.
 
-    ``what`` begins the error, such as "drop takes a function".
+    ``what`` is the start of the error message, such as "drop takes a function".
     """
     if not callable(function):
         raise TypeError(f"{what}, not {short_repr(function)}")
-    with suppress(ValueError):  # some functions written in C do not say what they take
+    with suppress(ValueError):  # some functions written in C have no signature
         try:
             signature(function).bind(*arguments, **named)
         except TypeError as error:
@@ -138,5 +139,5 @@ def require(*libraries: str) -> None:
 
 
 def overridable(method: Callable[..., Any]) -> Callable[..., Any]:
-    """Lets type checkers accept a method of a subclass that names its parameters in another way."""
+    """Erases a method's signature for type checkers, so that overrides may use different parameter names."""
     return method

@@ -2,8 +2,14 @@
 
 
 class GroupkitError(Exception):
-    """The base of groupkit's own errors. A wrong argument is mostly a plain ``TypeError`` or ``ValueError`` instead."""
+    """The base class of groupkit's own exceptions.
+
+    Invalid arguments usually raise a plain ``TypeError`` or ``ValueError`` instead.
+    """
 
 
 class GroupkitWarning(Warning):
-    """The base of groupkit's warnings: ``warnings.simplefilter("error", groupkit.GroupkitWarning)`` selects all."""
+    """The base class of groupkit's warnings.
+
+    To turn these warnings into errors, call ``warnings.simplefilter("error", groupkit.GroupkitWarning)``.
+    """

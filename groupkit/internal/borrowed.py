@@ -1,7 +1,7 @@
-"""``PrivateNameGuard``: guards a feature, such as a hint, that rests on a private name of Python or of a library.
+"""``PrivateNameGuard``: protects a feature, such as a hint, that relies on a private API of Python or of a library.
 
-When that name is gone or has changed, the feature ends with one warning, and the run goes on. The page
-docs/contributing/borrowed-internals.md lists all such names.
+If that API has been removed or changed, the feature is disabled with a single warning, and the run continues.
+docs/contributing/borrowed-internals.md lists the private names that groupkit uses.
 """
 
 from __future__ import annotations
@@ -13,30 +13,31 @@ from groupkit.internal.warning_types import CompatibilityWarning, warn_without_r
 
 
 class PrivateNameGuard:
-    """Guards a feature that needs internals of ``library``, a module's name or "Python".
+    """Guards a feature that uses the internals of ``library``, which is a module name or "Python".
 
-    ``loss`` says what happens without it. As a context manager the guard catches every ``Exception``, and the feature
-    then counts as lost."""
+    ``loss`` describes the consequence of losing the feature, for use in the warning. When used as a context manager,
+    the guard suppresses any ``Exception`` and marks the feature as lost.
+    """
 
     def __init__(self, library: str, loss: str) -> None:
         self._library, self._loss = library, loss
-        self.lost = ""  # the reason, as soon as there is one
+        self.lost = ""  # why the feature was lost, or "" if it has not been
 
     def needs(self, owner: object, *names: str) -> bool:
-        """Whether ``owner`` has these attributes. If not, the feature is lost."""
+        """Returns whether ``owner`` has all of these attributes. If it does not, marks the feature as lost."""
         missing = [name for name in names if not hasattr(owner, name)]
         if missing:
             self.lose(f"{missing[0]} is gone")
         return not missing
 
     def lose(self, reason: str) -> None:
-        """Gives the one warning. It is never raised, also where warnings are errors."""
+        """Marks the feature as lost, and warns the first time. Does not raise, even if warnings are errors."""
         if not self.lost:
             self.lost = reason
             warn_without_raising(self.text(), CompatibilityWarning)
 
     def text(self, loss: str = "") -> str:
-        """Returns the text of the warning. ``loss`` replaces the consequence that it names, as for an error."""
+        """Returns the warning message. Pass ``loss`` to describe a different consequence, for example in an error."""
         version = getattr(sys.modules.get(self._library), "__version__", "")
         library = f"Python {sys.version.split()[0]}" if self._library == "Python" else f"{self._library} {version}"
         return (

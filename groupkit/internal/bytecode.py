@@ -1,7 +1,7 @@
-"""Finds in the bytecode of a user's function what it reads, sets, imports and returns.
+"""Inspects the bytecode of a user's function to find out what it reads, assigns, imports and returns.
 
-The answers are guesses: callers may warn because of them, but refuse nothing. Instructions change with each version of
-Python, so they are named here and not in the callers.
+The results are heuristic, so callers may use them to issue warnings but must not reject code because of them. Opcodes
+change between Python versions, so their names are kept in this module rather than in the callers.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from typing import Any, Final
 _READ_ATTRIBUTE: Final = ("LOAD_ATTR", "LOAD_METHOD")
 _READ_GLOBAL: Final = ("LOAD_GLOBAL", "LOAD_NAME")
 _CONSTANT: Final = ("LOAD_CONST", "LOAD_SMALL_INT", "LOAD_COMMON_CONSTANT")
-# The prefixes of the instructions that load an operand or apply an operator: all those of ``self.x + 1``.
+# Prefixes of the opcodes that load an operand or apply an operator. They cover everything in ``self.x + 1``.
 _ARITHMETIC: Final = ("LOAD_", "BINARY_OP")
 _COMPUTED: Final = object()
 
 
 def _own_instructions(code: CodeType) -> list[dis.Instruction]:
-    """Returns the instructions of a function, without those that do nothing."""
+    """Returns a function's instructions, excluding no-ops and the instructions of nested functions."""
     return [
         instruction
         for instruction in dis.get_instructions(code)
@@ -39,7 +39,7 @@ def _all_instructions(code: CodeType) -> Iterator[dis.Instruction]:
 
 @lru_cache(maxsize=4096)
 def _names(code: CodeType, *opnames: str) -> tuple[str, ...]:
-    """Returns the arguments of all instructions of these kinds, each once."""
+    """Returns the distinct arguments of all instructions that have one of these opcodes."""
     return tuple(
         dict.fromkeys(instruction.argval for instruction in _all_instructions(code) if instruction.opname in opnames)
     )
@@ -51,12 +51,12 @@ def globals_read(code: CodeType) -> tuple[str, ...]:
 
 
 def globals_read_outside_functions(code: CodeType) -> tuple[str, ...]:
-    """Returns the names that the statements of a module read, without those in the bodies of their functions."""
+    """Returns the names that a module's top-level code reads, excluding those in function bodies."""
     return _names(code, "LOAD_NAME")
 
 
 def globals_set(code: CodeType) -> tuple[str, ...]:
-    """Returns the names that the statements of a module define."""
+    """Returns the names that a module's top-level code assigns."""
     return tuple(
         instruction.argval
         for instruction in _own_instructions(code)
@@ -65,27 +65,28 @@ def globals_set(code: CodeType) -> tuple[str, ...]:
 
 
 def attributes_read(code: CodeType) -> tuple[str, ...]:
-    """Returns the attributes and methods that a function uses, of any object."""
+    """Returns the names of the attributes and methods that a function reads, on any object."""
     return _names(code, *_READ_ATTRIBUTE)
 
 
 def names_used(code: CodeType, method: str) -> Iterator[tuple[str, bool]]:
-    """Yields each attribute and global name that a function reads, with whether the value is only returned.
+    """Yields (name, is_only_returned) for each attribute and global name that a function reads.
 
-    The caller uses this to find out whether a value serves only as an argument of ``method``. With "after":
+    The caller uses this to find out whether a value is used only as an argument to ``method``. For example, if
+    ``method`` is "after":
 
     - ``if self.x: ...`` yields ``("x", False)``.
-    - ``return self.x + 1`` yields ``("x", True)``: "only returned" allows arithmetic.
-    - ``self.after(self.x)`` yields only ``("after", False)``: names in the arguments of ``method`` are left out.
-    - ``self.after(f(), self.x)`` yields "x", too: the first call or condition is taken as the end of the arguments.
+    - ``return self.x + 1`` yields ``("x", True)``. A value counts as only returned even if it is used in arithmetic.
+    - ``self.after(self.x)`` yields only ``("after", False)``, because names in the arguments of ``method`` are skipped.
+    - ``self.after(f(), self.x)`` also yields "x", because the first call or condition is assumed to end the arguments.
     """
     instructions = list(_all_instructions(code))
-    own_count = len(_own_instructions(code))  # later instructions are of inner functions, whose returns do not count
+    own_count = len(_own_instructions(code))  # later instructions belong to nested functions; ignore their returns
     in_arguments = False  # True from the instruction that loads ``method`` to the next call or jump
     for position, instruction in enumerate(instructions):
         if instruction.opname in (*_READ_ATTRIBUTE, *_READ_GLOBAL) and not in_arguments:
             in_arguments = instruction.argval == method
-            # The first instruction after the arithmetic takes its result.
+            # The first instruction after the arithmetic consumes its result.
             consumer = next(later for later in instructions[position:] if not later.opname.startswith(_ARITHMETIC))
             is_only_returned = consumer.opname == "RETURN_VALUE" and position < own_count
             yield instruction.argval, is_only_returned
@@ -94,12 +95,12 @@ def names_used(code: CodeType, method: str) -> Iterator[tuple[str, bool]]:
 
 
 def attributes_set(code: CodeType) -> tuple[str, ...]:
-    """Returns the attributes that a function sets, of any object."""
+    """Returns the names of the attributes that a function assigns, on any object."""
     return _names(code, "STORE_ATTR")
 
 
 def names_set(code: CodeType) -> tuple[str, ...]:
-    """Returns the attributes, global variables and shared variables that a function sets or deletes."""
+    """Returns the attributes and globals that a function assigns or deletes, and the closure variables it assigns."""
     return _names(code, "STORE_ATTR", "STORE_GLOBAL", "STORE_DEREF", "DELETE_GLOBAL", "DELETE_ATTR")
 
 
@@ -114,13 +115,13 @@ def sets_attributes_or_globals(code: CodeType) -> bool:
 
 
 def sets_outer_variables(code: CodeType) -> bool:
-    """Whether a function sets variables of the functions around it."""
+    """Whether a function assigns to variables of an enclosing function."""
     return any(name in code.co_freevars for name in _names(code, "STORE_DEREF"))
 
 
 @lru_cache(maxsize=1024)
 def global_paths(code: CodeType) -> tuple[tuple[str, ...], ...]:
-    """Returns the global names that a function uses, each with its attributes: ``("settings", "limit")``."""
+    """Returns the dotted paths that start at a global name. ``settings.limit`` becomes ``("settings", "limit")``."""
     paths = []
     path: tuple[str, ...] = ()
     for instruction in _all_instructions(code):
@@ -159,12 +160,12 @@ def returns_false(code: CodeType) -> bool:
 
 
 def may_return_none(code: CodeType) -> bool:
-    """Whether a function can end without a result."""
+    """Whether a function can return the constant None, explicitly or by reaching the end of its body."""
     return any(value is None for value in _returned(code))
 
 
 def returns_nothing(code: CodeType) -> bool:
-    """Whether every ``return`` of a function gives None."""
+    """Whether every ``return`` in a function returns the constant None."""
     return all(value is None for value in _returned(code))
 
 
@@ -177,12 +178,12 @@ def does_nothing(code: CodeType) -> bool:
 
 
 def same_instructions(first: CodeType, second: CodeType) -> bool:
-    """Whether two functions do the same with the same names and constants, wherever they are written."""
+    """Whether two functions have the same instructions, names and constants, regardless of where they are defined."""
     return _comparable(first) == _comparable(second)
 
 
 def _comparable(code: CodeType) -> list[tuple[str, Any]]:
-    """Returns the instructions of a function with their arguments, but without their places."""
+    """Returns a function's instructions and their arguments, without source positions."""
     return [
         (instruction.opname, None if isinstance(instruction.argval, CodeType) else instruction.argval)
         for instruction in _all_instructions(code)

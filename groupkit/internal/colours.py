@@ -1,38 +1,39 @@
-"""The colours of all pictures, for light and dark backgrounds."""
+"""The colours of all plots and widgets, for light and dark backgrounds."""
 
 from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-# Red is broken safety, amber a fault, and grey an outage. So terms have only the hues from green to violet: a cycle of
-# five. The figure and the dashboard share them. After a change, ``dev.py bundle`` hands the colours to the browser.
-TERMS: Final = ("#62cdbc", "#84a3ff", "#daa5eb", "#acd674", "#aaa3f7")  # behind dark text, and as lines on black
-DEEP_TERMS: Final = ("#0b8577", "#2b6bd6", "#9d47b8", "#55821a", "#4f42b5")  # as lines and text on white
+# Red is reserved for safety violations, amber for faults and grey for outages, so terms cycle through five hues from
+# green to violet. The figures and the dashboard share these colours. After changing them, run ``dev.py bundle`` to
+# update the copy that the browser uses.
+TERMS: Final = ("#62cdbc", "#84a3ff", "#daa5eb", "#acd674", "#aaa3f7")  # fills behind dark text, and lines on black
+DEEP_TERMS: Final = ("#0b8577", "#2b6bd6", "#9d47b8", "#55821a", "#4f42b5")  # lines and text on white
 
 
 class Theme(NamedTuple):
     """The colours of one theme, as ``#rrggbb``."""
 
     dark: bool
-    terms: tuple[str, ...]  # as a fill behind ``on_term``
-    none: str  # of term 0, or without a term
+    terms: tuple[str, ...]  # fill colours for terms; text on them uses ``on_term``
+    none: str  # for term 0, or if there is no term
     ink: str  # text and lines
-    quiet: str  # text that is less important
+    quiet: str  # secondary text
     faint: str  # axes and notes
     grid: str
     paper: str  # the background
     red: str  # lost writes, or a violation
     amber: str  # a fault
-    accent: str = "#4fb6d8"  # what is selected
+    accent: str = "#4fb6d8"  # the current selection
     on_term: str = "#111111"  # text on the colour of a term
-    amber_text: str = "#a05a00"  # an amber that can be read as text
-    green: str = "#1c7a45"  # all is well
-    deep: tuple[str, ...] = DEEP_TERMS  # a leader and its line; text on them has the colour ``paper``
-    card: str = "#f6f7f9"  # behind the ring, and behind a lane
+    amber_text: str = "#a05a00"  # a shade of amber that is legible as text
+    green: str = "#1c7a45"  # a healthy state
+    deep: tuple[str, ...] = DEEP_TERMS  # term colours for a leader and its line; text on them uses ``paper``
+    card: str = "#f6f7f9"  # the background of the ring diagram and of a lane
     slate: str = "#64748b"  # a stuck client
-    band: str = "#5b6b86"  # an outage, as a tint
+    band: str = "#5b6b86"  # an outage, drawn as a translucent tint
     soft: str = "#434b59"  # the label of a bar
-    idle: str = "#949ca9"  # the line of a peer that is behind
+    idle: str = "#949ca9"  # the line of a lagging peer
     rule: str = "#c5cad2"  # the time axis
 
 
@@ -70,7 +71,7 @@ DARK = Theme(
     rule="#555b66",
 )
 
-# The CSS of an alarm in HTML. It has its own background, since no red can be read on both white and dark grey.
+# The CSS for an alert in HTML. It sets its own background, since no red is legible on both white and dark grey.
 ALARM: Final = f"color:#fff;background:{LIGHT.red};border-radius:3px;padding:0 .4em"
 
 
@@ -80,26 +81,29 @@ def theme(dark: bool) -> Theme:
 
 
 def ink_on_term(term: int, dark: bool = False) -> str:
-    """Returns the colour for text on the colour of a term: dark, but light on the dark grey of term 0."""
+    """Returns the colour for text on a term's colour. It is dark, except on the dark theme's grey for term 0."""
     return DARK.ink if dark and term <= 0 else LIGHT.on_term
 
 
 def leader_colour(term: int | None, dark: bool = False) -> str:
-    """Returns the full colour of a term, which only its leader has. Without a term it is that of term 2."""
+    """Returns the strong variant of a term's colour, as used for its leader. Term 0 and None are treated as term 2."""
     return theme(dark).deep[((term or 2) - 1) % len(DEEP_TERMS)]
 
 
 def term_colour(term: int, dark: bool = False) -> str:
-    """Returns the colour of a term. Terms 1 and 6 have the first of the cycle. Term 0, "nothing yet", is grey."""
+    """Returns the fill colour of a term. The cycle repeats every five terms. Term 0 (no election yet) is grey."""
     chosen = theme(dark)
     return chosen.terms[(term - 1) % len(chosen.terms)] if term > 0 else chosen.none
 
 
 def colour_of_term(term: int | None) -> str:
-    """Returns the name of the colour of a term."""
+    """Returns the palette name of a term's fill colour, such as "term1"."""
     return f"term{(term - 1) % len(LIGHT.terms) + 1 if term else 0}"
 
 
 def colour_of_leader(term: int | None) -> str:
-    """Returns the name of the full colour of a term. Grey would look broken, so no term looks like term 2."""
+    """Returns the palette name of a term's leader colour, such as "leader1".
+
+    Term 0 and None use the colour of term 2, because a grey leader would look as if it had failed.
+    """
     return f"leader{((term or 2) - 1) % len(LIGHT.deep) + 1}"

@@ -1,10 +1,10 @@
-"""Prepares the output of the command line for text in any language."""
+"""Configures standard output so that command-line tools can print text in any language."""
 
 import io
 import sys
 
 
 def print_any_text() -> None:
-    """Makes ``print`` escape the characters that its encoding lacks. On Windows, a pipe has only 256 of them."""
+    """Makes ``print`` escape characters that stdout cannot encode. On Windows, a pipe may support only 256 of them."""
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="backslashreplace")

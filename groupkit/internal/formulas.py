@@ -1,4 +1,7 @@
-"""Keeps MathJax out of HTML. In a notebook, it would turn the middle of "owes $50, and may owe $0" into a formula."""
+"""Stops MathJax from processing groupkit's HTML output.
+
+In a notebook, MathJax would otherwise render the middle of "owes $50, and may owe $0" as a formula.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ Method = TypeVar("Method", bound=Callable[..., object])
 
 
 def without_formulas(to_html: Method) -> Method:
-    """Decorates a ``_repr_html_``, so that the versions 2 and 3 of MathJax leave its text as it is."""
+    """Decorates a ``_repr_html_`` method so that MathJax 2 and 3 ignore its output."""
 
     @wraps(to_html)
     def wrapped(value: object) -> str:

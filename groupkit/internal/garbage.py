@@ -9,9 +9,10 @@ from contextlib import contextmanager
 
 @contextmanager
 def collector_paused() -> Iterator[None]:
-    """Inside the block, Python looks for no cycles. Use it for work that makes many objects, and keeps most of them.
+    """Disables the cyclic garbage collector inside the block.
 
-    Each full collection would visit the whole recording, and find nothing.
+    Use this for work that creates many objects and keeps most of them. Each full collection would otherwise traverse
+    the whole recording without finding anything to free.
     """
     collecting = gc.isenabled()
     try:

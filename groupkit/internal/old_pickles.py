@@ -1,13 +1,14 @@
-"""Keeps the module paths of earlier versions importable, for old programs and for old pickles.
+"""Keeps the module paths of earlier versions importable, for old programs and old pickles.
 
-A pickle names each class with the module in which it stood then. ``groupkit/__init__.py`` puts ``MovedModules`` at the
-end of ``sys.meta_path``, so Python asks it for each module that it cannot find. It then makes a module with today's
-classes. When you move something:
+A pickle refers to each class by the module that defined it when the pickle was written. ``groupkit/__init__.py``
+appends ``MovedModules`` to ``sys.meta_path``, so Python consults it for any module that cannot be found otherwise. It
+then creates a module that contains the current classes. When you move code, follow these rules:
 
-- A module that goes gets a line in ``RENAMED``, or in ``SPLIT`` if its contents go to several modules. It needs none
-  unless it defined a public name, or a class or function that a pickle can hold.
-- A package that goes also gets a line in ``EMPTIED``.
-- A module that stays goes on exporting each class that has left it, or has a new name, if a pickle can hold that class.
+- If you remove a module, add it to ``RENAMED``, or to ``SPLIT`` if its contents move to several modules. This is only
+  necessary if it defined a public name, or a class or function that can appear in a pickle.
+- If you remove a package, also add it to ``EMPTIED``.
+- If you move or rename a class that can appear in a pickle, and its old module remains, keep exporting the class from
+  that module under its old name.
 """
 
 from __future__ import annotations
@@ -22,11 +23,11 @@ if TYPE_CHECKING:
 
 
 class MovedModules:
-    """A finder and loader for the modules of earlier versions that are gone."""
+    """An import finder and loader for modules that existed in earlier versions."""
 
     @staticmethod
     def find_spec(name: str, path: Sequence[str] | None = None, target: ModuleType | None = None) -> ModuleSpec | None:
-        """Returns the specification of a module that is gone, or None for any other name."""
+        """Returns a module spec if ``name`` is a removed module, and None otherwise."""
         if name in RENAMED or name in SPLIT or name in MODULES or ".".join(name.split(".")[:2]) in PACKAGES:
             is_package = name in PACKAGES or any(old.startswith(f"{name}.") for old in RENAMED)
             return ModuleSpec(name, MovedModules, is_package=is_package)  # type: ignore[arg-type]
@@ -34,11 +35,11 @@ class MovedModules:
 
     @staticmethod
     def create_module(spec: ModuleSpec) -> None:
-        """Returns None, so that Python makes an ordinary empty module."""
+        """Returns None, so that Python creates an ordinary empty module."""
 
     @staticmethod
     def exec_module(module: ModuleType) -> None:
-        """Gives ``module`` the names of its successors, or else a function that searches for each name."""
+        """Fills ``module`` with the names from its successors, or gives it a ``__getattr__`` that finds them."""
         path = module.__name__
         if path in RENAMED or path in SPLIT:
             for successor in reversed(SPLIT.get(path) or [RENAMED[path]]):  # the first one wins
@@ -49,22 +50,22 @@ class MovedModules:
 
 
 class MovedPackages:
-    """A finder for the start of ``sys.meta_path``, which answers only for the packages in ``EMPTIED``.
+    """An import finder for the start of ``sys.meta_path``, which handles only the packages in ``EMPTIED``.
 
-    After ``git pull``, the folder of such a package stays if it has a ``__pycache__``. Python would take that folder
-    for an empty package, and never ask ``MovedModules``.
+    After ``git pull``, the directory of a removed package remains if it contains a ``__pycache__``. Python would import
+    that directory as an empty namespace package, and never consult ``MovedModules``.
     """
 
     @staticmethod
     def find_spec(name: str, path: Sequence[str] | None = None, target: ModuleType | None = None) -> ModuleSpec | None:
-        """Returns the specification of a package that is gone, or None for any other name."""
+        """Returns a module spec if ``name`` is a removed package, and None otherwise."""
         return MovedModules.find_spec(name) if name in EMPTIED else None
 
 
 def _search(module: str, name: str) -> Any:
-    """Returns today's class for a name in one of ``PACKAGES`` or ``MODULES``.
+    """Returns the current object for a name that used to be in one of ``PACKAGES`` or ``MODULES``.
 
-    Two classes had other attributes in 0.1.0. For these it returns a class that translates the old pickle.
+    Two classes had different attributes in 0.1.0. For these, it returns a class that converts the old pickle.
     """
     if name.startswith("__"):
         raise AttributeError(name)
@@ -85,8 +86,8 @@ def _search(module: str, name: str) -> Any:
 
 # -- the earliest versions, whose modules have no single successor
 
-PACKAGES: Final = ("groupkit.group", "groupkit.record", "groupkit.trials")  # of version 0.1.0
-MODULES: Final = frozenset(  # with classes that pickles may name; some are still there
+PACKAGES: Final = ("groupkit.group", "groupkit.record", "groupkit.trials")  # the packages of version 0.1.0
+MODULES: Final = frozenset(  # modules whose classes may appear in pickles; some still exist
     {
         "groupkit.check.models", "groupkit.check.narrow", "groupkit.check.operation", "groupkit.check.result",
         "groupkit.cluster.commands", "groupkit.cluster.errors", "groupkit.cluster.joining", "groupkit.cluster.network",
@@ -98,7 +99,7 @@ MODULES: Final = frozenset(  # with classes that pickles may name; some are stil
         "groupkit.timeline.violation", "groupkit.values",
     }
 )  # fmt: skip
-HOMES: Final = (  # where the classes and functions of these packages and modules are now
+HOMES: Final = (  # the modules to search for the classes and functions of ``PACKAGES`` and ``MODULES``
     "groupkit", "groupkit.plain", "groupkit.check.models", "groupkit.check.result", "groupkit.raft.bonds",
     "groupkit.raft.machine", "groupkit.raft.messages", "groupkit.sim.links", "groupkit.sim.recorder",
     "groupkit.nodes.host", "groupkit.timeline.analysis.state", "groupkit.timeline.timeline",

@@ -1,15 +1,17 @@
-"""Captures or silences what users' code prints, without an effect on other threads.
+"""Captures or silences the output of user code, without affecting other threads.
 
-A ``Capture`` collects the output of a node's handler or of an *app* (a user's coroutine on a peer), for the recording
-of the run. ``silence`` hides the output of code that groupkit runs many times, as in a search.
+A ``Capture`` collects the output of a node's handler or of an *app* (a user's coroutine that runs on a peer), so that
+it can be stored in the run's recording. ``silence`` hides the output of code that groupkit runs many times, for example
+during a search.
 
-All threads share ``sys.stdout``, so ``contextlib.redirect_stdout`` would mix up their lines. Here they share one
-stand-in, which looks up the capture of the thread that writes. It is in place only while a thread needs it.
+All threads share ``sys.stdout``, so ``contextlib.redirect_stdout`` would mix up their output. Instead, this module
+replaces ``sys.stdout`` with a single proxy, the *stand-in*, which looks up the capture of whichever thread is writing.
+The stand-in is installed only while some thread needs it.
 
-The records of ``logging`` go to handlers that have their own streams. For these, ``Logger.callHandlers`` gets a wrapper
-when the first app starts, and keeps it. Users pass recordings on to other people, so a secret that their logging
-filters or formatters remove must not be captured either. The wrapper therefore adds a temporary last filter to each
-handler, which sees a record as the user's own filters have left it.
+``logging`` handlers write to their own streams, so log records are captured by wrapping ``Logger.callHandlers``. The
+wrapper is installed on first use and never removed. Users share their recordings with other people, so a secret that
+their logging filters or formatters remove must not be captured either. The wrapper therefore temporarily appends a
+filter to each handler, which sees each record after the user's own filters have processed it.
 """
 
 from __future__ import annotations
@@ -28,7 +30,10 @@ from typing import Any, Final
 
 
 class Capture:
-    """Keeps in ``text`` what functions print, and with ``logs`` what they log. With ``echo`` it is printed, too."""
+    """Collects in ``text`` whatever the functions passed to ``call`` print.
+
+    If ``logs`` is true, log records are collected too. If ``echo`` is true, the output is also printed as usual.
+    """
 
     __slots__ = ("echo", "logs", "text")
 
@@ -40,8 +45,8 @@ class Capture:
         self.text = ""
 
     def call(self, function: Callable[..., Any], arguments: tuple[Any, ...], named: Mapping[str, Any]) -> Any:
-        """Calls ``function``, and returns its result. Of nested captures only the innermost gets the text."""
-        # No context manager: an interrupt could come before its ``__exit__``, and the capture would never end.
+        """Calls ``function`` and returns its result. If captures are nested, only the innermost gets the output."""
+        # This is not a context manager, because an interrupt just before ``__exit__`` would leave the capture active.
         thread = _thread
         outer = thread.capture
         stdout = None if sys.stdout is thread.held_stand_in else _acquire()
@@ -55,7 +60,7 @@ class Capture:
 
 
 def with_stand_in(function: Callable[[], None]) -> None:
-    """Calls ``function`` with the stand-in in place, so that the many captures inside it need no lock."""
+    """Calls ``function`` with the stand-in installed, so that the many captures inside it need not take the lock."""
     outer, stdout = _thread.held_stand_in, _acquire()
     try:
         _thread.held_stand_in = stdout
@@ -67,10 +72,12 @@ def with_stand_in(function: Callable[[], None]) -> None:
 
 @contextmanager
 def silence(logs: bool = False) -> Iterator[None]:
-    """Prints nothing inside this block, nor on the thread of a ``groupkit.run`` inside it. Captures get their text.
+    """Suppresses printing inside the block, including on the thread of any ``groupkit.run`` that the block calls.
 
-    With ``logs``, no handler gets what is logged. The line goes to the current capture, or else to the function in
-    ``other_logs``, if one is set."""
+    Captures still receive their text. If ``logs`` is true, log records are also withheld from their handlers, except
+    those of groupkit's own loggers. Each such record goes to the current capture or, if there is none, to the function
+    in ``other_logs`` if one is set.
+    """
     if logs:
         _wrap_logging()
     stdout = _acquire()
@@ -91,7 +98,7 @@ def silenced() -> bool:
 
 @cache
 def _wrap_logging() -> None:
-    """Lets captures with ``logs`` get the records of all loggers but groupkit's. The cache makes this happen once."""
+    """Patches ``logging`` so that records can be captured, except groupkit's own. ``@cache`` makes this run once."""
     usual_call_handlers = logging.Logger.callHandlers
 
     def call_handlers(logger: logging.Logger, record: logging.LogRecord) -> None:
@@ -103,20 +110,20 @@ def _wrap_logging() -> None:
             usual_call_handlers(logger, record)
             return
         handlers, thread = _handlers_of(logger), threading.get_ident()
-        # Ignore what pytest's handlers let through: they lack the user's filters.
+        # Ignore records accepted by pytest's handlers, which do not have the user's filters.
         users_handlers = [handler for handler in handlers if not type(handler).__module__.startswith("_pytest.")]
         passed: list[tuple[logging.Handler, logging.LogRecord]] = []  # the record after each handler's filters
 
         def last_filter(handler: logging.Handler, filtered: logging.LogRecord) -> bool:
             if threading.get_ident() != thread:
                 return True
-            if handler in users_handlers and filtered.created == record.created:  # not a record that a handler logs
+            if handler in users_handlers and filtered.created == record.created:  # skip records that a handler logs
                 passed.extend(_written_by(handler, filtered))
             return not _no_logs.get()  # False keeps the handler from writing the record
 
         filters = [(handler, partial(last_filter, handler)) for handler in handlers]
         try:
-            _thread.capture = None  # or a handler that writes to stdout would add the record a second time
+            _thread.capture = None  # otherwise a handler that writes to stdout would add the record a second time
             for handler, added in filters:
                 handler.addFilter(added)
             # Without a handler, ``logging`` writes to stderr through ``lastResort``, which lacks our filter. So skip
@@ -130,7 +137,7 @@ def _wrap_logging() -> None:
         # Keep the line if one of the user's handlers has accepted the record, or if the user has none. A record that
         # all of them have rejected, by level or by filter, is not captured.
         if passed or not users_handlers:
-            with suppress(Exception):  # the handlers report a wrong format
+            with suppress(Exception):  # the handlers report formatting errors themselves
                 line = _as_line(passed[-1][1] if passed else record, [handler.format(seen) for handler, seen in passed])
                 if capture is not None:
                     capture.text += line if capture.text[-1:] in ("", "\n") else f"\n{line}"
@@ -141,7 +148,7 @@ def _wrap_logging() -> None:
 
 
 def _handlers_of(logger: logging.Logger) -> list[logging.Handler]:
-    """Returns the handlers that get the records of ``logger`` and can write them."""
+    """Returns the handlers that receive the records of ``logger``, excluding any ``NullHandler``."""
     above = _handlers_of(logger.parent) if logger.propagate and logger.parent else []
     return [handler for handler in logger.handlers if not isinstance(handler, logging.NullHandler)] + above
 
@@ -156,7 +163,7 @@ def _written_by(handler: logging.Handler, record: logging.LogRecord) -> list[tup
 
 
 def _as_line(record: logging.LogRecord, outputs: list[str]) -> str:
-    """Returns a record as a line. A word that a formatter has removed from one of the ``outputs`` becomes "***"."""
+    """Formats a record as a line. Any word that a formatter removed from one of the ``outputs`` becomes "***"."""
     message = record.getMessage()
     _, error, _ = record.exc_info or (None, None, None)
     raised = "" if error is None else f" ({error!r})"
@@ -170,15 +177,15 @@ def _as_line(record: logging.LogRecord, outputs: list[str]) -> str:
 
 
 class _ThreadCapture(threading.local):
-    """The state of capturing, separately for each thread."""
+    """The per-thread state of output capturing."""
 
-    capture: Capture | None = None  # the innermost one
-    # The stand-in that ``with_stand_in`` keeps in place, or False. None would match a ``sys.stdout`` that is None.
+    capture: Capture | None = None  # the innermost active capture
+    # The stand-in held by ``with_stand_in``, or False. None cannot be the default, since ``sys.stdout`` may be None.
     held_stand_in: object = False
 
 
 class _StdoutStandIn:
-    """Takes the place of ``stream`` as ``sys.stdout`` for as long as it has ``users``."""
+    """A proxy that replaces ``stream`` as ``sys.stdout`` while its reference count, ``users``, is above zero."""
 
     def __init__(self, stream: Any) -> None:
         self.stream = stream  # None in a program without a console
@@ -214,12 +221,12 @@ _silent: Final = ContextVar("groupkit_silent", default=False)
 _no_logs: Final = ContextVar("groupkit_no_logs", default=False)
 other_logs: Final[ContextVar[Callable[[str], None] | None]] = ContextVar("groupkit_other_logs", default=None)
 _lock: Final = threading.RLock()
-# Keeps old stand-ins alive: in Python 3.11, a print on another thread holds no reference to its sys.stdout.
+# Keeps old stand-ins alive, because in Python 3.11, ``print`` on another thread holds no reference to sys.stdout.
 _recent_stand_ins: Final = deque([_StdoutStandIn(None)], maxlen=8)
 
 
 def _acquire() -> _StdoutStandIn:
-    """Makes a stand-in ``sys.stdout`` unless one is, counts one more user of it, and returns it."""
+    """Installs a stand-in as ``sys.stdout`` if necessary, increments its reference count, and returns it."""
     with _lock:
         stdout: object = sys.stdout
         if not isinstance(stdout, _StdoutStandIn):
@@ -231,7 +238,7 @@ def _acquire() -> _StdoutStandIn:
 
 
 def _release(stdout: _StdoutStandIn) -> None:
-    """Counts one user less. After the last, restores the stream, unless other code has replaced ``sys.stdout``."""
+    """Decrements the reference count. At zero, restores the stream, unless other code has replaced ``sys.stdout``."""
     with _lock:
         stdout.users -= 1
         if not stdout.users and sys.stdout is stdout:

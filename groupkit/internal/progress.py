@@ -1,8 +1,8 @@
-"""A progress bar for calls that are usually quick, but take long for a long run: ``fork``, ``save`` and others.
+"""A progress bar for calls such as ``fork`` and ``save``, which are usually quick but can be slow for a long run.
 
-The public call is decorated with ``@shown("fork")``. The loops below it call ``report``, or iterate over ``counted``.
-Outside such a call these two do nothing. The bar appears after ``DELAY`` seconds, only in a notebook or a terminal, and
-is removed when the call ends.
+Decorate the public function with, for example, ``@shown("fork")``. The loops that it runs then call ``report``, or
+iterate over ``counted(...)``. Both do nothing unless a listener is active. The bar appears after ``DELAY`` seconds,
+only in a notebook or a terminal, and is removed when the call ends.
 """
 
 from __future__ import annotations
@@ -23,12 +23,15 @@ INTERVAL: Final = 0.2  # seconds between two updates of a bar
 BATCH: Final = 2000  # items between two reports
 FORMAT: Final = "{desc} {percentage:3.0f}%|{bar}|"
 
-Listener = Callable[[str, float], None]  # gets the present stage of the work, and which share of that stage is done
+Listener = Callable[[str, float], None]  # receives the current stage of the work, and the fraction of it that is done
 Item = TypeVar("Item")
 
 
 class _Current(threading.local):
-    """The listener of the call that runs on this thread. A ``ContextVar`` would live on in the tasks of a fork."""
+    """The listener for the call that is running on this thread.
+
+    This is a thread-local rather than a ``ContextVar``, whose value would outlive the call in the tasks of a fork.
+    """
 
     listener: Listener | None = None
 
@@ -37,13 +40,13 @@ _current: Final = _Current()
 
 
 def report(stage: str, share: float) -> None:
-    """Notes that ``share`` (0 to 1) of a ``stage`` of the running call, such as "comparing", is done."""
+    """Reports that the fraction ``share`` (0 to 1) of the current ``stage``, such as "comparing", is done."""
     if _current.listener is not None:
         _current.listener(stage, min(share, 1.0))
 
 
 def counted(items: Sequence[Item], stage: str) -> Iterable[Item]:
-    """Returns ``items`` for one loop over them, which then reports how far it is."""
+    """Wraps ``items`` in a single-use iterable that reports progress as it is consumed."""
     if _current.listener is None:
         return items
 
@@ -57,7 +60,7 @@ def counted(items: Sequence[Item], stage: str) -> Iterable[Item]:
 
 @contextmanager
 def reported_to(listener: Listener) -> Iterator[None]:
-    """Inside the block, ``listener`` gets all reports of this thread, and no bar is shown."""
+    """Sends this thread's progress reports to ``listener`` inside the block, instead of showing a bar."""
     outer = _current.listener
     try:
         _current.listener = listener
@@ -68,7 +71,7 @@ def reported_to(listener: Listener) -> Iterator[None]:
 
 @contextmanager
 def shown(call: str) -> Iterator[None]:
-    """Shows a bar with the name ``call`` if the block takes long. Of nested blocks only the outermost has one."""
+    """Shows a progress bar titled ``call`` if the block is slow. If blocks are nested, only the outermost has a bar."""
     if _current.listener is not None or silenced() or not _has_viewer():
         yield
         return
@@ -86,7 +89,7 @@ def _in_notebook() -> bool:
 
 
 def _has_viewer() -> bool:
-    """Whether this program runs in a notebook, or writes its errors to a terminal."""
+    """Whether this program is running in a notebook, or its stderr is a terminal."""
     try:
         return _in_notebook() or sys.stderr.isatty()
     except (AttributeError, ValueError):  # there is no stderr, or it is closed
@@ -94,7 +97,7 @@ def _has_viewer() -> bool:
 
 
 class _Bar:
-    """The bar of one call. It is made only when it is due, so a quick call imports nothing and has no output."""
+    """The progress bar of one call. Its display is created lazily, so a quick call imports and prints nothing."""
 
     def __init__(self, call: str) -> None:
         self._call = call
@@ -114,7 +117,7 @@ class _Bar:
 
 
 class _NotebookBar:
-    """An output that is empty at the end. The widget of tqdm would leave its first state in the saved notebook."""
+    """A notebook output that is blanked at the end. tqdm's widget would leave its initial state in the saved file."""
 
     def __init__(self) -> None:
         self._output: Any = None
@@ -134,7 +137,7 @@ class _NotebookBar:
 
 
 class _TerminalBar:
-    """A line on stderr."""
+    """A tqdm progress bar on stderr."""
 
     def __init__(self) -> None:
         self._bar: Any = None
@@ -152,7 +155,7 @@ class _TerminalBar:
 
 
 def progress_bar(**options: Any) -> Any:
-    """Returns a progress bar of tqdm. In a browser it has no monitor, which would be a thread."""
+    """Returns a tqdm progress bar. When Python runs in a browser, tqdm's monitor thread is disabled."""
     from tqdm.auto import tqdm
 
     if sys.platform == "emscripten":

@@ -1,14 +1,17 @@
-"""``signals_end_it``: what a program's own signal handler raises ends a sweep, a storm, a search or a check.
+"""``signals_end_it``: makes an exception from a user's signal handler abort a sweep, storm, search or exercise check.
 
-These calls turn exceptions into results: a row's ``error``, a finding, a lost mark. But Python runs a signal handler in
-the midst of any code, so its ``sys.exit()``, or the failure of pytest-timeout, looks like an exception of the run. The
-class does not show the difference, since a run may call ``sys.exit()`` or ``pytest.fail`` itself.
+These calls turn exceptions into results, such as a row's ``error``, a reported failure or a lower grade. But Python can
+run a signal handler in the middle of any code, so a ``sys.exit()`` in the handler, or a pytest-timeout failure, looks
+as if the run had raised it. The exception's type does not help, since a run may call ``sys.exit()`` or ``pytest.fail``
+itself.
 
-So the handlers are watched during the call. What one of them raises goes on as a ``KeyboardInterrupt``, which no part
-of groupkit takes for a result. At the end of the call, the handler's own exception is raised in its place.
+The handlers are therefore wrapped for the duration of the call. If one raises, its exception is stored and a
+``KeyboardInterrupt`` is raised instead, which groupkit does not treat as a result. When the call ends, the stored
+exception is re-raised.
 
-This holds for the signals that stop a program (``_stops_call``). A run may use any other one itself, for instance to
-limit its processor time. So the exception of such a handler is left to the run, unless it is a ``SystemExit``.
+This applies to signals that are meant to stop the program (see ``_stops_call``). A run may use other signals itself,
+for example to limit its CPU time. Exceptions from the handlers of those signals are left for the run to deal with,
+except for ``SystemExit``.
 """
 
 from __future__ import annotations
@@ -26,32 +29,34 @@ from typing import Any, Final
 from groupkit.internal.interruptible import is_own_handler, on_main_thread
 
 SIGNALS: Final = tuple(signal.valid_signals())
-STOP_SIGNALS: Final = ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGBREAK")  # by name, since no system has them all
+STOP_SIGNALS: Final = ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGBREAK")  # names, because no OS has all of them
 TIMER_SIGNALS: Final = {"SIGALRM": "ITIMER_REAL", "SIGVTALRM": "ITIMER_VIRTUAL", "SIGPROF": "ITIMER_PROF"}
 SIGACTION_SIZE: Final = 512  # bytes: more than ``struct sigaction`` has on any system
-CLEAN_UP_SECONDS: Final = 1.0  # seconds of wall time in which the tasks of an interrupted run have to end
+CLEAN_UP_SECONDS: Final = 1.0  # the wall-clock time that the tasks of an interrupted run have to finish
 
 
 class _FromHandler(KeyboardInterrupt):
-    """Stands for the exception of a signal handler, on its way to the end of the call."""
+    """Propagates to the end of the call as a placeholder for the exception that a signal handler raised."""
 
 
 class _Watch:
-    """Calls signal handlers, and keeps the first exception that one raises."""
+    """Wraps signal handlers, and stores the first exception that any of them raises."""
 
     def __init__(self) -> None:
         self.error: BaseException | None = None
         self.interrupt = _FromHandler()
-        self.process: int | None = os.getpid()  # None after the call. A forked worker inherits the handlers
+        # None after the call. Detects forked workers, which inherit the handlers.
+        self.process: int | None = os.getpid()
 
     def call(self, handler: Any, stops_call: bool, number: int, frame: FrameType | None) -> None:
-        """Calls ``handler``. If it raises an exception, keeps that in ``error`` and raises ``interrupt`` instead.
+        """Calls ``handler``. If it raises, stores the exception in ``error`` and raises ``interrupt`` instead.
 
-        The exception passes unchanged in three cases:
+        The exception propagates unchanged in three cases:
 
         - It is a real ``KeyboardInterrupt``, which ends the call anyway.
-        - ``stops_call`` is false and it is no ``SystemExit``, such as the ``TimeoutError`` of a run's own alarm.
-        - The ``signals_end_it`` block has ended, or this is a forked worker. No code would raise ``error`` later.
+        - ``stops_call`` is false and it is not a ``SystemExit``. An example is a ``TimeoutError`` from a run's own
+          alarm.
+        - The ``signals_end_it`` block has ended, or this is a forked worker, so nothing would re-raise ``error`` later.
         """
         try:
             handler(number, frame)
@@ -62,21 +67,23 @@ class _Watch:
                 raise
             if self.error is None:
                 self.error = error
-            # Raised in asyncio's own code, an exception can lose the wake-up of a task. The loop would never close.
-            # So ``check_signals`` raises the interrupt again if the loop still runs after ``CLEAN_UP_SECONDS``.
-            with suppress(RuntimeError):  # no loop runs
+            # An exception raised inside asyncio's own code can lose a task's wake-up, and then the loop would never
+            # close. So ``check_signals`` raises the interrupt again if the loop is still running after
+            # ``CLEAN_UP_SECONDS``.
+            with suppress(RuntimeError):  # no event loop is running
                 loop = asyncio.get_running_loop()
                 loop.call_soon_threadsafe(loop.call_later, CLEAN_UP_SECONDS, check_signals, context=Context())
             raise self.interrupt from None
 
 
-_watches: Final[list[_Watch]] = []  # of the calls that run on the main thread
+_watches: Final[list[_Watch]] = []  # one for each active ``signals_end_it`` block on the main thread
 
 
 def check_signals() -> None:
-    """Raises the interrupt for a handler's exception again, if the call has gone on after it.
+    """Raises the placeholder interrupt again if a signal handler has raised but the call is still running.
 
-    A bare ``except:`` drops that interrupt, and so does Python while it frees an object."""
+    The interrupt can be swallowed by a bare ``except:``, or by Python if it occurs while an object is being finalised.
+    """
     for watch in _watches if on_main_thread() else ():
         if watch.error is not None:
             raise watch.interrupt
@@ -84,9 +91,10 @@ def check_signals() -> None:
 
 @contextmanager
 def signals_end_it() -> Iterator[None]:
-    """Lets the block end with the exception of a signal handler, also if code in the block catches that exception.
+    """Ensures that a signal handler's exception propagates out of the block, even if code in the block catches it.
 
-    It concerns the handlers that are installed before the block. ``@signals_end_it()`` decorates a function.
+    Only handlers that were installed before the block are affected. This also works as a decorator:
+    ``@signals_end_it()``.
     """
     watch = _Watch()
     try:
@@ -104,12 +112,12 @@ def signals_end_it() -> Iterator[None]:
         if watch in _watches:
             _watches.remove(watch)
         if watch.error is not None:
-            # The interrupt has the frames in which the signal came: after a timeout, they show what did not end.
+            # The interrupt's traceback shows where the signal arrived. After a timeout, that is the code that hung.
             raise watch.error.with_traceback(watch.interrupt.__traceback__) from None
 
 
 def _stops_call(number: int) -> bool:
-    """Whether a signal is meant for the whole call: a request to stop, or that of a timer which runs already."""
+    """Whether a signal is aimed at the whole call: it is a stop request, or its timer is already running."""
     for name, timer in TIMER_SIGNALS.items():
         if number == getattr(signal, name, None):
             return any(signal.getitimer(getattr(signal, timer)))
@@ -117,10 +125,11 @@ def _stops_call(number: int) -> bool:
 
 
 def _exchange(number: int, old: Any, new: Any) -> None:
-    """Puts the Python function ``new`` in place of ``old``, unless other code has installed another handler.
+    """Replaces the signal handler ``old`` with ``new``, unless other code has installed a different handler.
 
-    ``signal.signal`` also sets what the operating system calls, and so would undo ``faulthandler.register`` and
-    ``signal.siginterrupt``. Python cannot read that setting, so the C library saves and restores it."""
+    ``signal.signal`` also overwrites the operating system's handler, which would undo ``faulthandler.register`` and
+    ``signal.siginterrupt``. Python cannot read that setting, so it is saved and restored with the C ``sigaction`` call.
+    """
     if signal.getsignal(number) is not old:
         return
     try:
@@ -128,7 +137,7 @@ def _exchange(number: int, old: Any, new: Any) -> None:
 
         sigaction, saved = ctypes.CDLL(None).sigaction, ctypes.create_string_buffer(SIGACTION_SIZE)
         was_saved = sigaction(number, None, saved) == 0
-    except (ImportError, AttributeError, OSError, TypeError):  # as on Windows, which has neither of the two calls
+    except (ImportError, AttributeError, OSError, TypeError):  # e.g. on Windows, which has neither of those calls
         was_saved = False
     signal.signal(number, new)
     if was_saved:

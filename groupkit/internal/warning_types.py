@@ -1,6 +1,6 @@
-"""A class for each kind of warning, so that ``warnings.filterwarnings(category=...)`` can select one kind.
+"""groupkit's warning categories, which users can select with ``warnings.filterwarnings(category=...)``.
 
-``groupkit.check`` imports nothing from here; its warnings are in ``check/doubts.py``.
+``groupkit.check`` does not import this module. Its warnings are defined in ``check/doubts.py``.
 """
 
 import warnings
@@ -9,7 +9,7 @@ from groupkit.internal.bases import GroupkitWarning
 
 
 def warn_without_raising(text: str, category: type[Warning]) -> None:
-    """Gives a warning. Where warnings are errors it is only shown, since the caller must go on."""
+    """Issues a warning. If warnings are configured as errors, displays it instead, so that the caller can continue."""
     try:
         warnings.warn(text, category, stacklevel=2)
     except category as warning:
@@ -17,92 +17,112 @@ def warn_without_raising(text: str, category: type[Warning]) -> None:
 
 
 class AppFailureWarning(RuntimeWarning, GroupkitWarning):
-    """A script ended before an app had read the exception of one of its tasks."""
+    """A task of an app raised an exception, and the script ended before the app retrieved it.
+
+    An app is a coroutine of yours that runs on a peer.
+    """
 
 
 class AppReplacedWarning(RuntimeWarning, GroupkitWarning):
-    """A new app has stopped another one of the same name."""
+    """Starting an app stopped another app that had the same name. To run both, give them different names."""
 
 
 class CompatibilityWarning(RuntimeWarning, GroupkitWarning):
-    """A hint, a picture or an adaptation does not work with this version of Python or of a library."""
+    """A feature, such as a hint or a plot, does not work with the installed version of Python or of a library."""
 
 
 class ConfigWarning(UserWarning, GroupkitWarning):
-    """A setting is allowed, but is probably meant in another unit."""
+    """A setting is valid, but was probably given in the wrong unit, such as milliseconds instead of seconds."""
 
 
 class ExploreWarning(RuntimeWarning, GroupkitWarning):
-    """A search left something untried, or began with logs that cannot arise, so its result may say little."""
+    """The result of a search may be inconclusive.
+
+    For example, the search left some behaviour untested, or started from logs that could not occur in a real run.
+    """
 
 
 class InvariantWarning(RuntimeWarning, GroupkitWarning):
-    """An invariant seems unable to fail."""
+    """An invariant appears unable to fail, so it may not be checking anything."""
 
 
 class MachineWarning(RuntimeWarning, GroupkitWarning):
-    """A state machine may not work as before after a restart."""
+    """A state machine may not behave the same way after its peer restarts."""
 
 
 class NodeWarning(RuntimeWarning, GroupkitWarning):
-    """A ``Node`` class seems to have a mistake, such as a missing ``self``, or lacks what ``outages()`` needs."""
+    """A ``Node`` class appears to have a bug, such as a missing ``self``, or lacks what ``outages()`` needs."""
 
 
 class NotAwaitedWarning(RuntimeWarning, GroupkitWarning):
-    """A future was used in the place of its answer, without ``await``. It is always true, and so is its ``result``."""
+    """A future was used as if it were its result, which usually means that an ``await`` is missing.
+
+    A future is always truthy, and so is its ``result`` method, so a condition or ``assert`` on either checks nothing.
+    """
 
 
 class OldDiskWarning(UserWarning, GroupkitWarning):
-    """A disk of an earlier version opens, but that version may have read it differently.
+    """A disk written by an earlier groupkit version was opened, and that version may have interpreted it differently.
 
-    ``Register.CompareAndSet`` takes a tuple for an equal list, and in 0.5.0 it did not. So a disk of that version can
-    open with another value. The warning names the entry. Write the right value again.
+    For example, ``Register.CompareAndSet`` treats a tuple as equal to a list with the same items, but in 0.5.0 it did
+    not. Opening a disk from that version can therefore leave the register with a different value. The warning
+    identifies the affected log entry. To fix this, write the correct value again.
     """
 
 
 class OversightWarning(UserWarning, GroupkitWarning):
-    """A test passed, but it never looked at something that went wrong.
+    """A test passed, but something went wrong that the test never checked.
 
-    Examples are a violation, a machine's exception, a failed storm, and a forgotten ``await``. With the mark ``seeds``,
-    the exception of a task that the test never awaits also gives a warning, and its failed ``assert`` fails the test.
-    That does not cover the futures of ``execute``, or tests that another plugin runs, such as anyio.
+    Examples are a safety violation, an exception in a state machine, a failed storm and a forgotten ``await``.
+
+    In a test with the ``seeds`` marker, an exception in a task that the test never awaits also triggers this warning,
+    and a failed ``assert`` in such a task fails the test. This does not apply to the futures that ``execute`` returns,
+    or to tests that are run by another plugin, such as anyio.
     """
 
 
 class PredicateWarning(RuntimeWarning, GroupkitWarning):
-    """The function given to ``drop`` or ``authorize`` raised an exception."""
+    """The predicate passed to ``drop`` or ``authorize`` raised an exception."""
 
 
 class ReadingWarning(UserWarning, GroupkitWarning):
-    """The logs of a ``Situation`` can be read in more than one way. The text has the call for each reading."""
+    """The logs passed to a ``Situation`` are ambiguous, or contain a comment that was not understood.
+
+    If the logs are ambiguous, the message shows the call to use for each interpretation.
+    """
 
 
 class RepeatabilityWarning(RuntimeWarning, GroupkitWarning):
-    """Simulated code uses the real clock, real random numbers or real input, so its run may not repeat."""
+    """Simulated code uses the real clock, real randomness or real input, so the run may not be reproducible."""
 
 
 class StormWarning(RuntimeWarning, GroupkitWarning):
-    """A storm held, but that may say little.
+    """A storm (a test with random faults) passed, but the result may not be meaningful.
 
-    There is no warning in these cases:
+    The following problems are not detected, so they do not trigger this warning:
 
-    - Snapshots are checked only if ``machine=`` is a class, or a ``partial`` of one. So do not give a lambda.
-    - An attribute that a snapshot forgets, or that all machines share, is not reported if no result depends on it,
-      because it could be a cache. Check it with an invariant.
-    - An invariant that is an object, or a method of one, is copied for each run. So it does not see what apps do to the
-      original. Check that object in the function that ``setup`` returns.
-    - A killed app runs its ``finally`` blocks, and may release a lock that a real crash would leave taken. Start it
-      with ``cleanup=False``.
-    - If only a library loops over a set of strings, the report has no hash seed. Set ``PYTHONHASHSEED`` yourself.
-    - Calls of the real clock are not noticed under a profiler, or in a rare branch of an invariant.
-    - Nor is a clock that compiled code calls: ``partial(datetime.now, UTC)``, pydantic's
-      ``default_factory=datetime.now``, ``defaultdict(datetime.now)``, numpy and pandas. Give a function of your own,
-      such as ``lambda: time.time()``.
+    - Snapshots are checked only if ``machine=`` is a class or a ``partial`` of a class. Avoid passing a lambda.
+    - An attribute that is missing from a snapshot, or shared by all state machines, is not reported unless a result
+      depends on it, because it could be a cache. Use an invariant to check it.
+    - An invariant that is an object, or a method of one, is copied for each run, so it does not see the changes that
+      apps make to the original. Check that object in the function that ``setup`` returns.
+    - When an app is killed, its ``finally`` blocks run. They may release a lock that a real crash would leave held. To
+      prevent this, start the app with ``cleanup=False``.
+    - If a set of strings is iterated over only inside a library, the report does not include a hash seed. Set
+      ``PYTHONHASHSEED`` yourself.
+    - Reads of the real clock are not detected while a profiler is active, or in a rarely taken branch of an invariant.
+    - Reads of the real clock from compiled code are not detected either. Examples are ``partial(datetime.now, UTC)``,
+      pydantic's ``default_factory=datetime.now``, ``defaultdict(datetime.now)``, numpy and pandas. Pass a Python
+      function of your own instead, such as ``lambda: time.time()``.
     """
 
 
 class SweepWarning(UserWarning, GroupkitWarning):
-    """A sweep was interrupted, lost some of its workers, or all of its runs ended in an error.
+    """The results of a sweep may be incomplete or misleading.
 
-    A plot of a sweep gives it if runs with an error have a value, and ``errors=`` does not say whether they count.
+    ``sweep`` issues this warning if it was interrupted, if it lost workers, if every run ended in an error, or if the
+    seeds do not vary the runs or their random faults. ``rerun`` issues it if the repeated run gives a different result.
+
+    ``plot.cdf`` and ``plot.heatmap`` issue it if runs that ended in an error have a value in the plotted column, and
+    you have not passed ``errors=`` to say whether to include them.
     """

@@ -1,4 +1,4 @@
-"""Writes a file whole or not at all: a full disk or an interrupt leaves the earlier file as it was."""
+"""Writes files atomically, so that a full disk or an interrupt leaves the existing file unchanged."""
 
 import errno
 import os
@@ -10,11 +10,12 @@ from pathlib import Path
 
 @contextmanager
 def replacing(path: str | os.PathLike[str]) -> Iterator[Path]:
-    """Yields a path to write to, and replaces ``path`` by that file if the block ends without an error.
+    """Yields a temporary path to write to, and moves that file to ``path`` if the block succeeds.
 
-    A symbolic link and the permissions of the earlier file stay. An ``OSError`` names ``path``.
+    Symbolic links and the permissions of the existing file are preserved. An ``OSError`` about the temporary file is
+    reported with ``path`` as its file name.
     """
-    if os.path.exists(path) and not os.path.isfile(path):  # a pipe or a device has no content to keep
+    if os.path.exists(path) and not os.path.isfile(path):  # write directly to a pipe or a device
         yield Path(path)
         return
     target = Path(os.path.realpath(path) if os.path.islink(path) else path)
@@ -24,7 +25,7 @@ def replacing(path: str | os.PathLike[str]) -> Iterator[Path]:
     try:
         yield partial
         with open(partial, "rb+") as file:
-            os.fsync(file.fileno())  # some file systems report a full disk only now
+            os.fsync(file.fileno())  # some file systems do not report a full disk until this call
         with suppress(OSError):  # there is no earlier file, or the file system has no permissions
             shutil.copymode(target, partial)
         os.replace(partial, target)
@@ -38,7 +39,7 @@ def replacing(path: str | os.PathLike[str]) -> Iterator[Path]:
 
 
 def write_whole(path: str | os.PathLike[str], content: str | bytes) -> None:
-    """Replaces the file ``path`` by one with this content. Text is written as UTF-8."""
+    """Atomically writes ``content`` to the file ``path``. Text is encoded as UTF-8."""
     with replacing(path) as partial:
         if isinstance(content, str):
             partial.write_text(content, encoding="utf-8", errors="backslashreplace")

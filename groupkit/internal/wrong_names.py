@@ -1,19 +1,20 @@
-"""Suggests the right name in the error for a misspelled one, and lists a package's public names for tab completion."""
+"""Suggests corrections for misspelled names in error messages, and lists public names for tab completion."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-MIN_SIMILARITY: Final = 0.75  # of difflib's ratio. Its default, 0.6, would answer "reset" with "restart" and "seed"
+# The cutoff for difflib's similarity ratio. The default, 0.6, would suggest "restart" and "seed" for "reset".
+MIN_SIMILARITY: Final = 0.75
 
 
 def advice(name: str, offered: Iterable[str], main: Sequence[str] = ()) -> str:
-    """Returns a sentence for a wrong ``name``: the closest of the ``offered`` names, or else the ``main`` ones.
+    """Returns a hint for an unknown ``name``, which suggests the closest of the ``offered`` names.
 
-    Without ``main``, it lists all that are offered.
+    If none is close, the hint lists the ``main`` names or, if ``main`` is empty, all public offered names.
     """
-    from difflib import get_close_matches  # only a mistake needs it
+    from difflib import get_close_matches  # imported lazily, since it is needed only for errors
 
     by_lower_case = {right.lower(): right for right in sorted(offered) if not right.startswith("_")}
     word = name.lower()
@@ -29,11 +30,11 @@ def advice(name: str, offered: Iterable[str], main: Sequence[str] = ()) -> str:
 
 
 def _begins_alike(wrong: str, right: str) -> bool:
-    """Whether a word of the wrong name is the beginning of the right one. Words such as "to" and "get" do not count."""
+    """Whether ``right`` starts with one of the words in ``wrong``. Short words such as "to" and "get" are ignored."""
     return any(len(word) > 3 and right.startswith(word) for word in wrong.split("_"))
 
 
 def public_names(namespace: Mapping[str, Any]) -> list[str]:
-    """Returns what ``dir`` of a package should list: its ``__all__``, without its imports and its private modules."""
+    """Returns the names for a package's ``__dir__``: those in ``__all__``, and the double-underscore names."""
     special = [name for name in namespace if name.startswith("__")]
     return sorted({*namespace["__all__"], *special})
