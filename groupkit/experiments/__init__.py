@@ -1,22 +1,26 @@
 """Experiments that run a protocol many times.
 
-- ``sweep/``: one scenario with many parameters and seeds, as a pandas frame.
-- ``storm/``: one run with random faults from a seed, checked for safety and recovery.
-- ``explore/``: every order of events, with the shortest way to a violation.
+- ``sweep/``: runs one scenario with many parameters and seeds, and collects the results in a DataFrame.
+- ``storm/``: runs a protocol with random faults generated from a seed, and checks safety and recovery.
+- ``explore/``: a model checker, which tries every order of events and finds the shortest path to a violation.
 - ``processes.py``: the pool of worker processes for sweeps and storms.
 
-Start with the ``__init__.py`` of a folder: it has the public function, and lists the other files.
+In each subpackage, start with ``__init__.py``, which defines the public function and lists the other files.
 
-Decisions
----------
-- **A storm shows users' code one time.** Clients, queries, invariants and the check get the same stand-ins as apps
-  (``storm/clocks.py``). ``apply`` and handlers do not: on real servers their clocks would disagree. Only the first run
-  of a storm is watched for real clocks, and only outside of groupkit's own calls.
-- **A failed storm has one report** (``storm/report.py``), for a notebook, pytest and the command line. Shrinking is
-  bounded by events, not by seconds, so its result is the same on every computer (``storm/shrink.py``).
-- **A pass that means little says so** (``storm/unchecked.py``, ``explore/notes.py``).
-- **A search runs each handler once.** ``explore`` numbers the states of nodes and the messages, and remembers what a
-  node does with a message in a state. A state of the whole system is one whole number (``explore/space.py``). What a
-  node or an invariant remembers is part of it. Goals, random draws and steps by hand use the same states.
-- **Deliveries to different peers are tried in one order only.** That skips events, and no state.
+Design decisions
+----------------
+- **User code in a storm sees one consistent time.** Clients, queries, invariants and the final check get the same
+  simulated clock functions as apps (``storm/clocks.py``). ``apply`` and node handlers do not, because on real servers
+  their clocks would disagree. Use of the real clock is monitored only in a storm's first run, and only outside
+  groupkit's own calls.
+- **A failed storm has a single report** (``storm/report.py``), which is used in notebooks, in pytest and on the command
+  line. Shrinking the failing run is limited by a number of events rather than by wall-clock time, so it gives the same
+  result on every computer (``storm/shrink.py``).
+- **An inconclusive pass comes with a warning or a note** (``storm/unchecked.py``, ``explore/notes.py``).
+- **A search caches the results of handlers.** ``explore`` assigns numbers to node states and messages, and runs a
+  handler once for each combination of state and message. The state of the whole system is packed into one integer
+  (``explore/space.py``), which includes whatever the nodes and invariants remember. Liveness goals, random draws and
+  manual stepping all use these same states.
+- **Deliveries to different peers are tried in only one order**, unless a history or an invariant records their order.
+  This skips events, but does not skip any state.
 """

@@ -32,19 +32,20 @@ def cores() -> int:
 
 
 class _Worker(SpawnProcess):
-    """A worker process that does not import the user's script again.
+    """A worker process that does not re-import the user's script.
 
-    So the script needs no ``if __name__ == "__main__"``. cloudpickle sends the parts of it that the scenario uses.
+    The script therefore needs no ``if __name__ == "__main__"`` guard. cloudpickle sends the worker those parts of the
+    script that the scenario uses.
     """
 
-    hash_seed: int | None = None  # its PYTHONHASHSEED; None for that of the environment
+    hash_seed: int | None = None  # the worker's PYTHONHASHSEED, or None to inherit it from the environment
 
     def start(self) -> None:
         main, variable = sys.modules["__main__"], os.environ.get("PYTHONHASHSEED")
-        if self.hash_seed is not None:  # multiprocessing passes no environment of its own
+        if self.hash_seed is not None:  # multiprocessing has no option to set the child's environment
             os.environ["PYTHONHASHSEED"] = str(self.hash_seed)
         sys.modules["__main__"] = ModuleType("__main__")  # multiprocessing looks there for the path of the script
-        _hold_interrupts(True)  # the worker inherits this: Ctrl-C during its imports would print a traceback
+        _hold_interrupts(True)  # inherited by the worker, where Ctrl-C during imports would print a traceback
         try:
             super().start()
         finally:
@@ -63,7 +64,10 @@ def _hold_interrupts(hold: bool) -> None:
 
 
 class _Workers(SpawnContext):
-    """Makes the worker processes of a pool, and can end them. A kernel has threads, so they are not forked."""
+    """A multiprocessing context that keeps track of its workers so that it can terminate them.
+
+    Workers are spawned rather than forked, because a Jupyter kernel has threads.
+    """
 
     def __init__(self, hash_seed: int | None) -> None:
         super().__init__()
@@ -77,7 +81,7 @@ class _Workers(SpawnContext):
         return self._started[-1]
 
     def terminate(self) -> None:
-        """Ends all worker processes at once."""
+        """Terminates all worker processes immediately."""
         for worker in self._started:
             if worker.is_alive():
                 worker.terminate()
@@ -87,10 +91,11 @@ class _Workers(SpawnContext):
 def own_processes(
     runs: int, interruptible: Callable[..., Any] | None = None, hash_seed: int | None = None
 ) -> Iterator[Executor]:
-    """Yields a pool with one process for each core, but not more processes than ``runs``.
+    """Yields a process pool with one worker per core, up to a maximum of ``runs`` workers.
 
-    No process is left after the ``with`` block, even after an interrupt. Ctrl-C raises ``KeyboardInterrupt`` in a
-    worker only while that runs the function ``interruptible``. ``hash_seed`` is the workers' ``PYTHONHASHSEED``.
+    The workers are terminated when the ``with`` block ends, even after an interrupt. In a worker, Ctrl-C raises
+    ``KeyboardInterrupt`` only while the function ``interruptible`` is running. ``hash_seed`` sets the workers'
+    ``PYTHONHASHSEED``.
     """
     workers = _Workers(hash_seed)
     with _folder_for_adapters() as folder:
@@ -98,12 +103,15 @@ def own_processes(
         try:
             yield pool
         finally:
-            workers.terminate()  # after an interrupt some still compute, and the others have nothing to do
+            workers.terminate()  # after an interrupt, some workers may still be busy; the others are idle
             pool.shutdown(cancel_futures=True)
 
 
 def _folder_for_adapters() -> AbstractContextManager[str | None]:
-    """Returns a temporary folder for the files of the workers' adapters. A terminated worker cannot remove its own."""
+    """Returns a temporary directory for the files that adapters create in the workers.
+
+    The parent process owns this directory, because a terminated worker cannot clean up after itself.
+    """
     try:
         return tempfile.TemporaryDirectory(prefix="groupkit-", dir=Folder.location, ignore_cleanup_errors=True)
     except OSError:  # Most runs need no files, so they also work on a read-only file system.
@@ -115,14 +123,14 @@ def _prepare_worker(interruptible: Callable[..., Any] | None, folder: str | None
     from tqdm import tqdm
 
     Folder.location = folder
-    tqdm.set_lock(threading.RLock())  # its own is a semaphore, which a worker that is ended would leave behind
+    tqdm.set_lock(threading.RLock())  # tqdm's default lock is a semaphore, which a terminated worker would leak
     signal.signal(signal.SIGINT, partial(_interrupt, interruptible))
     _hold_interrupts(False)
     threading.Thread(target=_end_with_parent, daemon=True).start()
 
 
 def _interrupt(function: Callable[..., Any] | None, signal_number: int, frame: FrameType | None) -> None:
-    """Handles Ctrl-C in a worker: ends ``function`` if it runs. A worker that waits for a task ignores the signal."""
+    """Handles Ctrl-C in a worker. Interrupts ``function`` if it is on the call stack, and otherwise does nothing."""
     while function is not None and frame is not None:
         if frame.f_code is function.__code__:
             _silence_asyncio()
@@ -131,14 +139,14 @@ def _interrupt(function: Callable[..., Any] | None, signal_number: int, frame: F
 
 
 def _silence_asyncio() -> None:
-    """Hides the complaints about an event loop, a task or a coroutine that an interrupt has left half made."""
+    """Suppresses warnings about an event loop, task or coroutine that an interrupt left partly initialised."""
     logging.getLogger("asyncio").disabled = True
     sys.unraisablehook = lambda unraisable: None
     warnings.filterwarnings("ignore", "coroutine .* was never awaited")
 
 
 def _end_with_parent() -> None:
-    """Ends this worker when its parent has ended. A notebook's kernel may be killed in the middle of a sweep."""
+    """Exits this worker when its parent exits, for example if a notebook's kernel is killed during a sweep."""
     parent = multiprocessing.parent_process()
     if parent is not None:
         parent.join()

@@ -1,11 +1,12 @@
-"""``sweep``: many runs of one scenario as one pandas frame.
+"""``sweep``: runs one scenario with many parameters and seeds, and collects the results in a DataFrame.
 
-Start with ``sweep`` below, which builds the frame, and then read ``runs.py``.
+A *scenario* is the user's async function. A *point* is one combination of parameter values, and a *run* is one call of
+the scenario with one point and one seed. Start with ``sweep`` below, and then read ``runs.py``.
 
-- ``arguments.py``: checks the arguments, and turns them into a plan.
-- ``runs.py``: the plan, and how one process does its runs.
-- ``executors.py``: the same in other processes or on Dask, with recovery from workers that die.
-- ``rerun.py``: ``rerun``, which repeats the run of one row and returns its timeline.
+- ``arguments.py``: validates the arguments, and turns them into a ``SweepPlan``.
+- ``runs.py``: defines the plan, and executes runs in the current process.
+- ``executors.py``: executes runs in other processes or on Dask, and recovers from workers that die.
+- ``rerun.py``: ``rerun``, which repeats the run for one row of the DataFrame and returns its timeline.
 """
 
 from __future__ import annotations
@@ -29,9 +30,9 @@ from groupkit.internal.warning_types import SweepWarning as SweepWarning
 if TYPE_CHECKING:
     import pandas as pd
 
-SECONDS_BEFORE_HINT = 5.0  # seconds of wall time, after which the progress bar may suggest to use all cores
+SECONDS_BEFORE_HINT = 5.0  # wall-clock seconds after which the progress bar may suggest using all cores
 
-plans: dict[str, SweepPlan] = {}  # the sweeps of this process: frame.attrs["sweep"] is the key
+plans: dict[str, SweepPlan] = {}  # the plans of this process's sweeps, keyed by frame.attrs["sweep"]
 
 
 def sweep(
@@ -41,56 +42,60 @@ def sweep(
     executor: Executor | Literal["processes"] | None = None,
     progress: bool = True,
 ) -> pd.DataFrame:
-    """Run ``scenario`` at every point of ``over`` with every seed, and return the results as a frame.
+    """Run ``scenario`` for each combination of parameters and each seed, and return the results as a DataFrame.
 
     Parameters
     ----------
     scenario : callable
-        ``async def scenario(seed, **params)``, which returns a dict of results. Networks that it makes have pace
-        ``inf`` and that seed, unless they are given others. For random numbers of its own it uses
-        ``random.Random(seed)``.
+        An async function, ``async def scenario(seed, **params)``, that returns a dict of results. By default, the
+        clusters and networks that it creates use that seed and run as fast as possible (``pace=inf``). If it needs
+        random numbers of its own, it should use ``random.Random(seed)``.
     over : dict of lists, list of dicts, or DataFrame
-        The parameters. A dict of lists gives all combinations, the last name changing fastest. A list has a dict for
-        each point, and a DataFrame a row. ``{}`` means no parameters.
+        The parameter values. With a dict of lists, every combination is run, and the last parameter varies fastest. To
+        choose the combinations yourself, pass a list with one dict per combination, or a DataFrame with one row per
+        combination. Pass ``{}`` if the scenario has no parameters.
     seeds : int or iterable of int
-        A count (0, 1, 2, …) or the seeds themselves.
+        The seeds to run each combination with. An integer ``n`` means ``range(n)``.
     executor : "processes" or concurrent.futures.Executor, optional
-        ``"processes"`` uses all cores of this machine. It takes a second to start, in a notebook and in a script.
-        Dask's ``client.get_executor()`` uses a cluster of machines. Without an executor the runs are done in this
-        process, also while an event loop runs. The frame is always the same.
+        Where to execute the runs. By default, they run in this process, even if an event loop is already running.
+        ``"processes"`` uses all cores of this machine. It works in both notebooks and scripts, and takes about a second
+        to start. To use a Dask cluster, pass ``client.get_executor()``. The results do not depend on the executor.
     progress : bool, default True
-        Whether a progress bar is shown.
+        Whether to show a progress bar.
 
     Returns
     -------
     pandas.DataFrame
-        One row for each run, by point and then by seed. The columns are the parameters, ``seed``, the results, and
-        ``error``: missing, or the exception of the run in one line. ``rerun(frame.loc[3])`` gives the timeline of a
-        row's run.
+        One row per run, ordered by parameter combination and then by seed. The columns are the parameters, ``seed``,
+        the results and ``error``. If a run raised an exception, ``error`` describes it in one line. Otherwise, it is a
+        missing value. To get the timeline of a run, pass its row to ``rerun``, as in ``rerun(frame.loc[3])``.
 
     Raises
     ------
     TypeError, ValueError
-        For wrong arguments, before the first run. Also if the first run does not return a dict of results.
+        If an argument is invalid, which is checked before the first run, or if the first run returns something other
+        than a valid dict of results.
 
     Notes
     -----
-    An interrupt keeps the finished runs; ``frame.attrs["interrupted"]`` and a ``SweepWarning`` say so. There is
-    also a warning if all seeds give the same run, or if ``random_faults()`` is called without a seed.
+    If you interrupt a sweep, it returns the runs that have finished, sets ``frame.attrs["interrupted"]`` and issues a
+    ``SweepWarning``. You also get a warning if all seeds produce the same run, or if runs with different seeds call
+    ``random_faults()`` without a seed.
 
-    The ``sys.exit()`` of a signal handler, and pytest-timeout, are no error of a run: they end the sweep. Each run has
-    its own copy of a parameter that is a list, dict, set or array.
+    A ``sys.exit()`` in a signal handler, or a timeout from pytest-timeout, aborts the sweep instead of being recorded
+    as the error of a run. Each run gets its own copy of any parameter that is a list, dict, set or array.
 
-    The scenario is sent to other processes with everything that it uses from the notebook or script. The processes end
-    with the sweep. For many sweeps, make one pool, which starts only once:
-    ``ProcessPoolExecutor(mp_context=multiprocessing.get_context("spawn"))``. In a script, such a pool needs ``if
-    __name__ == "__main__":``. Do not use "fork": a process that is forked from a notebook's kernel may hang, since a
-    kernel has threads.
+    When you use an executor, the scenario is sent to the workers along with everything that it uses from your notebook
+    or script. With ``"processes"``, the workers exit when the sweep ends. To avoid starting them again for every sweep,
+    create one pool and pass it as ``executor``:
+    ``ProcessPoolExecutor(mp_context=multiprocessing.get_context("spawn"))``. In a script, such a pool needs an ``if
+    __name__ == "__main__":`` guard. Do not use the "fork" start method: a notebook's kernel has threads, so a process
+    that is forked from it may hang.
 
-    If a worker is lost, its runs are tried again. A run that kills its worker each time is a row with an ``error``.
-    Dask asks a lost worker for its results for up to 30 s; its setting ``distributed.comm.timeouts.connect`` shortens
-    that. A ``LocalCluster`` gives up a worker that is away for 15 s; to allow more, set
-    ``distributed.deploy.lost-worker-timeout`` before you make it.
+    If a worker dies, its runs are retried. A run that kills its worker every time is reported as a row with an
+    ``error``. Dask spends up to 30 s trying to fetch results from a lost worker. To shorten this, lower its
+    ``distributed.comm.timeouts.connect`` setting. A ``LocalCluster`` gives up on a worker that has been gone for 15 s.
+    To allow longer, set ``distributed.deploy.lost-worker-timeout`` before you create the cluster.
 
     Examples
     --------
@@ -116,7 +121,7 @@ def sweep(
             finished = run_plan(plan, report)
         else:
             with own_processes(plan.runs, run_chunk) if executor == "processes" else nullcontext(executor) as pool:
-                # Level 8 is the line that calls sweep, seen from where ExecutorRuns warns.
+                # ``stacklevel=8`` attributes a warning from inside ``ExecutorRuns`` to the line that called ``sweep``.
                 runs = ExecutorRuns(plan, pool, report, lambda text: warnings.warn(text, SweepWarning, stacklevel=8))
                 finished = runs.run()
             replaced = runs.replaced
@@ -137,8 +142,8 @@ def _warn(text: str) -> None:
 
 
 def _unused_seeds(plan: SweepPlan, outcomes: dict[int, RunOutcome]) -> str:
-    """Returns a warning if the seeds change no run, or not its random faults, and nothing says that this is meant."""
-    points: dict[int, dict[int, str]] = {}  # for each point: the fingerprint of each seed
+    """Returns a warning message if the seeds seem to have no effect on the runs or their random faults, or else ""."""
+    points: dict[int, dict[int, str]] = {}  # for each point, maps each seed to the fingerprint of its run
     with_default_faults = set()
     for number, outcome in outcomes.items():
         _, _, seed = plan.job(number)
@@ -148,7 +153,7 @@ def _unused_seeds(plan: SweepPlan, outcomes: dict[int, RunOutcome]) -> str:
             with_default_faults.add(seed)
     texts = []
     compared = [set(of_seeds.values()) for of_seeds in points.values() if len(of_seeds) > 1]
-    if compared and all(len(fingerprints) == 1 for fingerprints in compared):  # one point may be a baseline
+    if compared and all(len(fingerprints) == 1 for fingerprints in compared):  # a single point may be a fixed baseline
         texts.append(
             f"all seeds gave the same run, since {name_of(plan.scenario)} gives its cluster a fixed seed, or its fork "
             "no seed: write Cluster(..., seed=seed) or fork(..., seed=seed). If you mean one run, use seeds=1"
@@ -162,7 +167,7 @@ def _unused_seeds(plan: SweepPlan, outcomes: dict[int, RunOutcome]) -> str:
 
 
 def _executor_hint(executor: Any) -> str:
-    """Returns the end of an error's text for two usual mistakes in ``executor``; else ""."""
+    """Returns a hint to append to the error message for two common mistakes in ``executor``, or else ""."""
     if isinstance(executor, type) and issubclass(executor, Executor):
         return f": write {executor.__name__}()"
     if callable(getattr(executor, "get_executor", None)):
@@ -171,15 +176,16 @@ def _executor_hint(executor: Any) -> str:
 
 
 def _reporter(outcomes: dict[int, RunOutcome], bar: Any, suggest: bool) -> Callable[[RunOutcome], None]:
-    """Returns a function that adds an outcome to ``outcomes`` and moves the progress bar.
+    """Returns a callback that adds an outcome to ``outcomes`` and advances the progress bar.
 
-    With ``suggest``, the bar of a long sweep names the option that uses all cores.
+    If ``suggest`` is true and the sweep is slow, the bar suggests ``executor='processes'``.
     """
     errors, hint = 0, ""
 
     def report(outcome: RunOutcome) -> None:
         nonlocal errors, hint
-        if outcome.misuse is not None and outcome.number == 0:  # the same run on any executor
+        # use run 0, so that every executor raises the same error
+        if outcome.misuse is not None and outcome.number == 0:
             _, _, text = str(outcome.error).partition(": ")  # without the name of the exception
             raise outcome.misuse(text)
         outcomes[outcome.number] = outcome
@@ -196,13 +202,13 @@ def _reporter(outcomes: dict[int, RunOutcome], bar: Any, suggest: bool) -> Calla
 
 
 def _is_long(bar: Any) -> bool:
-    """Whether a sweep has taken a while, and is going to take longer than processes need to start."""
+    """Whether both the elapsed time and the estimated remaining time exceed ``SECONDS_BEFORE_HINT``."""
     elapsed = bar.format_dict["elapsed"]
     return bool(elapsed > SECONDS_BEFORE_HINT and bar.n and elapsed / bar.n * (bar.total - bar.n) > SECONDS_BEFORE_HINT)
 
 
 def _frame(plan: SweepPlan, outcomes: dict[int, RunOutcome], *, interrupted: bool) -> pd.DataFrame:
-    """Returns the frame of a sweep, with a row for each outcome."""
+    """Returns the DataFrame of a sweep, with a row for each outcome."""
     import pandas as pd
 
     done = [outcomes[number] for number in sorted(outcomes)]
@@ -222,7 +228,7 @@ def _frame(plan: SweepPlan, outcomes: dict[int, RunOutcome], *, interrupted: boo
 
 
 def _remember(plan: SweepPlan) -> str:
-    """Keeps the plan for ``rerun``, also if its scenario is defined again later. Returns its key in ``plans``."""
+    """Stores the plan in ``plans`` and returns its key, so that ``rerun`` works even if the scenario is redefined."""
     code = getattr(plan.scenario, "__code__", None)
     digest = sha1(marshal.dumps(code) if code is not None else repr(type(plan.scenario)).encode()).hexdigest()[:12]
     key = f"{name_of(plan.scenario)}-{digest}-{len(plans)}"

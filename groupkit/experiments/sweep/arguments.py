@@ -1,4 +1,4 @@
-"""Checks of the arguments of ``sweep``: the scenario, the parameters and the seeds."""
+"""Validates the arguments of ``sweep``: the scenario, the parameters and the seeds."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ MOST_SEEDS = 10_000_000
 
 
 def checked_plan(scenario: Any, over: Any, seeds: Any) -> SweepPlan:
-    """Returns the plan of a sweep. Raises an error before the first run for what would fail in every run."""
+    """Validates the arguments and returns the plan, so that invalid arguments fail before the first run."""
     plan = SweepPlan(checked_scenario(scenario), _checked_points(over), _checked_seeds(seeds))
     signature = inspect.signature(scenario)
     for point in plan.points:
@@ -30,7 +30,7 @@ def checked_plan(scenario: Any, over: Any, seeds: Any) -> SweepPlan:
 
 
 def _missing_seed_hint(signature: inspect.Signature, point: Mapping[str, Any]) -> str:
-    """Returns a hint if the scenario has no first parameter that is free to receive the seed, and otherwise ""."""
+    """Returns a hint if the scenario has no free first parameter to receive the seed, or else ""."""
     try:
         filled_by_seed = signature.bind_partial(0).arguments
     except TypeError:  # The scenario takes no positional argument.
@@ -42,7 +42,7 @@ def _missing_seed_hint(signature: inspect.Signature, point: Mapping[str, Any]) -
 
 
 def checked_scenario(scenario: Any) -> Scenario:
-    """Returns ``scenario``. Raises ``TypeError`` unless a call of it returns a coroutine."""
+    """Returns ``scenario``. Raises ``TypeError`` unless it is an async function or has an async ``__call__``."""
     call = getattr(scenario, "__call__", None)  # noqa: B004 - an object with an async __call__ is allowed
     if inspect.iscoroutinefunction(scenario) or (not inspect.isclass(scenario) and inspect.iscoroutinefunction(call)):
         return scenario  # type: ignore[no-any-return]
@@ -57,7 +57,7 @@ def checked_scenario(scenario: Any) -> Scenario:
 
 
 def _scenario_hint(scenario: Any) -> str:
-    """Returns the end of an error's text for the usual mistakes in a scenario; else ""."""
+    """Returns a hint to append to the error message for common mistakes in a scenario, or else ""."""
     if inspect.isasyncgenfunction(scenario):
         return "; it yields: return one dict instead"
     if inspect.iscoroutinefunction(inspect.unwrap(scenario)):
@@ -68,11 +68,11 @@ def _scenario_hint(scenario: Any) -> str:
 
 
 def _checked_points(over: Any) -> tuple[dict[str, Any], ...]:
-    """Returns the parameters of each point: all combinations of a dict of lists, or the given dicts or rows."""
+    """Returns one dict of parameters per point: each combination in a dict of lists, or each given dict or row."""
     if isinstance(over, Mapping):
         axes = {_checked_name(name): _checked_values(name, values) for name, values in over.items()}
         return tuple(dict(zip(axes, choice)) for choice in itertools.product(*axes.values()))
-    if type(over).__name__ == "DataFrame":  # asks for the name, so that pandas need not be loaded
+    if type(over).__name__ == "DataFrame":  # checked by name to avoid importing pandas
         over = over.to_dict("records")
     if isinstance(over, str | bytes) or not isinstance(over, Iterable):
         raise TypeError(f"over is a dict of lists, such as {{'peers': [3, 5]}}, or a list of dicts, not {over!r}")
@@ -95,7 +95,7 @@ def _checked_points(over: Any) -> tuple[dict[str, Any], ...]:
 
 
 def _checked_values(name: str, values: Any) -> list[Any]:
-    """Returns the values of the parameter ``name`` as a list. It must have some, and none twice."""
+    """Returns the values of the parameter ``name`` as a list, which must be non-empty and free of duplicates."""
     if isinstance(values, str | bytes | Mapping) or not isinstance(values, Iterable):
         raise TypeError(f"over[{name!r}] is a list of values, not {values!r}: write [{values!r}] for just this one")
     axis = [python_number(value) for value in values]
@@ -111,7 +111,7 @@ def _checked_values(name: str, values: Any) -> list[Any]:
 
 
 def _first_repeated(values: Iterable[Any]) -> int | None:
-    """Returns the place of the first value that is equal to an earlier one. Values without a hash are skipped."""
+    """Returns the index of the first duplicate value, or None. Unhashable values are skipped."""
     seen: set[Any] = set()
     for place, value in enumerate(values):
         try:
@@ -124,7 +124,7 @@ def _first_repeated(values: Iterable[Any]) -> int | None:
 
 
 def _checked_name(name: Any) -> str:
-    """Returns the name of a parameter. It must be usable as a keyword argument, and not name another column."""
+    """Returns ``name`` after checking that it is an identifier and not a reserved column name."""
     if not isinstance(name, str) or not name.isidentifier():
         raise TypeError(f"a parameter is called by a name, as in async def scenario(seed, peers), not {name!r}")
     if name in RESERVED:
@@ -134,7 +134,7 @@ def _checked_name(name: Any) -> str:
 
 
 def _checked_seeds(seeds: Any) -> tuple[int, ...]:
-    """Returns the seeds themselves. A count gives 0, 1, 2, and so on."""
+    """Validates the seeds and returns them as a tuple. An integer ``n`` means ``range(n)``."""
     seeds = python_number(seeds)
     if is_whole(seeds):
         if seeds < 1:
@@ -157,7 +157,7 @@ def _checked_seeds(seeds: Any) -> tuple[int, ...]:
 
 
 def python_number(value: Any) -> Any:
-    """Returns a number of numpy as one of Python, since some functions take nothing else. Other values stay."""
+    """Converts a numpy scalar to a Python value, which some functions require. Other values are returned unchanged."""
     if type(value).__module__ == "numpy" and getattr(value, "ndim", None) == 0:
         return value.item()
     return value

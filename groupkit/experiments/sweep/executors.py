@@ -1,17 +1,18 @@
 """Runs a sweep in other processes: on a process pool, on Dask, or on any other executor.
 
-The runs are sent in chunks. ``run_chunk`` does one in a worker, and ``ExecutorRuns`` submits them and collects the
-outcomes. Scenario, parameters and results travel as bytes of cloudpickle, so that a function from a notebook works with
-every executor.
+The runs are sent to the workers in batches, called *chunks*. ``run_chunk`` executes one chunk in a worker, and
+``ExecutorRuns`` submits the chunks and collects the outcomes. The scenario, parameters and results are serialised with
+cloudpickle, so that a function defined in a notebook works with every executor.
 
-What must always hold:
+This module maintains the following guarantees:
 
-- Unless the sweep is interrupted, each run is reported exactly once: with its result, or with why it has none.
-- A run that kills its worker costs no other run its result. Runs without an outcome are sent again one by one. A
-  process pool that has lost a worker takes no more tasks, so new pools do the rest.
-- A worker with another groupkit refuses the scenario, since the same seed may give another run there.
+- Unless the sweep is interrupted, each run is reported exactly once, with its result or the reason why it has none.
+- A run that kills its worker does not cause other runs to lose their results. Runs without an outcome are resubmitted
+  individually. A process pool that has lost a worker accepts no more tasks, so new pools do the rest.
+- A worker that has a different version of groupkit rejects the scenario, since the same seed may produce a different
+  run there.
 
-Worker processes import this module, so it loads neither pandas nor a progress bar.
+Worker processes import this module, so it must not import pandas or a progress bar.
 """
 
 from __future__ import annotations
@@ -38,14 +39,16 @@ from groupkit.runtime.notebook.interrupts import CHECK_EVERY, Interrupts, catch_
 
 
 def run_chunk(scenario_bytes: bytes, jobs: bytes, ticket: object) -> bytes:
-    """Does some runs in a worker, and returns their pickled outcomes. After an interrupt these are the finished ones.
+    """Executes a chunk of runs in a worker, and returns their pickled outcomes.
 
-    ``ticket`` is different for each chunk. Dask treats two calls with equal arguments as one: it answers the second
-    with the result of the first, and cancels both together.
+    After an interrupt, only the outcomes of the finished runs are returned.
+
+    ``ticket`` must be unique to each chunk. Dask treats two calls with equal arguments as one task: it would return the
+    first call's result for the second, and cancel both together.
     """
     scenario, parameters = _unpacked(scenario_bytes)
     done: list[RunOutcome] = []
-    with signals_end_it(), suppress(KeyboardInterrupt):  # also while the parameters are opened
+    with signals_end_it(), suppress(KeyboardInterrupt):  # also covers unpickling the parameters
         run_jobs(scenario, cloudpickle.loads(jobs), parameters, done.append)
     try:
         return cloudpickle.dumps(done)  # type: ignore[no-any-return]
@@ -59,7 +62,7 @@ def _unpacked(scenario_bytes: bytes) -> tuple[Scenario, tuple[str, ...]]:
 
 
 def _sendable(outcome: RunOutcome) -> RunOutcome:
-    """Returns ``outcome``, or an error in its place if its result cannot be pickled."""
+    """Returns ``outcome``, or an error outcome if its result cannot be pickled."""
     try:
         cloudpickle.dumps(outcome)
     except Exception as error:
@@ -69,9 +72,9 @@ def _sendable(outcome: RunOutcome) -> RunOutcome:
 
 
 def _pack_scenario(plan: SweepPlan) -> bytes:
-    """Returns the scenario and the names of its parameters as a pickle that opens only with the same groupkit.
+    """Pickles the scenario and its parameter names so that only the same version of groupkit can load them.
 
-    A scenario from a notebook is pickled by value, any other by the name of its module.
+    A scenario defined in a notebook or script is pickled by value. One from an importable module is pickled by name.
     """
     try:
         scenario = cloudpickle.dumps((plan.scenario, plan.names))
@@ -83,11 +86,11 @@ def _pack_scenario(plan: SweepPlan) -> bytes:
     return cloudpickle.dumps(_ForSameGroupkit(scenario))  # type: ignore[no-any-return]
 
 
-PROCESS = uuid4().hex  # identifies this process; those that are forked from it have the same value
+PROCESS = uuid4().hex  # identifies this process; forked children inherit the same value
 
 
 def _installed_version() -> str:
-    """Returns the version of groupkit on this machine, with a digest of its files: the number alone may be equal."""
+    """Returns the installed groupkit version and a hash of its files, which can differ within one version."""
     from hashlib import sha1
     from pathlib import Path
 
@@ -99,7 +102,7 @@ def _installed_version() -> str:
 
 
 def _open_if_same_version(data: bytes, process: str, expected: str) -> Any:
-    """Unpickles a scenario in a worker. Raises ``ImportError`` if the worker has another groupkit than ``expected``."""
+    """Unpickles a scenario in a worker. Raises ``ImportError`` if the worker's groupkit version is not ``expected``."""
     import platform
 
     import cloudpickle
@@ -119,14 +122,14 @@ def _open_if_same_version(data: bytes, process: str, expected: str) -> Any:
     return cloudpickle.loads(data)
 
 
-# cloudpickle sends functions of __main__ as code. So they also run in a worker whose older groupkit lacks them.
+# cloudpickle sends functions from __main__ by value, so these also run in a worker whose older groupkit lacks them.
 _installed_version.__module__ = _open_if_same_version.__module__ = "__main__"
-# Computed once: files that are changed later are not those that this process has loaded.
+# Cached, because later changes to the files do not affect the code that this process has loaded.
 _loaded_version = lru_cache(_installed_version)
 
 
 class _ForSameGroupkit:
-    """A pickle that refuses to open where another groupkit is installed."""
+    """Wraps a pickle so that loading it fails if a different version of groupkit is installed."""
 
     def __init__(self, data: bytes) -> None:
         self._data = data
@@ -154,33 +157,33 @@ def _check_points(points: Sequence[dict[str, Any]]) -> None:
 
 
 def _ready() -> bool:
-    """The first task of a new pool: shows that its workers start."""
+    """A trivial task that checks whether the workers of a new pool can start."""
     return True
 
 
 # -- All runs on an executor ---------------------------------------------------------------------------------------
 
 POOL_SETTINGS = PrivateNameGuard("Python", "a process pool that breaks is replaced by one with the default settings")
-TARGET_CHUNK_COUNT = 64  # about so many, so that any number of workers is busy until the end
-LARGEST_CHUNK = 32  # runs: a lost worker loses little, and the progress bar moves
-IDLE_SECONDS = 30.0  # seconds of wall time without a result, after which Dask is asked whether it has workers
-INTERRUPT_WAIT = 1.0  # seconds of wall time that an interrupt waits for running chunks
+TARGET_CHUNK_COUNT = 64  # roughly this many chunks, so that the workers stay busy until the end
+LARGEST_CHUNK = 32  # in runs; limits the work lost when a worker dies, and keeps the progress bar moving
+IDLE_SECONDS = 30.0  # wall-clock seconds without a result before checking whether Dask has any workers
+INTERRUPT_WAIT = 1.0  # wall-clock seconds to wait for running chunks after an interrupt
 
-# Why a run has no outcome, as the column "error" says it:
+# Reasons why a run has no outcome, as they appear in the "error" column:
 WORKER_FAILED = "its worker failed: "
 WORKER_INTERRUPTED = "its worker was interrupted in this run"
 # Dask reports this for every task on a worker that died, whichever of them was the cause.
 DASK_WORKER_KILLED = WORKER_FAILED + "KilledWorker"
 WORKER_DIED = "its worker process died in this run"  # or in another run: a pool that breaks fails all of its tasks
 
-Running = dict[Future[bytes], Sequence[int]]  # chunks, with the numbers of their runs
+Running = dict[Future[bytes], Sequence[int]]  # maps the future of each chunk to the numbers of its runs
 _tickets = itertools.count()
 
 
 class ExecutorRuns:
-    """Does the runs of a plan on an executor, in chunks. Calls ``report`` with each outcome as it arrives.
+    """Executes the runs of a plan on an executor, in chunks, and calls ``report`` with each outcome as it arrives.
 
-    A run whose worker dies is tried again, alone if necessary, to find out which run is the cause.
+    If a worker dies, its runs are retried, in isolation if necessary, to find out which run is the cause.
     """
 
     def __init__(
@@ -192,15 +195,15 @@ class ExecutorRuns:
         self._warn = warn
         self._scenario = _pack_scenario(plan)
         _check_points(plan.points)
-        self._missing = dict.fromkeys(range(plan.runs))  # the runs that were not reported yet, as an ordered set
+        self._missing = dict.fromkeys(range(plan.runs))  # the runs that have not been reported yet, as an ordered set
         self._interrupts = Interrupts(0)
-        self._broken = False  # the pool has lost a worker and takes no more tasks
-        self._warned = False  # that Dask has no workers
-        self.replaced = False  # a new pool has done the rest
+        self._broken = False  # whether the pool has lost a worker and accepts no more tasks
+        self._warned = False  # whether we have warned that Dask has no workers
+        self.replaced = False  # whether the remaining runs were moved to a new pool
 
     @signals_end_it()
     def run(self) -> bool:
-        """Does every run. Returns False if it was interrupted before the last."""
+        """Executes all runs. Returns False if interrupted."""
         try:
             with catch_interrupts() as self._interrupts:
                 self._run_chunks()
@@ -226,7 +229,7 @@ class ExecutorRuns:
 
         # One run can fail its whole chunk, so each run is tried again in a chunk of its own.
         failed |= self._run_on(self._executor, [[number] for number in self._missing if not lost_dask_worker(number)])
-        # These runs are tried one after the other: side by side, the one that kills its worker would fail others again.
+        # Retry these sequentially. In parallel, the run that kills its worker would make the others fail again.
         for number in list(filter(lost_dask_worker, self._missing)):
             failed |= self._run_on(self._executor, [[number]])
         if not self._broken:
@@ -236,9 +239,10 @@ class ExecutorRuns:
     def _run_on(
         self, executor: Executor, chunks: Sequence[Sequence[int]], max_running: int | None = None
     ) -> dict[int, str]:
-        """Submits the chunks, ``max_running`` at a time or all, and reports their outcomes until the executor breaks.
+        """Submits the chunks, and reports their outcomes until all have finished or the executor breaks.
 
-        Returns the runs that were submitted and have no outcome, each with the reason.
+        If ``max_running`` is given, at most that many chunks are in progress at a time. Returns a dict that maps each
+        submitted run without an outcome to the reason.
         """
         waiting, max_running = iter(chunks), max_running or len(chunks)
         running: Running = {}
@@ -248,7 +252,7 @@ class ExecutorRuns:
             while True:
                 for future in self._submit(executor, itertools.islice(waiting, max_running - len(running)), running):
                     future.add_done_callback(done.put)
-                if not running or (self._broken and done.empty()):  # a pool may forget a task that it got as it broke
+                if not running or (self._broken and done.empty()):  # a pool may lose a task submitted as it breaks
                     break
                 future = self._next_finished(done)
                 why = self._report_chunk(future)
@@ -279,7 +283,10 @@ class ExecutorRuns:
                         )
 
     def _submit(self, executor: Executor, chunks: Iterable[Sequence[int]], running: Running) -> list[Future[bytes]]:
-        """Submits chunks, and returns their futures. Each enters ``running`` at once, for an interrupt to cancel."""
+        """Submits chunks and returns their futures.
+
+        Each future is added to ``running`` immediately, so that it can be cancelled after an interrupt.
+        """
         new = []
         try:
             for numbers in chunks:
@@ -291,14 +298,14 @@ class ExecutorRuns:
         return new
 
     def _report_chunk(self, future: Future[bytes]) -> str:
-        """Reports the outcomes of a finished chunk. Returns the reason for those of its runs that have none."""
+        """Reports the outcomes of a finished chunk. Returns the reason to record for any run that has no outcome."""
         if future.cancelled():
             return "its executor cancelled it"
         error = future.exception()
         if isinstance(error, BrokenExecutor):
             self._broken = True
             return WORKER_DIED
-        if isinstance(error, ImportError) and error.name == "groupkit":  # another version, or none
+        if isinstance(error, ImportError) and error.name == "groupkit":  # the worker has a different version, or none
             raise RuntimeError(str(error)) from None
         if error is not None:
             return f"{WORKER_FAILED}{error_text(error)}"
@@ -308,7 +315,7 @@ class ExecutorRuns:
             return f"its result cannot be opened here ({error_text(reason)}): return numbers and text"
         for outcome in outcomes:
             self._finish(outcome)
-        return WORKER_INTERRUPTED  # usually for no run: ``run_chunk`` leaves outcomes out only after an interrupt
+        return WORKER_INTERRUPTED  # usually unused, since ``run_chunk`` omits outcomes only after an interrupt
 
     def _stop(self, futures: Iterable[Future[bytes]]) -> None:
         """Cancels the chunks that have not started, and reports those that end within ``INTERRUPT_WAIT``."""
@@ -328,7 +335,11 @@ class ExecutorRuns:
     # -- when a process pool breaks --------------------------------------------------------------------------------
 
     def _recover(self) -> None:
-        """Does the missing runs in new pools after the executor broke. A run that kills its worker gets an error."""
+        """Executes the remaining runs in new pools after the executor has broken.
+
+        A run that kills its worker even when it runs alone is reported as an error. If the executor is not a
+        ``ProcessPoolExecutor``, it cannot be replaced, so all remaining runs are reported as errors.
+        """
         if not isinstance(self._executor, ProcessPoolExecutor):
             for number in list(self._missing):
                 self._give_up(number, "its executor broke: make a new one, and sweep again over what is missing")
@@ -338,19 +349,19 @@ class ExecutorRuns:
         workers = int(getattr(self._executor, "_max_workers", 1))
         while self._missing:
             suspects = self._run_in_new_pool(list(self._missing), workers)
-            for number in suspects or list(self._missing)[:1]:  # one at least, so that the loop ends
+            for number in suspects or list(self._missing)[:1]:  # at least one, so that the loop terminates
                 self._run_in_new_pool([number], 1)
-                # This has no effect if the run has just got an outcome.
+                # This has no effect if the retry produced an outcome.
                 self._give_up(number, f"{WORKER_DIED}, and again when it ran alone")
 
     def _new_pool(self, workers: int) -> ProcessPoolExecutor:
-        # How the user's pool was made stands in private attributes. Where a later Python renames them, defaults do.
+        # The old pool's settings are private attributes. If a future Python renames them, fall back to the defaults.
         old = self._executor
         initializer, arguments = getattr(old, "_initializer", None), getattr(old, "_initargs", ())
         return ProcessPoolExecutor(workers, getattr(old, "_mp_context", None), initializer, arguments)
 
     def _run_in_new_pool(self, numbers: Sequence[int], workers: int) -> list[int]:
-        """Does the runs in a new pool, one for each worker at a time. Returns those that ran when the pool broke."""
+        """Executes runs in a new pool, one per worker at a time. Returns the runs in progress if the pool breaks."""
         self._broken = False
         with self._new_pool(workers) as pool:
             if len(self._missing) == self._plan.runs:  # no run has succeeded yet
@@ -362,7 +373,7 @@ class ExecutorRuns:
         return [number for number in failed if number in self._missing]
 
     def _check_start(self, pool: ProcessPoolExecutor) -> None:
-        """Raises ``RuntimeError`` if the workers of ``pool`` do not even start. No run is to blame for that."""
+        """Raises ``RuntimeError`` if the workers of ``pool`` fail to start, so that no run is blamed for it."""
         done: SimpleQueue[Future[Any]] = SimpleQueue()
         try:
             pool.submit(_ready).add_done_callback(done.put)
@@ -376,9 +387,9 @@ class ExecutorRuns:
 
 
 def _has_no_workers(executor: Executor) -> bool:
-    """Whether this is an executor of Dask whose cluster has no workers."""
+    """Whether this is a Dask executor whose cluster has no workers."""
     threads = getattr(getattr(executor, "_client", None), "nthreads", None)
     try:
         return callable(threads) and not threads()
-    except Exception:  # the client is closed: then the tasks fail by themselves
+    except Exception:  # the client is closed, so the tasks will fail anyway
         return False

@@ -1,4 +1,4 @@
-"""``rerun``: does one run of a sweep again and returns its timeline."""
+"""``rerun``: repeats one run of a sweep and returns its timeline."""
 
 from __future__ import annotations
 
@@ -19,33 +19,41 @@ if TYPE_CHECKING:
 
     from groupkit.timeline.timeline import Timeline
 
-MAX_EXACT_FLOAT = 2**53  # a float holds every whole number up to here
+MAX_EXACT_FLOAT = 2**53  # a float can represent every integer up to this value exactly
 
 
 @interruptible()
 def rerun(
     row: pd.Series[Any] | pd.DataFrame, *, scenario: Scenario | None = None, network: int | None = None
 ) -> Timeline:
-    """Repeat the run of one row of ``sweep``'s frame, and return its timeline.
+    """Repeat one run of a sweep, and return its timeline.
 
-    The run is recorded, also if the scenario says ``record=False``. A ``SweepWarning`` says if its results differ from
-    those in the row.
+    The run is recorded even if the scenario passes ``record=False``. If its results differ from those in the row, you
+    get a ``SweepWarning``.
 
     Parameters
     ----------
     row : Series or DataFrame
-        ``frame.iloc[3]``, ``frame.loc[3]`` or a frame of one row.
+        A row of the DataFrame that ``sweep`` returned, such as ``frame.iloc[3]`` or ``frame.loc[3]``, or a DataFrame
+        with exactly one row.
     scenario : callable, optional
-        The scenario of the sweep. It is needed for a frame that was read from a file, or made by another process.
-        A CSV file keeps only parameters that are numbers or strings; ``frame.to_pickle`` keeps all of them.
-        In such a frame None looks like a missing parameter, so the scenario gets its default, if it has one.
+        The scenario that was passed to ``sweep``. It is required if the DataFrame was read from a file or created by
+        another process. In that case, the parameters are taken from the row, where None cannot be distinguished from a
+        missing parameter, so the scenario's default is used if it has one. A CSV file preserves only parameters that
+        are numbers or strings, whereas ``frame.to_pickle`` preserves all of them.
     network : int, optional
-        Which network to return if the run makes several; 0 is the first.
+        Which network's timeline to return if the run creates several networks or clusters. The first is 0.
 
     Returns
     -------
     Timeline
-        The recorded run. If the run raises an exception, the timeline ends there.
+        The recording of the run. If the run raises an exception, the timeline ends at that point.
+
+    Raises
+    ------
+    LookupError
+        If the row's sweep is unknown and you did not pass ``scenario``, if the run creates no network, or if it creates
+        several and you did not pass ``network``.
 
     Examples
     --------
@@ -63,7 +71,7 @@ def rerun(
     label = row.index[0] if row.ndim == 2 else row.name
     plan = _plan_of(values, label, plans.get(attrs.get("sweep", "")), scenario)
     networks: list[Any] = []
-    token = rerun_networks.set(networks)  # each network that the run makes is recorded, and adds itself to this list
+    token = rerun_networks.set(networks)  # each network that the run creates is recorded, and added to this list
     try:
         outcomes: list[RunOutcome] = []
         run_plan(plan, outcomes.append)
@@ -83,7 +91,7 @@ def rerun(
 
 
 def _one_row(row: Any) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Returns the values of the row by column, and the ``attrs`` of its frame."""
+    """Returns the row's values keyed by column name, and the ``attrs`` of its DataFrame."""
     kind, shape = type(row).__name__, getattr(row, "shape", ())
     if kind == "DataFrame":
         if len(row) != 1:
@@ -99,15 +107,17 @@ def _one_row(row: Any) -> tuple[dict[str, Any], dict[str, Any]]:
 
 
 def _plan_of(values: dict[str, Any], label: Any, sweep: SweepPlan | None, scenario: Scenario | None) -> SweepPlan:
-    """Returns a plan with the one run of a row.
+    """Returns a plan that contains only the run for this row.
 
-    The parameters come from the plan of its ``sweep`` if that is known, since a row of numbers has only floats.
-    Otherwise they are the row's values for the parameters of ``scenario``.
+    If the original plan, ``sweep``, is known and contains the run, the parameters are taken from it, because pandas may
+    have converted the row's numbers to floats. Otherwise they are read from the row, using the parameter names of
+    ``scenario``.
     """
     seed = _seed(values["seed"])
     if sweep is not None and seed in sweep.seeds:
         points = list(sweep.points)
-        # Two points can give equal rows, as {} and {"victim": None} do. A row's label is the number of its run.
+        # Two points, such as {} and {"victim": None}, can produce identical rows. A row's index label is normally its
+        # run number, so try that run's point first.
         if is_whole(label) and 0 <= label < sweep.runs:
             _, likely_point, its_seed = sweep.job(label)
             if its_seed == seed:
@@ -147,14 +157,14 @@ def _seed(value: Any) -> int:
 
 
 def _as_parameter(value: Any) -> Any:
-    """Returns a value of a row as it probably was before pandas turned None into NaN and whole numbers into floats."""
+    """Guesses a parameter's original value, from before pandas converted None to NaN and integers to floats."""
     if _is_missing(value):
         return None
     return int(value) if isinstance(value, float) and value.is_integer() else value
 
 
 def _is_missing(value: Any) -> bool:
-    """Whether a value of a row is None or NaN, as it is for a parameter that the row's point does not have."""
+    """Whether a value is None or NaN, which is how a row represents a parameter that its point does not set."""
     return value is None or (isinstance(value, float) and value != value)
 
 

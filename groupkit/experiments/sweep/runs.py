@@ -1,6 +1,8 @@
-"""The runs of a sweep: their plan, their outcomes, and how one process does them.
+"""Defines the plan and the outcomes of a sweep's runs, and executes runs in the current process.
 
-Worker processes import this module, so it loads neither pandas nor a progress bar.
+A *point* is one combination of parameter values, and a *run* is one call of the scenario with one point and one seed.
+
+Worker processes import this module, so it must not import pandas or tqdm.
 """
 
 from __future__ import annotations
@@ -28,9 +30,9 @@ from groupkit.runtime.event_loop.runner import needs_thread, run_here
 from groupkit.runtime.notebook.interrupts import CHECK_EVERY, Interrupts, catch_interrupts
 
 Scenario = Callable[..., Coroutine[Any, Any, dict[Any, Any]]]
-Job = tuple[int, dict[str, Any], int]  # number of the run, parameters, seed
+Job = tuple[int, dict[str, Any], int]  # (run number, parameters, seed)
 
-RESERVED = ("seed", "error")  # columns that the frame of every sweep has
+RESERVED = ("seed", "error")  # columns that the DataFrame of every sweep has
 
 
 class SweepPlan(NamedTuple):
@@ -62,21 +64,21 @@ class RunOutcome(NamedTuple):
     number: int
     result: dict[str, Any]  # what the scenario returned; empty after an error
     error: str | None = None  # the exception in one line
-    misuse: type[Exception] | None = None  # what to raise if the scenario returned something that cannot be a row
-    # A hash of the networks' seeds, the calls and the result. If two seeds give the same hash, the scenario may ignore
-    # its seed. It is "" if the run has no network, or one that got the run's seed by default.
+    misuse: type[Exception] | None = None  # the exception type to raise if the scenario's return value is invalid
+    # A hash of the networks' seeds, the calls and the result. If two seeds give the same hash, the scenario may be
+    # ignoring its seed. It is "" if the run created no network, or if a network used the run's seed by default.
     fingerprint: str = ""
-    default_faults: bool = False  # whether it has called ``random_faults()`` without a seed
+    default_faults: bool = False  # whether the run called ``random_faults()`` without a seed
 
 
-Plan, Outcome = SweepPlan, RunOutcome  # the names in pickles of 0.4.0
+Plan, Outcome = SweepPlan, RunOutcome  # the names that pickles from 0.4.0 use
 
 
 @signals_end_it()  # an exception from a signal handler ends the sweep, even if a run catches it
 def run_plan(plan: SweepPlan, report: Callable[[RunOutcome], None]) -> bool:
-    """Does every run, and calls ``report`` with its outcome. Returns False if it was interrupted before the last.
+    """Executes all runs, and calls ``report`` with each outcome. Returns False if interrupted.
 
-    While an event loop runs in this thread, as in a notebook, the runs have a thread of their own.
+    If an event loop is already running in this thread, as in a notebook, the runs are executed on a separate thread.
     """
     work = partial(run_jobs, plan.scenario, map(plan.job, range(plan.runs)), plan.names)
     if not needs_thread():
@@ -86,16 +88,16 @@ def run_plan(plan: SweepPlan, report: Callable[[RunOutcome], None]) -> bool:
 
 
 def _run_in_thread(work: Callable[..., bool], report: Callable[[RunOutcome], None], interrupts: Interrupts) -> bool:
-    """Does ``work`` in another thread, and reports its outcomes in this one. Returns False if it was interrupted.
+    """Calls ``work`` on another thread, and reports its outcomes on this one. Returns False if interrupted.
 
-    The first interrupt stops the thread and waits for it. A second one ends the wait.
+    The first interrupt tells the thread to stop and waits for it. A second interrupt stops waiting.
     """
     done: deque[RunOutcome] = deque()
     finished: list[bool] = []
     thread = BackgroundThread(lambda thread: finished.append(work(done.append, thread)), "sweep")
     try:
         thread.start()
-    except KeyboardInterrupt:  # the thread may already run
+    except KeyboardInterrupt:  # the thread may already be running
         thread.pass_on_interrupt()
         return False
     while True:
@@ -126,9 +128,10 @@ def run_jobs(
     report: Callable[[RunOutcome], None],
     thread: BackgroundThread | None = None,
 ) -> bool:
-    """Does the runs one after the other, and reports their outcomes. Returns False after an interrupt.
+    """Executes the runs sequentially, and reports their outcomes. Returns False if interrupted.
 
-    ``thread`` is the thread in which this function runs, if it has its own. To stop that counts as an interrupt.
+    ``thread`` is the background thread on which this function is running, if any. Stopping that thread counts as an
+    interrupt.
     """
     try:
         with closing(_LoopOfRuns()) as loop:
@@ -143,9 +146,9 @@ def run_jobs(
 
 
 class _LoopOfRuns:
-    """An event loop that many runs use, one after the other.
+    """An event loop that is reused for consecutive runs.
 
-    If a run leaves a task or a timer on it, the next run gets a new loop.
+    If a run leaves a task or a timer behind, the next run gets a new loop.
     """
 
     def __init__(self) -> None:
@@ -156,7 +159,8 @@ class _LoopOfRuns:
         if pyodide.IN_BROWSER:
             return run_here(main, context)
         if self._runner is None:
-            # Not asyncio.run: nest-asyncio, once applied by run_sync, replaces it by one that fails in other threads.
+            # Avoid asyncio.run: once run_sync has applied nest-asyncio, it is replaced by a version that fails on other
+            # threads.
             self._runner = asyncio.Runner()
         try:
             return self._runner.run(main(), context=context)
@@ -165,7 +169,7 @@ class _LoopOfRuns:
                 self.close()
 
     def close(self) -> None:
-        """Cancels what is left on the loop, and closes it."""
+        """Cancels anything that is still pending on the loop, and closes it."""
         runner, self._runner = self._runner, None
         if runner is not None:
             runner.close()
@@ -174,13 +178,13 @@ class _LoopOfRuns:
 def _run_one(
     loop: _LoopOfRuns, scenario: Scenario, job: Job, parameters: Collection[str], thread: BackgroundThread | None
 ) -> RunOutcome:
-    """Does one run on ``loop``.
+    """Executes one run on ``loop``.
 
-    By default, a cluster or network that the scenario makes runs as fast as it can (``pace=inf``), and has the seed of
-    the run. That seed reaches it through the context variable ``run_seed``.
+    By default, a cluster or network that the scenario creates runs as fast as possible (``pace=inf``) and uses the
+    run's seed, which it reads from the context variable ``run_seed``.
 
-    Every exception becomes the outcome's ``error``, except an interrupt. The run gets copies of its parameters, as it
-    would in another process.
+    Any exception other than an interrupt becomes the outcome's ``error``. Containers and arrays among the parameters
+    are copied, as they would be if the run were sent to another process.
     """
     number, params, seed = job
     use = SeedUse(seed)
@@ -191,7 +195,7 @@ def _run_one(
         return await scenario(seed, **{name: _copied_parameter(value) for name, value in params.items()})
 
     try:
-        with pending_errors() as errors, progress.reported_to(lambda *_: None):  # the sweep has the only bar
+        with pending_errors() as errors, progress.reported_to(lambda *_: None):  # show only the sweep's own bar
             context = copy_context()
             context.run(run_seed.set, seed)
             context.run(seed_use.set, use)
@@ -215,12 +219,12 @@ def _copied_parameter(value: Any) -> Any:
         return value
     try:
         return deepcopy(value)
-    except Exception:  # something in it cannot be copied: then the runs share it
+    except Exception:  # part of the value cannot be copied, so the runs share it
         return value
 
 
 def _outcome_of(scenario: Scenario, number: int, result: Any, parameters: Iterable[str]) -> RunOutcome:
-    """Returns the outcome of a run that returned ``result``. That must be a dict whose keys can name new columns."""
+    """Returns the outcome of a run that returned ``result``, which must be a dict with unused column names as keys."""
     name = name_of(scenario)
     if not isinstance(result, dict):
         text = f"{name} returned {short_text(result)}: return a dict of results, such as {{'downtime': 0.3}}"
@@ -237,11 +241,11 @@ def _outcome_of(scenario: Scenario, number: int, result: Any, parameters: Iterab
 
 
 def _error_line(scenario: Scenario, error: BaseException) -> str:
-    """Returns the exception in one line, with the line of the scenario from which it came.
+    """Formats an exception as one line, including the line number in the scenario's file from which it came.
 
-    It names no path, since paths differ between machines and the frame must not.
+    The file path is omitted, because it differs between machines and the sweep's DataFrame must not.
     """
-    if isinstance(error, BaseExceptionGroup):  # its own text only counts the exceptions in it
+    if isinstance(error, BaseExceptionGroup):  # a group's own message only counts its exceptions
         inner = "; ".join(_error_line(scenario, part) for part in error.exceptions)
         return f"{type(error).__name__}: {inner}"
     code = getattr(getattr(scenario, "func", scenario), "__code__", None)
@@ -253,7 +257,7 @@ def _error_line(scenario: Scenario, error: BaseException) -> str:
 
 
 def error_text(error: BaseException) -> str:
-    """Returns the class and the text of an exception in one line."""
+    """Formats the type and message of an exception as one line."""
     try:
         text = " ".join(str(error).split())
     except Exception:
@@ -262,11 +266,11 @@ def error_text(error: BaseException) -> str:
 
 
 def name_of(scenario: Any) -> str:
-    """Returns the name of a scenario, also if it is a ``functools.partial``."""
+    """Returns the name of a scenario, even if it is wrapped in ``functools.partial``."""
     inner = getattr(scenario, "func", scenario)
     return str(getattr(inner, "__name__", type(inner).__name__))
 
 
 def short_text(value: Any) -> str:
-    """Returns a short ``repr`` on one line. A value given by mistake may be a whole table."""
+    """Returns a truncated, single-line ``repr``. A value that was passed by mistake could be an entire DataFrame."""
     return cut(" ".join(full_repr(value).split()), MOST)
