@@ -85,7 +85,7 @@ def latency_range(value: object) -> tuple[float, float]:
 
 
 def choice(kind: type[ChoiceT], value: object) -> ChoiceT:
-    """Returns the member of the enum ``kind`` for ``value``, which is a member or its string value in any case."""
+    """Returns the member of the enum ``kind`` for ``value``, a member or its case-insensitive string value."""
     if isinstance(value, kind):
         return value
     for member in kind:

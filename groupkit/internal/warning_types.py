@@ -17,7 +17,7 @@ def warn_without_raising(text: str, category: type[Warning]) -> None:
 
 
 class AppFailureWarning(RuntimeWarning, GroupkitWarning):
-    """A task of an app raised an exception, and the script ended before the app retrieved it.
+    """A task of an app raised an exception, and the app or the script ended before the app retrieved it.
 
     An app is a coroutine of yours that runs on a peer.
     """
@@ -124,5 +124,6 @@ class SweepWarning(UserWarning, GroupkitWarning):
     seeds do not vary the runs or their random faults. ``rerun`` issues it if the repeated run gives a different result.
 
     ``plot.cdf`` and ``plot.heatmap`` issue it if runs that ended in an error have a value in the plotted column, and
-    you have not passed ``errors=`` to say whether to include them.
+    you have not passed ``errors=`` to say whether to include them. The exception is a column that equals
+    ``frame.error.notna()``, which is plotted without a warning.
     """

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-# The cutoff for difflib's similarity ratio. The default, 0.6, would suggest "restart" and "seed" for "reset".
+# The cutoff for difflib's similarity ratio. The default, 0.6, would suggest "restart" for "reset".
 MIN_SIMILARITY: Final = 0.75
 
 

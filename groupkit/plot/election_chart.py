@@ -41,10 +41,10 @@ def elections(
 ) -> Axes:
     """Draws who voted for whom, with a row for each peer and a column for each election.
 
-    A star in the colour of the term marks the candidate. A filled circle is a vote granted, a hollow circle is a vote
-    refused, and a grey cross is a peer that was down. An empty cell means that the peer did not respond. Each column is
-    labelled with the term, the start time and the outcome. Elections that were lost or timed out have a grey
-    background.
+    A star in the colour of the term marks the candidate, and is filled if the candidate won. A filled circle is a vote
+    granted, a hollow circle is a vote refused, and a grey cross is a peer that was down. An empty cell means that the
+    peer did not respond. Each column is labelled with the term, the start time and the outcome. Elections that were
+    lost or timed out have a grey background.
 
     Columns labelled "pre" are pre-votes. A successful pre-vote is not drawn, because the real election follows it.
     Consecutive identical pre-votes by the same peer share one column, with a count such as "×3". If there are too many

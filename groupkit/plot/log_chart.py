@@ -45,7 +45,8 @@ def logs(
     Each cell is coloured and labelled with the term of its entry. With a bonded quorum, the label also names the
     leader. Peers that have left the group are omitted. The style of a cell shows the state of the entry:
 
-    - Solid border: this peer knows that the entry is committed.
+    - Solid border: this peer knows that the entry is committed. If the nodes have no ``committed`` attribute, every
+      entry has a solid border.
     - Pale, with a dashed border: this peer has the entry, but does not know it to be committed.
     - Empty, with a dotted border: only other peers have an entry at this index.
     - Grey, with a dot: the recording no longer contains the entry.

@@ -24,7 +24,7 @@ def labels_of(values: Sequence[Any]) -> list[str]:
 
 
 def numbered(labels: Sequence[str]) -> list[str]:
-    """Makes labels unique by appending its position to each duplicate, as in "Model (2)"."""
+    """Makes the labels unique. Each duplicate gets its position as a suffix, as in "Model (2)"."""
     counts = Counter(labels)
     if len(counts) == len(labels):
         return list(labels)

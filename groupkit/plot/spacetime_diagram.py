@@ -96,8 +96,8 @@ def spacetime(
     - An amber line that ends in × is a message that never arrived.
     - A short, pale line is a message that was still in flight when the run ended.
 
-    If there are too many arrows, heartbeats are omitted first, followed by responses. The title reports what was
-    omitted.
+    If the diagram would have more than 700 arrows, Raft's heartbeats are omitted first, followed by its responses. The
+    title reports what was omitted.
 
     If you plot your own protocol, a peer's line shows its ``role``, such as "primary", and changes to the attributes
     listed in its class's ``shows``. Messages are labelled with their kind where there is space, and requests and their
@@ -413,7 +413,7 @@ def _family(kind: str, fields: Mapping[str, Any], explained: Sequence[str]) -> s
 
 
 def _draw_heads(scene: Scene, arrows: Sequence[MessageArrow]) -> None:
-    """Draws the arrowheads. If there are too many arrows, pale ones and other user-defined messages get none."""
+    """Draws the arrowheads. If there are too many arrows, only those for votes, entries and refusals get one."""
     if len(arrows) > MOST_HEADS:
         arrows = [arrow for arrow in arrows if arrow.family not in (*PALE, "named")][:MOST_HEADS]
     for arrow in arrows:

@@ -12,7 +12,7 @@ This module maintains the following guarantees:
 - A worker that has a different version of groupkit rejects the scenario, since the same seed may produce a different
   run there.
 
-Worker processes import this module, so it must not import pandas or a progress bar.
+Worker processes import this module, so it must not import pandas or tqdm.
 """
 
 from __future__ import annotations
@@ -74,7 +74,8 @@ def _sendable(outcome: RunOutcome) -> RunOutcome:
 def _pack_scenario(plan: SweepPlan) -> bytes:
     """Pickles the scenario and its parameter names so that only the same version of groupkit can load them.
 
-    A scenario defined in a notebook or script is pickled by value. One from an importable module is pickled by name.
+    A top-level function of an importable module is pickled by name. Other functions, such as those defined in a
+    notebook or script, are pickled by value.
     """
     try:
         scenario = cloudpickle.dumps((plan.scenario, plan.names))

@@ -52,8 +52,9 @@ def rerun(
     Raises
     ------
     LookupError
-        If the row's sweep is unknown and you did not pass ``scenario``, if the run creates no network, or if it creates
-        several and you did not pass ``network``.
+        If the run cannot be identified from the row, for example because the DataFrame was read from a CSV file and you
+        did not pass ``scenario``. Also raised if the run creates no network, or if it creates several and you did not
+        pass ``network``.
 
     Examples
     --------
