@@ -1,11 +1,12 @@
-"""Draws what ``groupkit/timeline/content/`` says about a run. It needs neither matplotlib nor a kernel.
+"""Draws the content that ``groupkit/timeline/content/`` provides for a run. It needs neither matplotlib nor a kernel.
 
-- ``shapes.py``: areas, lines, labels and scales. ``svg.py`` paints them, and so does ``groupkit/plot/``.
-- ``heading.py``: the lines above a figure.
-- ``figure/``: the figure of a run, as shapes.
-- ``still/``: the still picture, for notebooks without a kernel.
-- ``page/``: the data for a browser, and the HTML page.
+- ``shapes.py``: basic shapes (areas, lines, labels) and scales. ``svg.py`` renders the shapes as SVG, and
+  ``groupkit/plot/`` renders them with matplotlib.
+- ``heading.py``: the lines of text above a figure.
+- ``figure/``: lays out the figure of a run as shapes.
+- ``still/``: the static image that a notebook shows when it has no kernel.
+- ``page/``: the JSON data for the browser, and the standalone HTML page.
 - ``js/``, ``bundles/``: the JavaScript that draws in the browser.
 
-The colours are in ``groupkit/internal/colours.py``.
+The colours are defined in ``groupkit/internal/colours.py``.
 """

@@ -1,4 +1,8 @@
-"""The lines above the figure: the headline, its cause, and what ran and how it ended. ``headline/`` words them."""
+"""Lays out the *heading*: the lines of text above a figure.
+
+The heading contains the headline, its cause, and a summary of what ran and how it ended. The text itself comes from
+``timeline/content/headline/``.
+"""
 
 from __future__ import annotations
 
@@ -9,15 +13,15 @@ from groupkit.pictures.shapes import TEXT, Measure, fitting
 from groupkit.timeline.content.headline import Headline
 
 # Pixels
-HEADLINE_SIZES: Final = {560: 17.0, 380: 14.0, 0: 12.0}  # by the least width of the heading
-AIR: Final = 10.0  # below the heading
+HEADLINE_SIZES: Final = {560: 17.0, 380: 14.0, 0: 12.0}  # Maps a minimum heading width to a font size.
+AIR: Final = 10.0  # The space below the heading.
 
-LEADING: Final = 1.55  # the height of a line, in font sizes
-MOST_LINES: Final = 3  # of one text: the reason of a user's invariant may have any length
+LEADING: Final = 1.55  # The line height, as a multiple of the font size.
+MOST_LINES: Final = 3  # Per text. A user's invariant can report a reason of any length.
 
 
 class HeadingLine(NamedTuple):
-    """A line of text in ``parts``, each with its colour."""
+    """One line of the heading. ``parts`` holds its pieces as ``(text, colour)`` pairs."""
 
     parts: Sequence[tuple[str, str]]
     size: float = TEXT
@@ -25,7 +29,7 @@ class HeadingLine(NamedTuple):
 
 
 def headline_lines(headline: Headline, width: float, bold_measure: Measure, largest: float = 17.0) -> list[HeadingLine]:
-    """Returns the longest wording that fits into one line, or else the shortest in several."""
+    """Returns the longest wording of the headline that fits on one line, or else the shortest wording, wrapped."""
     size = min(largest, next(size for least, size in HEADLINE_SIZES.items() if max(0.0, width) >= least))
     text = fitting(headline.texts, width, bold_measure, size) or "".join(headline.texts[-1:])
     red = text.find(headline.red) if headline.red else -1
@@ -39,19 +43,19 @@ def headline_lines(headline: Headline, width: float, bold_measure: Measure, larg
 
 
 def text_lines(text: str, colour: str, width: float, measure: Measure) -> list[HeadingLine]:
-    """Returns a text in as many lines as it needs; none for an empty one."""
+    """Wraps ``text`` into at most ``MOST_LINES`` lines. Returns no lines if the text is empty."""
     return [HeadingLine([(line, colour)]) for line in _wrapped(text, width, measure, TEXT)]
 
 
 def height_of(lines: Sequence[HeadingLine]) -> float:
-    """Returns the pixels that these lines take above the lanes."""
+    """Returns the height of these lines in pixels, including the space below them."""
     return sum(line.size * LEADING for line in lines) + AIR * bool(lines)
 
 
 def _wrapped(text: str, width: float, measure: Measure, size: float) -> list[str]:
     lines: list[str] = []
     for word in text.split():
-        is_last = len(lines) == MOST_LINES  # it keeps room for the dots
+        is_last = len(lines) == MOST_LINES  # The last line must leave space for an ellipsis.
         if lines and measure(f"{lines[-1]} {word}{' …' * is_last}", size) <= width:
             lines[-1] += f" {word}"
         elif is_last:

@@ -1,7 +1,10 @@
-"""The shapes of which a figure consists, and its scales. Lengths are pixels, 96 to an inch; y goes down.
+"""The basic shapes that make up a figure, and the scales that map values to pixels.
 
-A colour is a name: one of the fields of ``colours.Theme``, or that of a term. ``term0`` to ``term5`` are pale, and text
-on them has the colour ``on_term``. ``leader1`` to ``leader5`` are the full colours, for leaders and their lines.
+Lengths are in pixels, at 96 per inch, and y increases downwards.
+
+Shapes refer to colours by name (see ``palette``). A name is either a field of ``colours.Theme`` or the colour of a Raft
+term. ``term0`` to ``term5`` are pale fills, and text on them uses the colour ``on_term``. ``leader1`` to ``leader5``
+are the full-strength colours, used for leaders and their lines.
 """
 
 from __future__ import annotations
@@ -13,13 +16,13 @@ from typing import Final, NamedTuple
 from groupkit.internal.colours import Theme
 
 Point = tuple[float, float]
-Measure = Callable[[str, float], float]  # the width of a text in a font size
+Measure = Callable[[str, float], float]  # Returns the width of a text at a given font size.
 
-TEXT: Final = 11.0  # the font size in the figure of a run
-FONT: Final = 12.0  # that in other drawings
+TEXT: Final = 11.0  # The font size in the figure of a run.
+FONT: Final = 12.0  # The font size in other drawings.
 SMALL: Final = 10.5
 BADGE_RADIUS: Final = 7.5
-BOLD: Final = 1.15  # bold text is so many times as wide
+BOLD: Final = 1.15  # Bold text is wider than regular text by this factor.
 
 
 class Area(NamedTuple):
@@ -31,7 +34,7 @@ class Area(NamedTuple):
 
 
 class Line(NamedTuple):
-    """A line through points."""
+    """A polyline through ``points``."""
 
     points: Sequence[Point]
     colour: str
@@ -49,7 +52,10 @@ class Ring(NamedTuple):
 
 
 class Label(NamedTuple):
-    """One line of text. ``y`` is its middle; ``align`` says what ``x`` is: "left", "center" or "right"."""
+    """One line of text, centred vertically on ``y``.
+
+    ``align`` says which part of the text is at ``x``: "left", "center" or "right".
+    """
 
     text: str
     x: float
@@ -69,73 +75,80 @@ def rectangle(left: float, top: float, right: float, bottom: float) -> list[Poin
 
 
 def disc(x: float, y: float, radius: float) -> list[Point]:
-    """Returns the outline of a circle."""
-    corners = 20 if radius > 2 else 10  # a long run has hundreds of tiny ones
+    """Returns the vertices of a polygon that approximates a circle."""
+    corners = 20 if radius > 2 else 10  # A long run has hundreds of tiny discs.
     angles = [math.tau * n / corners for n in range(corners)]
     return [(x + radius * math.cos(angle), y + radius * math.sin(angle)) for angle in angles]
 
 
 def badge(number: int, x: float, y: float) -> list[Shape]:
-    """Returns a number in a circle. Few fonts have such characters."""
+    """Returns the shapes for a circled number. It is drawn from shapes because few fonts include circled digits."""
     return [Ring(x, y, BADGE_RADIUS, "idle"), Label(str(number), x, y, "soft", size=SMALL)]
 
 
 def fitting(texts: Iterable[str], width: float, measure: Measure, size: float = FONT) -> str:
-    """Returns the first of ``texts`` that is at most ``width`` wide; "" if none is."""
+    """Returns the first of ``texts`` that fits in ``width``, or "" if none does."""
     return next((text for text in texts if measure(text, size) <= width), "")
 
 
 def palette(theme: Theme) -> dict[str, str]:
-    """Returns the colours of a theme by their names."""
+    """Returns a mapping from each colour name to its value in ``theme``."""
     named = {name: colour for name, colour in theme._asdict().items() if isinstance(colour, str)}
     named |= {f"leader{number}": colour for number, colour in enumerate(theme.deep, 1)}
     return named | {f"term{number}": colour for number, colour in enumerate((theme.none, *theme.terms))}
 
 
 class Scale:
-    """Maps the values from ``low`` to ``high`` to the pixels from ``first`` to ``last``.
+    """Maps the values from ``low`` to ``high`` onto the pixels from ``first`` to ``last``.
 
-    A value first becomes a *place*, which is linear in pixels. Here both are equal; a subclass overrides ``place`` and
-    ``value`` for a logarithmic axis. ``unit``: the difference of two places that are one pixel apart.
+    A value is first transformed into a *place*, a coordinate that maps linearly to pixels. In this class the transform
+    is the identity. For a logarithmic axis, a subclass overrides ``place`` and its inverse, ``value``. ``unit`` is the
+    size of one pixel, measured in places.
     """
 
     def __init__(self, low: float, high: float, first: float, last: float) -> None:
-        self.low, self.high, self.first, self.last = map(float, (low, high, first, last))  # and not those of numpy
+        self.low, self.high, self.first, self.last = map(float, (low, high, first, last))  # Avoid NumPy scalars.
         self._origin, self._length = self.place(self.low), self.place(self.high) - self.place(self.low)
         self.unit = self._length / max(1.0, abs(self.last - self.first))
 
     def place(self, value: float) -> float:
-        """Returns the place of a value on the axis."""
+        """Transforms a value into the linear coordinate of the axis."""
         return value
 
     def value(self, place: float) -> float:
-        """Returns the value at a place."""
+        """Transforms a linear coordinate back into a value. This is the inverse of ``place``."""
         return place
 
     def pixel(self, value: float) -> float:
-        """Returns the pixel of a value."""
+        """Returns the pixel position of a value."""
         return self.first + (self.place(value) - self._origin) / self._length * (self.last - self.first)
 
     def clipped(self, value: float) -> float:
-        """Returns the pixel of a value, or the nearer end of the scale if the value is outside it."""
+        """Returns the pixel position of a value, clamped to the ends of the scale."""
         return self.pixel(min(max(value, self.low), self.high))
 
     def cuts(self, start: float, end: float) -> tuple[bool, bool]:
-        """Returns whether a period begins before the scale, and whether it ends after it."""
-        # With a tolerance, since a browser gets times that are rounded to six digits, and must agree.
+        """Returns two flags: whether an interval starts before ``low``, and whether it ends after ``high``."""
+        # The tolerance keeps the result consistent with the browser, which receives times rounded to six decimals.
         return bool(start < self.low - 1e-6), bool(end > self.high + 1e-6)
 
     def apart(self, low: float, high: float) -> float:
-        """Returns by how many pixels ``high`` is beyond ``low``."""
+        """Returns the signed distance in pixels from the value ``low`` to the value ``high``."""
         return (self.place(high) - self.place(low)) / self.unit
 
     def ticks(self, apart: float, least: float = 0.0) -> list[float]:
-        """Returns round values from 0 on that are at least ``apart`` pixels apart, and differ by at least ``least``."""
+        """Returns round, non-negative tick values that are at least ``apart`` pixels apart.
+
+        ``least`` is the minimum difference between two tick values.
+        """
         return _round_values(max(0.0, self.low), self.high, max(least, apart * self.unit), least)
 
 
 def _round_values(low: float, high: float, rough: float, least: float) -> list[float]:
-    """Returns the multiples of a round step of at least ``rough``. If none is in the range, it tries smaller steps."""
+    """Returns the multiples of a round step that lie between ``low`` and ``high``. The step is at least ``rough``.
+
+    If there are none, it tries smaller steps, no smaller than ``least``, to find a single value near the middle.
+    """
     power = 10.0 ** math.floor(math.log10(rough))
     step = power * next((factor for factor in (1, 2, 5) if factor * power >= rough), 10)
     values = [number * step for number in range(math.ceil(low / step - 1e-9), math.floor(high / step + 1e-9) + 1)]
@@ -149,16 +162,16 @@ def _round_values(low: float, high: float, rough: float, least: float) -> list[f
 
 
 def time_ticks(time: Scale, measure: Measure) -> list[float]:
-    """Returns round times whose labels have room on the axis."""
+    """Returns round times for the ticks of the time axis, spaced so that their labels fit."""
     widest = max((measure(time_text(tick), TEXT) for tick in time.ticks(48)), default=0.0)
     return time.ticks(max(48, widest + 20, abs(time.last - time.first) / 9))
 
 
 def index_ticks(index: Scale) -> list[float]:
-    """Returns round indexes whose labels have room on the axis."""
+    """Returns round log indexes for the ticks of the y axis, spaced so that their labels fit."""
     return index.ticks(max(22, abs(index.last - index.first) / 6), least=1)
 
 
 def time_text(time: float) -> str:
-    """Returns the label of a time on the axis, such as ``12.5 s``."""
+    """Formats a time as a tick label, such as ``12.5 s``."""
     return f"{time:.9f}".rstrip("0").rstrip(".") + " s"

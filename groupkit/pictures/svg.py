@@ -1,4 +1,4 @@
-"""The figure of a run as SVG. Colours are classes, so that one picture serves a light and a dark page."""
+"""Renders shapes as SVG. Colours are set through CSS classes, so the same image works on light and dark pages."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ ANCHORS = {"left": "start", "center": "middle", "right": "end"}
 
 
 def text_width(text: str, size: float) -> float:
-    """Returns an upper estimate of the width of a text. The font is not known until a page shows the picture."""
+    """Returns a generous estimate of the width of ``text``. The font is not known until the image is displayed."""
     return size * sum(map(_letter_width, text))
 
 
@@ -27,7 +27,7 @@ def _letter_width(letter: str) -> float:
 
 
 def styles(theme: Theme) -> dict[str, str]:
-    """Returns the CSS of the classes that ``element`` uses, by selector."""
+    """Returns the CSS declarations for the colour classes that ``element`` uses, keyed by selector."""
     colours = palette(theme).items()
     return {f".{kind}-{name}": f"{kind}:{colour}" for name, colour in colours for kind in ("fill", "stroke")}
 

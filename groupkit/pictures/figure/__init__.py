@@ -1,9 +1,18 @@
-"""Lays out the figure of a run as shapes: leaders, the committed index, faults and clients, on one time axis.
+"""Lays out the figure of a run as shapes: leaders, the commit index, faults and clients, on a shared time axis.
 
-Start with ``layout.py``, which stacks the lanes. Only this folder decides which label fits.
+Each of these is drawn in a *lane*, a horizontal strip of the figure. The middle lane is the commit index chart. The
+other lanes consist of *rows* of labelled bars. The content of a figure offers several wordings for each label, and this
+package decides which one fits. Start with ``layout.py``, which stacks the lanes.
 
-- ``rows.py`` puts bars into rows. ``row_shapes.py`` draws a row and ``row_labels.py`` places its labels, both by the
-  table in ``looks.py``.
-- ``histories.py`` finds the lines of the plot. ``commit_lane.py`` draws them on its ``canvas.py``, adds the shapes of
-  ``lags.py``, ``history_labels.py``, ``fall_marks.py`` and ``line_marks.py``, and returns all in ``layers.py``.
+The lanes of bars:
+
+- ``rows.py`` assigns bars to rows.
+- ``row_shapes.py`` draws a row, and ``row_labels.py`` positions its labels. Both use the styles in ``looks.py``.
+
+The commit index chart:
+
+- ``histories.py`` works out which lines the chart has, and ``commit_lane.py`` draws them.
+- ``canvas.py`` converts indexes to curves, and keeps track of the space that is free for labels.
+- ``lags.py``, ``history_labels.py``, ``fall_marks.py`` and ``line_marks.py`` add further lines, symbols and labels.
+- ``layers.py`` holds the resulting shapes in drawing order.
 """

@@ -1,7 +1,8 @@
-"""The room of the plot: turns indexes into curves, and finds free places for labels.
+"""The drawing area of the commit index chart. It converts indexes to curves, and finds free positions for labels.
 
-Each line is read once for each *column* of pixels, so many commits cost no more than a few. A label has a few places
-beside what it names, and takes the first in which it touches no line and no other label.
+Each line is sampled once per *column* of pixels, so drawing many commits costs no more than drawing a few. Each label
+has a few candidate positions next to the thing that it describes, and uses the first one at which it overlaps neither
+a line nor another label.
 """
 
 from __future__ import annotations
@@ -17,19 +18,19 @@ from groupkit.pictures.shapes import BOLD, TEXT, Label, Line, Measure, Point, Sc
 from groupkit.timeline.content.chart import Content
 
 # Pixels
-STEP: Final = 4.0  # if one commit is lower, the steps of a line become a slope
-JUMP: Final = 8.0  # but a higher rise stays a step
-PAUSE: Final = 7.0  # and a longer pause stays level, unless the line pauses so long all the time
-TOLERANCE: Final = 1.5  # a slope is straight where it stays so near to the truth
-HALF_LABEL: Final = 7.0  # half the height of a label
-OFF: Final = 11.0  # from a line to the middle of its label
-NO_LEADER: Final = "idle"  # the colour of a history without one
+STEP: Final = 4.0  # If one index is less than this high, the steps of a line are smoothed into a slope.
+JUMP: Final = 8.0  # A rise that is higher than this is still drawn as a step.
+PAUSE: Final = 7.0  # A flat section that is longer than this stays flat, unless it is typical of the line.
+TOLERANCE: Final = 1.5  # How far a simplified line may deviate from the original.
+HALF_LABEL: Final = 7.0  # Half the height of a label.
+OFF: Final = 11.0  # The distance from a line to the middle of its label.
+NO_LEADER: Final = "idle"  # The colour of a line while there is no leader.
 
-Place = tuple[float, float, str]  # x, y, and the alignment of a label
+Place = tuple[float, float, str]  # A position for a label: x, y and alignment.
 
 
 class Box(NamedTuple):
-    """The room of a label, or of a sign."""
+    """The rectangle that a label or a symbol occupies."""
 
     left: float
     top: float
@@ -42,7 +43,7 @@ class Box(NamedTuple):
         return across and self.top < other.bottom and other.top < self.bottom
 
     def is_crossed(self, start: Point, end: Point) -> bool:
-        """Whether a straight line, which goes to the right, runs through it."""
+        """Whether the segment from ``start`` to ``end`` crosses this box. ``end`` must not be left of ``start``."""
         (x, y), (end_x, end_y) = start, end
         if end_x < self.left or x > self.right:
             return False
@@ -53,7 +54,11 @@ class Box(NamedTuple):
 
 
 class Canvas:
-    """The plot of ``content`` at one size. ``times``, ``xs`` and the index of the ``group`` are by column."""
+    """The commit index chart of ``content`` at one particular size.
+
+    ``times``, ``xs`` and ``group`` have one item per pixel column: its virtual time, its x coordinate, and the group's
+    commit index at that time.
+    """
 
     def __init__(self, content: Content, time: Scale, index: Scale, measure: Measure) -> None:
         assert content.commits is not None
@@ -65,34 +70,34 @@ class Canvas:
         self.times = [self.start, *between, self.end]
         self.xs = [time.pixel(moment) for moment in self.times]
         self.group = self.commits.group.at_each(self.times)
-        self.segments: list[tuple[Point, Point]] = []  # what labels keep clear of
+        self.segments: list[tuple[Point, Point]] = []  # Line segments that labels must avoid.
         self.boxes: list[Box] = []
 
     @property
     def top(self) -> float:
-        """The y of the upper edge. It is less than ``bottom``."""
+        """The y coordinate of the top edge, which is less than ``bottom``."""
         return self.index.last
 
     @property
     def bottom(self) -> float:
-        """The y of the lower edge."""
+        """The y coordinate of the bottom edge."""
         return self.index.first
 
     @property
     def last_column(self) -> int:
-        """The column of the time ``end``."""
+        """The column that corresponds to the time ``end``."""
         return len(self.times) - 1
 
     def column(self, time: float) -> int:
-        """Returns the first column that is not before ``time``; the number of columns if there is none."""
+        """Returns the first column at or after ``time``, or the number of columns if there is none."""
         return bisect_left(self.times, time)
 
     def point(self, column: int, index: int) -> Point:
-        """Returns where an index stands in a column."""
+        """Returns the pixel coordinates of a log index in a column, clamped to the chart."""
         return self.xs[column], self.index.clipped(index)
 
     def curve(self, first: int, indexes: Sequence[int]) -> list[Point]:
-        """Returns the corners of a line with these indexes, from the column ``first`` on."""
+        """Returns the vertices of a line through ``indexes``, one index per column, starting at column ``first``."""
         levels, column, last = [], first, first + len(indexes) - 1
         for y, same in groupby(map(self.index.clipped, indexes)):
             after = column + len(list(same))
@@ -103,7 +108,7 @@ class Canvas:
         usual = median(right - left for left, right, _ in levels) if len(levels) > 8 else 0.0
         is_step = [True, *(not 0 < one[2] - following[2] <= JUMP for one, following in pairwise(levels)), True]
         points: list[Point] = []
-        fixed = set()  # the corners of pauses, which no straight line may cut
+        fixed = set()  # The ends of long flat sections, which simplification must keep.
         for (left, right, y), (before, after) in zip(levels, pairwise(is_step)):
             is_pause = right - left > max(PAUSE, min(2.5 * usual, 5 * PAUSE))
             xs = [left] * (before or is_pause) + [right] * (after or is_pause)
@@ -112,15 +117,15 @@ class Canvas:
         return _simplified(points, fixed)
 
     def reserve_line(self, points: Sequence[Point]) -> None:
-        """Keeps all further labels from crossing a line through these points."""
+        """Prevents later labels from crossing the line through these points."""
         self.segments += pairwise(points)
 
     def reserve_box(self, box: Box) -> None:
-        """Keeps all further labels, and the grid, out of a box."""
+        """Keeps later labels, and the grid, out of ``box``."""
         self.boxes.append(box)
 
     def line(self, points: Sequence[Point], colour: str, width: float, dashed: bool = False) -> Line:
-        """Returns a line, and reserves its room."""
+        """Returns a line, and prevents later labels from crossing it."""
         self.reserve_line(points)
         return Line(points, colour, width, dashed)
 
@@ -132,7 +137,11 @@ class Canvas:
         bold: bool = False,
         within: tuple[float, float] = (-math.inf, math.inf),
     ) -> list[Label]:
-        """Returns the first of ``texts`` that has room at one of ``places``, and reserves that; or else nothing."""
+        """Returns a label with the first of ``texts`` that fits at one of ``places``, and reserves its space.
+
+        The result is a list with one label, or an empty list if nothing fits. ``within`` is the range of x coordinates
+        that the label must stay inside.
+        """
         first, last = max(within[0], self.time.first + 2), min(within[1], self.time.last)
         for text in texts:
             width = self.measure(text, TEXT) * (BOLD if bold else 1)
@@ -151,7 +160,7 @@ class Canvas:
         return not is_crossed and not any(map(box.touches, self.boxes))
 
     def grid(self) -> Iterator[Line]:
-        """Yields a line at each round index, with gaps for the labels."""
+        """Yields a horizontal grid line at each tick of the y axis, with gaps for labels and other reserved boxes."""
         for tick in index_ticks(self.index):
             x, y = self.time.first, self.index.pixel(tick)
             gaps = sorted((box.left, box.right) for box in self.boxes if box.top < y < box.bottom)
@@ -162,7 +171,10 @@ class Canvas:
 
 
 def _simplified(points: Sequence[Point], fixed: set[int]) -> list[Point]:
-    """Returns the ``fixed`` corners, and those that the line needs to stay within ``TOLERANCE`` (Douglas, Peucker)."""
+    """Simplifies a line to within ``TOLERANCE``, using the Douglas-Peucker algorithm.
+
+    ``fixed`` holds the positions in ``points`` of vertices that must be kept.
+    """
     kept = {0, len(points) - 1, *fixed}
     parts = list(pairwise(sorted(kept)))
     while parts:
@@ -182,11 +194,14 @@ def _simplified(points: Sequence[Point], fixed: set[int]) -> list[Point]:
 
 
 def text_colour(line_colour: str) -> str:
-    """Returns the colour for the label of a line. The grey of a line without a leader is too pale for text."""
+    """Returns the colour for a line's label. The grey of a leaderless line is too pale for text, so it is replaced."""
     return "quiet" if line_colour == NO_LEADER else line_colour
 
 
 def names_of(peers: Iterable[str]) -> list[str]:
-    """Returns the ways to name some peers, the longest first."""
+    """Returns alternative wordings for a set of peers: a list of their names, then a count such as "3 peers".
+
+    The list is offered for one to six peers, and the count for three or more.
+    """
     names = sorted(peers)
     return [", ".join(names)] * (0 < len(names) <= 6) + [f"{len(names)} peers"] * (len(names) > 2)

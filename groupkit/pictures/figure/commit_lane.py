@@ -1,16 +1,19 @@
-"""The shapes of the plot: the committed index in the colours of its leaders, other histories, and lost writes.
+"""Draws the commit index chart: the group's commit index, any conflicting histories, and lost writes.
 
-``histories.py`` finds what there is to see: the history of the group, the *branches* of peers that have committed other
-entries, and the parts of them that were lost. This file makes their lines, and puts the lane together. A line has the
-colour of its leader's term, and is grey without a leader. Of two histories, the one that is lost is dashed.
+``histories.py`` works out what there is to show: the group's history, the *branches* of peers that have committed
+different entries, and the parts of each that were lost. This module draws their lines and assembles the lane. A line
+has the colour of its leader's term, and is grey while there is no leader. Where two histories compete, the one that is
+lost is dashed.
 
-Two orders matter, and ``commit_lane`` has both:
+Two orders matter in ``commit_lane``:
 
-- The order of *making* decides which label gets room. Lines, arrows and labels reserve their room on the ``Canvas``,
-  and a label that finds none is left out. So lines and arrows come first, then the labels by importance, then the grid.
-- The order in the ``Layers`` decides what covers what.
+- The order in which shapes are *created* decides which labels fit. Lines, arrows and labels reserve space on the
+  ``Canvas``, and a label that finds no free space is omitted. Lines and arrows are therefore created first, then the
+  labels in order of importance, and finally the grid.
+- The order of the shapes in the ``Layers`` decides which are drawn on top.
 
-Lengths are pixels. Pickled matplotlib figures refer to ``GroupLine`` and ``index_range`` in this module.
+Lengths are in pixels. Pickled matplotlib figures refer to ``GroupLine`` and ``index_range`` in this module, so do not
+rename or move them.
 """
 
 from __future__ import annotations
@@ -33,21 +36,21 @@ from groupkit.timeline.content.bars.bar import Bar
 from groupkit.timeline.content.chart import Commits, Content
 from groupkit.timeline.content.findings import Rate
 
-LINE_WIDTH: Final = 2.5  # Of the group, and of a branch that is solid.
+LINE_WIDTH: Final = 2.5  # For the group's line, and for solid branches.
 DASHED_BRANCH_WIDTH: Final = 1.7
-ORIGINAL_WIDTH: Final = 1.4  # Of the run that was forked.
-SLOW_OPACITY: Final = 0.1  # Of the tint behind a period of slow commits.
+ORIGINAL_WIDTH: Final = 1.4  # For the line of the original run in a fork.
+SLOW_OPACITY: Final = 0.1  # For the shading behind a period of slow commits.
 
 # The range of the y axis
 MIN_INDEX_SPAN: Final = 3
-INDEX_MARGIN: Final = 0.07  # Above and below the lines, as a share of their span.
-MAX_LAG_FACTOR: Final = 3  # Peers that are behind may stretch the range to so many times its span,
-SMALL_INDEX_SPAN: Final = 12  # or to so many indexes, if that is more.
-JUST_BEFORE: Final = 1e-5  # Seconds. So long before a fall, a line still has its old index.
+INDEX_MARGIN: Final = 0.07  # The margin above and below the lines, as a fraction of their span.
+MAX_LAG_FACTOR: Final = 3  # Lagging peers may stretch the range to this many times its span,
+SMALL_INDEX_SPAN: Final = 12  # or to this many indexes, whichever is larger.
+JUST_BEFORE: Final = 1e-5  # In seconds. A line is sampled this long before a drop to get its old index.
 
 
 class GroupLine(Line):
-    """A piece of the line of the group."""
+    """A piece of the group's commit index line."""
 
 
 def commit_lane(
@@ -59,16 +62,17 @@ def commit_lane(
     rates: Sequence[Rate],
     badges: Sequence[tuple[int, float]],
 ) -> Layers:
-    """Returns the shapes of the plot. It fills the ``canvas``, so each call needs a new one.
+    """Returns the shapes of the commit index chart. This reserves space on ``canvas``, so each call needs a new one.
 
-    ``total`` says whether the last index is written. ``rates`` are those that the headline compares: the usual one, and
-    then the slow ones. ``badges`` are the numbers of close-ups, each with its x.
+    ``violations`` are marked on the group's line. If ``total`` is true, the final index is written at the end of that
+    line. ``rates`` are the commit rates that the headline compares: the usual rate, followed by the slow ones.
+    ``badges`` has a ``(number, x)`` pair for each close-up to be marked.
     """
     histories = find_histories(canvas, content.leaders)
     falls = [fall for fall in canvas.commits.falls if canvas.start <= fall.time <= canvas.end]
     original = _original_indexes(canvas)
 
-    # Areas take no room from labels.
+    # Labels may overlap areas, so areas reserve no space.
     wedges = [wedge(canvas, histories, part) for part in histories.lost_parts]
     tints = [_slow_tint(canvas, rate) for rate in rates[1:]]
 
@@ -80,7 +84,7 @@ def commit_lane(
     for fall in falls:
         marks += arrow(canvas, fall)
 
-    # Labels choose their places in this order.
+    # Labels are positioned in this order, so earlier ones have priority.
     if total:
         marks += last_index(canvas, group_line[-1].colour)
     for number, x in badges:
@@ -93,7 +97,7 @@ def commit_lane(
     marks += history_labels(canvas, histories)
     marks += original_label(canvas, original)
 
-    # Peers that are behind get the room that is left, and the grid has a gap for each label.
+    # Lagging peers use the remaining space. The grid comes last, because it leaves a gap for each label.
     _reserve_edges(canvas, content.outages)
     lags, lag_labels = lag_shapes(canvas, content.faults, list(histories.group.colours.values()))
     grid = canvas.grid()
@@ -112,7 +116,7 @@ def _slow_tint(canvas: Canvas, slow: Rate) -> Area:
 
 
 def _reserve_edges(canvas: Canvas, outages: Sequence[Bar]) -> None:
-    """Keeps all further labels from crossing an edge of the grey band of an outage."""
+    """Prevents later labels from crossing the edges of the grey bands that mark outages."""
     for outage in shown(outages, canvas.time):
         for x in ends(outage, canvas.time):
             canvas.reserve_line([(x, canvas.top), (x, canvas.bottom)])
@@ -122,7 +126,7 @@ def _reserve_edges(canvas: Canvas, outages: Sequence[Bar]) -> None:
 
 
 def _group_line(canvas: Canvas, histories: Histories) -> list[Line]:
-    """Returns the line of the group. A lost part is dashed only where a branch competes with it."""
+    """Returns the pieces of the group's line. A lost part is dashed only where a rising branch competes with it."""
     contested: set[int] = set()
     for history in histories.branches.values():
         if history.rises:
@@ -133,7 +137,7 @@ def _group_line(canvas: Canvas, histories: Histories) -> list[Line]:
 
 
 def _branch_lines(canvas: Canvas, histories: Histories) -> list[Line]:
-    """Returns the lines of the branches. One that loses writes or commits nothing is dashed from end to end."""
+    """Returns the lines of the branches. A branch that loses writes or commits nothing is dashed throughout."""
     lines = []
     for history in histories.branches.values():
         if histories.lost_columns(history) or not history.rises:
@@ -144,7 +148,10 @@ def _branch_lines(canvas: Canvas, histories: Histories) -> list[Line]:
 
 
 def _pieces(canvas: Canvas, history: History, width: float, dashed: set[int]) -> list[Line]:
-    """Returns a history as lines of one look each, and reserves their room. ``dashed`` is a set of columns."""
+    """Splits a history into lines of uniform colour and style, and reserves their space on the canvas.
+
+    ``dashed`` is the set of columns in which the line is dashed.
+    """
 
     def look(column: int) -> tuple[str, bool]:
         return history.colours[column], column in dashed
@@ -158,10 +165,10 @@ def _pieces(canvas: Canvas, history: History, width: float, dashed: set[int]) ->
 
 
 def _with_joints(history: History, columns: Sequence[int]) -> range:
-    """Returns the columns of a piece, extended so that the line has no gaps.
+    """Returns the columns of one piece of a line, extended so that there is no gap between adjacent pieces.
 
-    The step between two pieces belongs to the later one. But the step into an outage belongs to the earlier one, or the
-    index would seem to rise without a leader.
+    The step between two pieces normally belongs to the later one. However, the step into an outage belongs to the
+    earlier piece; otherwise the index would appear to rise without a leader.
     """
     first, last = columns[0], columns[-1]
     if first - 1 in history.columns and not _loses_leader_at(history, first):
@@ -176,7 +183,10 @@ def _loses_leader_at(history: History, column: int) -> bool:
 
 
 def _original_indexes(canvas: Canvas) -> list[int]:
-    """Returns the index of the run that was forked, for each column up to its end. Empty if it shows nothing new."""
+    """In a fork, returns the original run's commit index for each column, up to the end of that run.
+
+    The list is empty if the run is not a fork, or if the original's line coincides with the group's.
+    """
     line = canvas.commits.original
     if line is None:
         return []
@@ -197,11 +207,11 @@ def _original_line(canvas: Canvas, indexes: Sequence[int]) -> list[Line]:
 
 
 def index_range(commits: Commits, start: float, end: float) -> tuple[float, float]:
-    """Returns the lowest and the highest index of the lane, for the time from ``start`` to ``end``."""
+    """Returns the lower and upper limits of the y axis for the time window from ``start`` to ``end``."""
     needed = _needed_indexes(commits, start, end)
     low, high = min(needed), max(needed)
 
-    # A peer that is far behind stays below the range, or the line of the group would look flat.
+    # Exclude peers that are far behind, because including them would make the group's line look flat.
     floor = high - max(SMALL_INDEX_SPAN, MAX_LAG_FACTOR * (high - low))
     for line in commits.peers.values():
         if line.at(start) >= floor:
@@ -213,10 +223,11 @@ def index_range(commits: Commits, start: float, end: float) -> tuple[float, floa
 
 
 def _needed_indexes(commits: Commits, start: float, end: float) -> list[int]:
-    """Returns indexes that the lane must show: the extremes of its arrows and of its lines."""
+    """Returns the indexes that must be within the y axis: the extremes of the arrows and lines."""
     indexes = []
 
-    # Between two falls a line only rises. So its extremes are at the ends of the lane, and on both sides of each fall.
+    # A line never goes down between two falls, so its extremes are at the ends of the window and on either side of each
+    # fall.
     times = [start, end]
     for fall in commits.falls:
         if start <= fall.time <= end:
@@ -226,7 +237,7 @@ def _needed_indexes(commits: Commits, start: float, end: float) -> list[int]:
         if line is not None:
             indexes += [line.at(max(time, line.times[0])) for time in times]
 
-    # A level branch, such as that of a dead peer, may be far away. Only those that rise extend the range.
+    # A flat branch, such as that of a crashed peer, may be far away. Only branches that rise extend the range.
     for branch in commits.branches:
         if len(branch.line.values) > 1:
             indexes += branch.line.values

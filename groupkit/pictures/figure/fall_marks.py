@@ -1,7 +1,9 @@
-"""The red shapes of a committed index that goes back: an arrow, its label, and a pale wedge under lost writes.
+"""Draws the red symbols for a drop in a commit index: an arrow, its label, and a shaded *wedge* under lost writes.
 
-A ``Fall`` is either a loss of acknowledged writes ("9 lost"), or the fall of one peer ("a falls back: 12 → 3").
-Lengths are pixels, and y goes down. Arrows and labels reserve their room on the canvas. Wedges lie behind the labels.
+A ``Fall`` is either a loss of acknowledged writes ("9 lost") or a drop in one peer's index ("a falls back: 12 → 3").
+Arrows and labels reserve space on the canvas. Wedges do not, and are drawn behind the labels.
+
+Lengths are in pixels, and y increases downwards.
 """
 
 from __future__ import annotations
@@ -14,16 +16,16 @@ from groupkit.pictures.figure.histories import Histories, LostPart
 from groupkit.pictures.shapes import Area, Label, Line, Shape
 from groupkit.timeline.content.chart import Fall
 
-SHAFT_WIDTH: Final = 2.7  # A little wider than the line of the group, which the arrow covers.
-SHAFT_INSET: Final = 5  # The shaft ends so far above the tip, inside the head, or the tip would be blunt.
+SHAFT_WIDTH: Final = 2.7  # Slightly wider than the group's line, which the arrow covers.
+SHAFT_INSET: Final = 5  # The shaft ends this far above the tip, inside the head, to keep the tip sharp.
 HEAD_LENGTH: Final = 7.0
 HEAD_HALF_WIDTH: Final = 4.6
-ARROW_CLEARANCE: Final = 4  # No label comes nearer to the middle of an arrow.
-LABEL_GAP: Final = 9  # From an arrow to its own label.
-NEAR_FALLS: Final = 18.0  # Equal falls that are nearer to each other share a label.
+ARROW_CLEARANCE: Final = 4  # The minimum distance from a label to the centre line of an arrow.
+LABEL_GAP: Final = 9  # The distance from an arrow to its own label.
+NEAR_FALLS: Final = 18.0  # Identical falls of peers share a label if they are closer together than this.
 
 WEDGE_OPACITY: Final = 0.12
-LOW_WEDGE_HEIGHT: Final = 22.0  # A wedge up to this height is easily missed, so it is darker.
+LOW_WEDGE_HEIGHT: Final = 22.0  # A wedge up to this height is easy to miss, so it is drawn darker.
 LOW_WEDGE_OPACITY: Final = 0.3
 
 
@@ -39,7 +41,10 @@ def wedge(canvas: Canvas, histories: Histories, part: LostPart) -> Area:
 
 
 def _wedge_floor(histories: Histories, part: LostPart) -> list[int]:
-    """Returns the lower index of a wedge in each column: the last that is not lost, or a surviving history below."""
+    """Returns the index of a wedge's lower edge for each of its columns.
+
+    This is the last index that was not lost, or the line of a surviving history if one runs through the wedge.
+    """
     last = part.columns[-1]
     survivors = []
     for other in histories.group, *histories.branches.values():
@@ -56,7 +61,10 @@ def _wedge_floor(histories: Histories, part: LostPart) -> list[int]:
 
 
 def arrow(canvas: Canvas, fall: Fall) -> list[Shape]:
-    """Returns the arrow from the index before a fall down to the index after it. It is at least as long as its head."""
+    """Returns an arrow that points down from the index before a fall to the index after it.
+
+    The arrow is never shorter than its head.
+    """
     x = canvas.time.pixel(fall.time)
     top = canvas.index.clipped(fall.before)
     tip = max(canvas.index.clipped(fall.after), top + HEAD_LENGTH)
@@ -69,7 +77,7 @@ def arrow(canvas: Canvas, fall: Fall) -> list[Shape]:
 
 
 def fall_labels(canvas: Canvas, falls: Sequence[Fall]) -> list[Label]:
-    """Returns those labels of the arrows that have room. The worst fall chooses its place first."""
+    """Returns the arrow labels that fit. The label of the worst fall is positioned first."""
     labels: list[Label] = []
     for together in _sharing_a_label(canvas, falls):
         is_loss = bool(together[0].lost)
@@ -78,7 +86,10 @@ def fall_labels(canvas: Canvas, falls: Sequence[Fall]) -> list[Label]:
 
 
 def _sharing_a_label(canvas: Canvas, falls: Sequence[Fall]) -> Iterator[list[Fall]]:
-    """Yields the falls for each label: first each loss alone, the largest first, then the deepest falls of peers."""
+    """Yields the groups of falls that share a label.
+
+    Losses of writes come first, one per group and the largest first. Falls of peers follow, the deepest first.
+    """
     remaining = sorted(falls, key=lambda fall: (fall.lost, fall.before - fall.after), reverse=True)
     while remaining:
         worst = remaining[0]
@@ -95,7 +106,7 @@ def _look_alike(canvas: Canvas, one: Fall, other: Fall) -> bool:
 
 
 def _texts(together: Sequence[Fall]) -> list[str]:
-    """Returns the wordings of the label that these falls share, the longest first."""
+    """Returns alternative wordings of the label that these falls share, the longest first."""
     first = together[0]
     if first.lost:
         return [f"{first.lost:,} lost"]
@@ -109,7 +120,7 @@ def _texts(together: Sequence[Fall]) -> list[str]:
 
 
 def _places(canvas: Canvas, together: Sequence[Fall]) -> list[Place]:
-    """Returns the places right and left of these arrows: first at half their height, then ever farther from it."""
+    """Returns label positions on both sides of these arrows, starting at half their height and moving outwards."""
     xs = [canvas.time.pixel(fall.time) for fall in together]
     top = canvas.index.clipped(together[0].before)
     tip = canvas.index.clipped(together[0].after)

@@ -1,10 +1,10 @@
-"""Finds the histories that the plot of the committed index shows, who led them, and which parts of them were lost.
+"""Works out which histories the commit index chart shows, who led them, and which parts of them were lost.
 
-A *history* is the committed index of one log over time. The group has one. After a split brain there are further ones:
-a *branch* is the history of peers that have committed other entries than the group (``analysis/branches.py``).
+Here, a *history* is the commit index of one log over time. The group has one history, and a split brain creates more. A
+*branch* is the history of peers whose committed entries conflict with the group's (see ``analysis/branches.py``).
 
-Each history is sampled once for each *column* of pixels of a ``Canvas``. So the result holds for one size and one zoom,
-and a branch that is too small to be seen is not in it. Nothing here makes a shape, or changes the canvas.
+Each history is sampled once per pixel *column* of a ``Canvas``. The result is therefore valid for only one size and
+zoom level, and omits branches that are too small to see. This module creates no shapes and does not modify the canvas.
 """
 
 from __future__ import annotations
@@ -20,36 +20,39 @@ from groupkit.timeline.analysis.steps import Steps
 from groupkit.timeline.content.bars.bar import LEADS, MINORITY, Bar
 from groupkit.timeline.content.chart import Commits, Fall
 
-MIN_BRANCH_COLUMNS: Final = 8  # A shorter branch is left out.
-ROUNDING: Final = 1e-6  # Seconds. A column that is so little before a loss counts as the moment of the loss.
+MIN_BRANCH_COLUMNS: Final = 8  # Branches that are shorter than this are omitted.
+ROUNDING: Final = 1e-6  # In seconds. A column up to this long before a loss counts as the time of the loss.
 
 
 @dataclass(frozen=True, eq=False)
 class History:
-    """The committed index of one log. Both dicts have exactly the ``columns`` as their keys, in order."""
+    """The commit index of one log over time. The keys of both dicts are exactly ``columns``, in order."""
 
-    columns: range  # Never empty. The history of the group has all columns of the canvas.
+    columns: range  # Never empty. The group's history covers all columns of the canvas.
     indexes: dict[int, int]
     colours: dict[int, str]  # The colour of the leader's term, or ``NO_LEADER``.
 
     @property
     def first_index(self) -> int:
-        """The committed index at the left end."""
+        """The commit index at the left end."""
         return self.indexes[self.columns[0]]
 
     @property
     def last_index(self) -> int:
-        """The committed index at the right end."""
+        """The commit index at the right end."""
         return self.indexes[self.columns[-1]]
 
     @property
     def rises(self) -> bool:
-        """Whether anything is committed in this history. Otherwise its peers only keep their old entries."""
+        """Whether the commit index increases over these columns. If not, the peers are just keeping old entries."""
         return self.first_index < self.last_index
 
 
 class LostPart(NamedTuple):
-    """The ``columns`` in which a ``history`` had the acknowledged writes that ``fall`` has lost. Never empty."""
+    """The ``columns`` in which ``history`` contained the acknowledged writes that were lost in ``fall``.
+
+    ``columns`` is never empty.
+    """
 
     fall: Fall
     history: History
@@ -57,14 +60,14 @@ class LostPart(NamedTuple):
 
 
 class Histories(NamedTuple):
-    """All histories that can be seen on a canvas."""
+    """All the histories that are visible on a canvas."""
 
     group: History
     branches: dict[Branch, History]
     lost_parts: list[LostPart]
 
     def lost_columns(self, history: History) -> set[int]:
-        """Returns the columns in which a history has writes that are lost later."""
+        """Returns the columns in which ``history`` contains writes that are later lost."""
         columns: set[int] = set()
         for part in self.lost_parts:
             if part.history is history:
@@ -72,7 +75,7 @@ class Histories(NamedTuple):
         return columns
 
     def is_lost(self, history: History, columns: Sequence[int]) -> bool:
-        """Whether a history has writes that are lost later, in at least one of these columns."""
+        """Whether, in at least one of ``columns``, ``history`` contains writes that are later lost."""
         return not self.lost_columns(history).isdisjoint(columns)
 
 
@@ -88,7 +91,7 @@ def find_histories(canvas: Canvas, leaders: Sequence[Bar] | None) -> Histories:
 
     lost_parts = []
     for fall in canvas.commits.falls:
-        # A loss after the right edge counts, too: the writes that it takes may be in the picture.
+        # Include losses after the right edge, because the writes that they affect may be visible.
         if fall.lost and fall.time >= canvas.start:
             part = _lost_part(canvas, fall, group, branches)
             if part is not None:
@@ -98,7 +101,7 @@ def find_histories(canvas: Canvas, leaders: Sequence[Bar] | None) -> Histories:
 
 
 def branch_of(commits: Commits, peer: str, time: float) -> Branch | None:
-    """Returns the branch that a peer holds at this time, or None if it holds the history of the group."""
+    """Returns the branch that ``peer`` is on at ``time``, or None if it is on the group's history."""
     for branch in commits.branches:
         if branch.start <= time and peer in branch.peers_at(time):
             return branch
@@ -119,17 +122,18 @@ def _group_history(canvas: Canvas, leaders: Sequence[Bar] | None) -> History:
 
 
 def _branch_history(canvas: Canvas, leaders: Sequence[Bar], branch: Branch) -> History | None:
-    """Returns the history of a branch, or None if it is too short to be seen, or above or below the plot."""
+    """Returns the history of a branch, or None if it is too short to see, or lies above or below the chart."""
     columns = range(canvas.column(branch.start), canvas.column(branch.end))
     if len(columns) < MIN_BRANCH_COLUMNS:
         return None
 
     times = canvas.times[columns.start : columns.stop]
     indexes = dict(zip(columns, branch.line.at_each(times)))
-    if branch.moved and columns.start > 0:  # It parts from the line of the group in the picture, with a step up.
+    # The branch leaves the group's line within the chart, so begin with a step up from the shared index.
+    if branch.moved and columns.start > 0:
         indexes[columns.start] = branch.shared
 
-    # A faulty protocol commits without a majority, so such a leader gives a branch its colour, too.
+    # A buggy protocol can commit without a majority, so a leader that has none can also colour a branch.
     in_office = [bar for bar in leaders if bar.style in (LEADS, MINORITY)]
     history = History(columns, indexes, _colours(canvas, columns, in_office, branch.line, branch))
     if history.last_index < canvas.index.low or history.first_index > canvas.index.high:
@@ -140,13 +144,13 @@ def _branch_history(canvas: Canvas, leaders: Sequence[Bar], branch: Branch) -> H
 def _colours(
     canvas: Canvas, columns: range, leaders: Sequence[Bar], line: Steps, branch: Branch | None
 ) -> dict[int, str]:
-    """Returns for each column the colour of the leader that holds ``branch``, or for None the history of the group.
+    """Returns, for each column, the colour of the leader on ``branch``. None stands for the group's history.
 
-    Of two such leaders, the one that has committed more gives the colour. A leader whose own index was not recorded
-    counts with ``line``, the index of the history.
+    If there are several such leaders, the one with the highest commit index determines the colour. For a leader whose
+    own index was not recorded, ``line`` (the commit index of the history) is used instead.
     """
     colours = dict.fromkeys(columns, NO_LEADER)
-    highest = dict.fromkeys(columns, 0)  # The committed index of the leader that has given the colour.
+    highest = dict.fromkeys(columns, 0)  # The commit index of the leader whose colour is currently used.
     for bar in leaders:
         committed = canvas.commits.peers.get(bar.leader, line)
         for column in _columns_of(canvas, bar, within=columns):
@@ -159,7 +163,7 @@ def _colours(
 
 
 def _columns_of(canvas: Canvas, bar: Bar, within: range) -> range:
-    """Returns the columns that a bar covers. Only a bar that still lasts includes the moment of its end."""
+    """Returns the columns that a bar covers. The column at its end is included only if the bar is ongoing."""
     start = canvas.column(bar.start)
     stop = canvas.column(bar.end)
     if bar.lasts:
@@ -171,12 +175,12 @@ def _columns_of(canvas: Canvas, bar: Bar, within: range) -> range:
 
 
 def _lost_part(canvas: Canvas, fall: Fall, group: History, branches: dict[Branch, History]) -> LostPart | None:
-    """Returns where the writes were that ``fall`` has lost, or None if that is not in the picture."""
+    """Returns the part of a history that held the writes lost in ``fall``, or None if that part is not visible."""
     history = _losing_history(canvas, fall, group, branches)
     if history is None:
         return None
 
-    # Go back from the loss for as long as the history is above the last index that survives.
+    # Walk back from the loss for as long as the history is above the last surviving index.
     stop = min(_column_of_loss(canvas, fall), history.columns.stop)
     start = stop
     while start - 1 in history.columns and history.indexes[start - 1] > fall.after:
@@ -188,10 +192,13 @@ def _lost_part(canvas: Canvas, fall: Fall, group: History, branches: dict[Branch
 
 
 def _losing_history(canvas: Canvas, fall: Fall, group: History, branches: dict[Branch, History]) -> History | None:
-    """Returns the history that had the lost writes. A fall has only its indexes, so the best match is taken.
+    """Returns the history that contained the lost writes, or None if there is no candidate.
 
-    That is a branch which has reached exactly the last lost index; or else the group, if its line goes down; or else
-    the branch that came nearest to that index.
+    A ``Fall`` does not record its history, so this chooses the best match by index. In order of preference, that is:
+
+    1. a branch that reached exactly the last lost index;
+    2. the group's history, if its line ever drops;
+    3. the branch that came closest to the last lost index.
     """
 
     def distance(branch: Branch) -> int:
@@ -210,15 +217,16 @@ def _losing_history(canvas: Canvas, fall: Fall, group: History, branches: dict[B
 
 
 def _may_have_lost(canvas: Canvas, branch: Branch, fall: Fall) -> bool:
-    """Whether the writes that ``fall`` has lost can have been in this branch."""
-    if branch.shared > fall.after:  # The first lost entry is one that it shares with the group.
+    """Whether ``branch`` could have contained the writes that were lost in ``fall``."""
+    if branch.shared > fall.after:  # The first lost entry is one that the branch shares with the group.
         return False
 
     columns_before_loss = _column_of_loss(canvas, fall) - canvas.column(branch.start)
     if columns_before_loss <= 1:
         return False
 
-    if fall.time > canvas.end:  # Its line may be cut at the right edge, so it is unknown how far it gets.
+    # The branch's line may be cut off at the right edge, so we cannot tell how far it rises.
+    if fall.time > canvas.end:
         return True
     return branch.line.at(fall.time) > fall.after
 

@@ -1,7 +1,8 @@
-"""Labels such as "lost history of a, b", which say whose line is whose where the peers have different histories.
+"""Adds labels such as "lost history of a, b", which say which peers a line belongs to when histories have diverged.
 
-``_wanted_labels`` decides which stretches of the lines should have a label. Each has many *candidates*, which are
-wordings and places along its line. ``history_labels`` writes the first candidate that has room, or else none.
+``_wanted_labels`` decides which sections of the lines should be labelled. Each section has many *candidates*, which
+combine wordings with positions along its line. ``history_labels`` uses the first candidate that fits, and omits the
+label if none does.
 """
 
 from __future__ import annotations
@@ -16,23 +17,24 @@ from groupkit.pictures.figure.histories import Histories, History, branch_of
 from groupkit.pictures.shapes import Label
 from groupkit.timeline.content.chart import Commits
 
-MIN_NAMED_COLUMNS: Final = 70  # A shorter lost part of the group's line gets no label of its own.
-MIN_REPEAT_COLUMNS: Final = 140  # The same words are not written again within this distance.
-PERCENTS_ALONG: Final = (75, 65, 85, 55, 45, 95, 35, 25, 15)  # Where on its stretch a label may stand, the best first.
+MIN_NAMED_COLUMNS: Final = 70  # A lost part of the group's line that is shorter than this gets no label of its own.
+MIN_REPEAT_COLUMNS: Final = 140  # The same text is not repeated within this distance.
+PERCENTS_ALONG: Final = (75, 65, 85, 55, 45, 95, 35, 25, 15)  # Label positions along a section, the best first.
 
 
 class _Wanted(NamedTuple):
-    """A stretch of a history that should get one label."""
+    """A section of a history that should get one label."""
 
     history: History
     columns: Sequence[int]
     noun: str  # Such as "lost history".
-    peers_at: Callable[[float], set[str]]  # Returns the peers to name at a time. Without any, no label stands there.
-    rival: History | None  # The label stands on the side of its line that faces away from this one.
+    # Returns the peers to name at a time. If there are none, the label cannot go there.
+    peers_at: Callable[[float], set[str]]
+    rival: History | None  # The label goes on the side of its line that faces away from this history.
 
 
 class _Candidate(NamedTuple):
-    """One way to write a label: one of the ``texts`` at one of the ``places``, which are all near ``column``."""
+    """One option for a label: any of ``texts`` at any of ``places``, which are all near ``column``."""
 
     column: int
     texts: tuple[str, ...]
@@ -41,9 +43,9 @@ class _Candidate(NamedTuple):
 
 
 def history_labels(canvas: Canvas, histories: Histories) -> list[Label]:
-    """Returns the labels of the histories, and reserves their room on the canvas."""
+    """Returns the labels of the histories, and reserves their space on the canvas."""
     labels: list[Label] = []
-    written_at: dict[tuple[str, ...], int] = {}  # The column in which these words were written last.
+    written_at: dict[tuple[str, ...], int] = {}  # The column in which each set of wordings was last used.
     for wanted in _wanted_labels(canvas.commits, histories):
         for column, texts, places, colour in _candidates(canvas, wanted):
             if abs(column - written_at.get(texts, math.inf)) < MIN_REPEAT_COLUMNS:
@@ -58,9 +60,9 @@ def history_labels(canvas: Canvas, histories: Histories) -> list[Label]:
 
 
 def _wanted_labels(commits: Commits, histories: Histories) -> Iterator[_Wanted]:
-    """Yields each branch, and the line of the group where it competes with a branch or is lost."""
+    """Yields the sections to label: each branch, and the group's line where it competes with a branch or is lost."""
     group = histories.group
-    named: set[int] = set()  # The columns in which the line of the group already wants a label.
+    named: set[int] = set()  # The columns in which a label for the group's line has already been requested.
 
     for branch, history in histories.branches.items():
         parted = [column for column in history.columns if history.indexes[column] > branch.shared]
@@ -87,7 +89,10 @@ def _noun_of_branch(histories: Histories, history: History) -> str:
 
 
 def _side_of_group(commits: Commits, index: int, time: float) -> set[str]:
-    """Returns the peers that have committed the group's history beyond ``index``. If all have, it returns none."""
+    """Returns the peers that have committed the group's history beyond ``index`` at ``time``.
+
+    If all members have done so and there is no branch, there are no sides to tell apart, and the set is empty.
+    """
     with_group = {peer for peer in _members(commits, time) if branch_of(commits, peer, time) is None}
     side = {peer for peer in with_group if commits.peers[peer].at(time) > index}
 
@@ -101,7 +106,7 @@ def _members(commits: Commits, time: float) -> set[str]:
     """Returns the peers that have joined the group by this time, and have not left it."""
     members = set(commits.peers)
     for peer, start, end in commits.absences:
-        # Each peer of a branch has an absence from the start of that branch, although it stays a member.
+        # Each peer on a branch has an ``Absence`` that starts with the branch, even though it remains a member.
         is_for_branch = any(branch.start == start and peer in branch.peers for branch in commits.branches)
         if start <= time < end and not is_for_branch:
             members.discard(peer)
@@ -109,7 +114,10 @@ def _members(commits: Commits, time: float) -> set[str]:
 
 
 def _candidates(canvas: Canvas, wanted: _Wanted) -> Iterator[_Candidate]:
-    """Yields the ways to write a label, the best first. The bare names come only after all places for the noun."""
+    """Yields the options for a label, the best first.
+
+    The full wording, such as "history of a, b", is tried at every position before falling back to just the names.
+    """
     if not wanted.columns:
         return
 
@@ -126,7 +134,7 @@ def _candidates(canvas: Canvas, wanted: _Wanted) -> Iterator[_Candidate]:
 
 
 def _places(canvas: Canvas, wanted: _Wanted, column: int) -> list[Place]:
-    """Returns the places beside a line. It rises, so there is room on the left above it, and on the right below it."""
+    """Returns label positions next to a line. The line rises, so the free space is above left and below right."""
     index = wanted.history.indexes[column]
     x, y = canvas.point(column, index)
     if wanted.rival is None or index >= wanted.rival.indexes[column]:

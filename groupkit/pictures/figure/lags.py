@@ -1,7 +1,10 @@
-"""The thin lines of peers that are behind the group. A *lag* is drawn only if it is long, deep, and has its name.
+"""Draws a thin line for each *lag*: a period in which a peer's commit index is behind the group's.
 
-So slow motion shows what a long run hides. A label never reaches beyond the time in which all its peers are behind.
-Peers that hold another history are not behind: see ``histories.py``.
+A lag is drawn only if it is long enough and deep enough, and if its label fits. These limits are in pixels, so zooming
+in reveals lags that are omitted from the chart of a long run. A label never extends beyond the period in which all the
+peers that it names are behind.
+
+Peers that hold a conflicting history do not count as lagging; see ``histories.py``.
 """
 
 from __future__ import annotations
@@ -17,20 +20,23 @@ from groupkit.timeline.content.bars.bar import DOWN, FROZEN, Bar
 # Pixels
 LEAST_LENGTH: Final = 60
 LEAST_DEPTH: Final = 9
-NEAR: Final = 4  # lines that are nearer look like one
-SOON: Final = 4  # a peer that learns its index again so soon after a restart gets no spike
+NEAR: Final = 4  # Lines that are closer together than this look like a single line.
+SOON: Final = 4  # If a restarted peer relearns its commit index this quickly, the dip is not drawn.
 
 
 class Lag(NamedTuple):
-    """A period in which a peer is behind. ``indexes`` has its committed index for each of these columns."""
+    """A period in which a peer is behind. ``indexes`` maps each column of the period to the peer's commit index."""
 
     peer: str
     indexes: dict[int, int]
 
 
 def lag_shapes(canvas: Canvas, faults: Sequence[Bar], colours: Sequence[str]) -> tuple[list[Shape], list[Label]]:
-    """Returns the tints and lines of all lags, and their labels. ``colours`` has the group's for each column."""
-    groups: list[list[Lag]] = []  # of peers that fall behind together
+    """Returns the shapes (shading and lines) of the lags, and their labels.
+
+    ``colours`` holds the colour of the group's line in each column.
+    """
+    groups: list[list[Lag]] = []  # Lags that are drawn as one line, because the peers fall behind together.
     for peer in canvas.commits.peers:
         for lag in _lags(canvas, peer):
             together = next((group for group in groups if _run_together(canvas, group[0], lag)), None)
@@ -43,7 +49,7 @@ def lag_shapes(canvas: Canvas, faults: Sequence[Bar], colours: Sequence[str]) ->
     labels: list[Label] = []
     for group in sorted(groups, key=lambda group: -len(group[0].indexes)):
         lag = min(group, key=lambda lag: len(lag.indexes))
-        # The line leaves that of the group and returns to it, unless the peer is absent then.
+        # Join the line to the group's line at both ends, unless the peer is absent at that time.
         first, last = min(lag.indexes), max(lag.indexes)
         first -= _is_present(canvas, lag.peer, first - 1)
         last += _is_present(canvas, lag.peer, last + 1)
@@ -54,7 +60,8 @@ def lag_shapes(canvas: Canvas, faults: Sequence[Bar], colours: Sequence[str]) ->
             del canvas.segments[reserved:]
             continue
         is_alone = not any(other is not group and other[0].indexes.keys() & lag.indexes.keys() for other in groups)
-        if is_alone and colours[first:last].count(NO_LEADER) < LEAST_LENGTH / 2:  # two tints in one place look muddy
+        # Shading looks muddy where it overlaps another lag or the band of an outage.
+        if is_alone and colours[first:last].count(NO_LEADER) < LEAST_LENGTH / 2:
             above = canvas.curve(first, canvas.group[first : last + 1])
             shapes.append(Area([*points, *reversed(above)], colours[(first + last) // 2], 0.07))
         shapes.append(line)
@@ -63,7 +70,10 @@ def lag_shapes(canvas: Canvas, faults: Sequence[Bar], colours: Sequence[str]) ->
 
 
 def _label(canvas: Canvas, group: Sequence[Lag], lag: Lag, faults: Sequence[Bar]) -> list[Label]:
-    """Returns a label such as "b, c behind" at the line of ``lag``, for all peers of its ``group``."""
+    """Returns a label such as "b, c behind" next to the line of ``lag``, naming all the peers in ``group``.
+
+    The list is empty if the label does not fit.
+    """
     first, last = max(min(one.indexes) for one in group), min(max(one.indexes) for one in group)
     peers = {one.peer for one in group}
     for tenth in (5, 4, 3, 6, 2, 7, 8, 1, 9) if first < last else ():
@@ -71,24 +81,28 @@ def _label(canvas: Canvas, group: Sequence[Lag], lag: Lag, faults: Sequence[Bar]
         index, time = lag.indexes[column], canvas.times[column]
         (x, y), left, right = canvas.point(column, index), canvas.xs[first], canvas.xs[last]
         word, reasons = _why_behind(peers, time, faults)
-        for fault in reasons:  # The word is true only while these faults last.
+        for fault in reasons:  # "down" or "frozen" is accurate only while these faults last.
             left = max(left, canvas.time.clipped(fault.start))
             right = min(right, canvas.time.clipped(fault.end))
-        if index < canvas.index.low:  # below the axis: the label has the index, which is true only in some columns
+        # The line is below the chart, so the label states the index. That value is correct only in some columns.
+        if index < canvas.index.low:
             level = [n for n in range(first, last + 1) if all(one.indexes[n] == index for one in group)]
             word = f"{word}, at {index}" if level else f"far {word}"
             if level:
                 left, right = max(left, canvas.xs[level[0]]), min(right, canvas.xs[level[-1]])
         places: list[Place] = [(x, y + OFF, "center"), (x + 2, y + OFF, "left"), (x, y - OFF, "center")]
         if canvas.index.apart(index, canvas.group[column]) < 3 * OFF:
-            places.pop()  # it would seem to name the line of the group
+            places.pop()  # Above the line, the label would appear to belong to the group's line.
         if label := canvas.label([f"{name} {word}" for name in names_of(peers)], places, "quiet", within=(left, right)):
             return label
     return []
 
 
 def _why_behind(peers: set[str], time: float, faults: Sequence[Bar]) -> tuple[str, list[Bar]]:
-    """Returns "down" or "frozen" with the faults, if that holds for all these peers at this time; or else "behind"."""
+    """Returns the word that describes these peers at ``time``, and the faults that justify it.
+
+    The word is "down" or "frozen" if that applies to all of the peers. Otherwise it is "behind", with no faults.
+    """
     lasting = [bar for bar in faults if bar.start <= time < bar.end and not peers.isdisjoint(bar.members)]
     for kind in DOWN, FROZEN:
         of_kind = [bar for bar in lasting if bar.subject == kind]
@@ -101,10 +115,12 @@ def _lags(canvas: Canvas, peer: str) -> Iterator[Lag]:
     """Yields the periods in which a peer is visibly behind the group."""
     commits, group = canvas.commits, canvas.group
     indexes = [max(commits.peers[peer].at(time), commits.kept[peer].at(time)) for time in canvas.times]
-    for column in range(1, len(indexes)):  # without a log, what a peer has kept shows only when it commits again
+    # Smooth over brief dips. If the protocol has no log, what a restarted peer has kept becomes apparent only when it
+    # commits again.
+    for column in range(1, len(indexes)):
         if indexes[column] < indexes[column - 1] <= max(indexes[column : column + SOON]):
             indexes[column] = indexes[column - 1]
-    for fall in (fall for fall in commits.falls if fall.lost):  # a peer that is down may never learn of a loss
+    for fall in (fall for fall in commits.falls if fall.lost):  # A peer that is down may never learn of a loss.
         column, stale = canvas.column(fall.time), commits.peers[peer].at(fall.time)
         is_lost = stale > max(fall.after, commits.group.at(fall.time))
         while is_lost and column < len(indexes) and indexes[column] == stale:
@@ -116,13 +132,14 @@ def _lags(canvas: Canvas, peer: str) -> Iterator[Lag]:
     for first, last in _true_ranges(own < highest for own, highest in zip(indexes, group)):
         lag = Lag(peer, dict(enumerate(indexes[first:last], first)))
         start, end = canvas.times[first], canvas.times[last - 1] + 3 * canvas.time.unit
-        is_in_wedge = any(fall.lost and start <= fall.time <= end for fall in commits.falls)  # of lost writes
+        # The lost writes already have a red wedge here (see ``fall_marks.py``).
+        is_in_wedge = any(fall.lost and start <= fall.time <= end for fall in commits.falls)
         if not is_in_wedge and len(_deep(canvas, lag)) >= LEAST_LENGTH:
             yield lag
 
 
 def _deep(canvas: Canvas, lag: Lag) -> set[int]:
-    """Returns the columns in which a lag can be seen."""
+    """Returns the columns in which a lag is far enough below the group's line to be visible."""
     return {n for n, index in lag.indexes.items() if canvas.index.apart(index, canvas.group[n]) >= LEAST_DEPTH}
 
 
@@ -140,7 +157,7 @@ def _is_present(canvas: Canvas, peer: str, column: int) -> bool:
 
 
 def _true_ranges(flags: Iterable[bool]) -> Iterator[tuple[int, int]]:
-    """Yields for each range of true flags its first position, and the position after its last one."""
+    """Yields ``(start, stop)`` for each run of consecutive true flags. ``stop`` is exclusive."""
     position = 0
     for flag, same in groupby(list(flags)):
         length = len(list(same))

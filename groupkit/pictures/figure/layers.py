@@ -1,4 +1,4 @@
-"""The shapes of a plot in three layers: behind the line of the group, that line, and in front of it."""
+"""Holds the shapes of a plot in three layers: the group's commit index line, and the shapes behind and in front."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ OPPOSITE_ALIGN: Final = {"left": "right", "center": "center", "right": "left"}
 
 @dataclass(frozen=True)
 class Layers:
-    """Shapes in the order in which they are painted.
+    """The shapes of a plot, in drawing order.
 
-    The pieces of the ``line`` are kept apart, since in matplotlib they are an artist that users can restyle or remove.
-    A plot without such a line has all its shapes in ``back``.
+    The pieces of the group's ``line`` are stored separately, because in matplotlib they form an artist that users can
+    restyle or remove. A plot without such a line keeps all its shapes in ``back``.
     """
 
     back: Sequence[Shape]
@@ -24,23 +24,23 @@ class Layers:
     front: Sequence[Shape] = ()
 
     def __iter__(self) -> Iterator[Shape]:
-        """Yields all shapes, from the back to the front."""
+        """Yields all shapes, from back to front."""
         yield from self.back
         yield from self.line
         yield from self.front
 
     def with_background(self, shapes: Sequence[Shape]) -> Layers:
-        """Returns these layers with further shapes behind all others."""
+        """Returns a copy with ``shapes`` added behind all the others."""
         return replace(self, back=[*shapes, *self.back])
 
     def with_foreground(self, shapes: Sequence[Shape]) -> Layers:
-        """Returns these layers with further shapes in front of all others."""
+        """Returns a copy with ``shapes`` added in front of all the others."""
         if self.line:
             return replace(self, front=[*self.front, *shapes])
         return replace(self, back=[*self.back, *shapes])
 
     def without_labels_beyond(self, x: float) -> Layers:
-        """Returns these layers without the labels that stand right of ``x``."""
+        """Returns a copy without the labels that are anchored to the right of ``x``."""
 
         def kept(shapes: Sequence[Shape]) -> list[Shape]:
             return [shape for shape in shapes if not (isinstance(shape, Label) and shape.x > x)]
@@ -48,7 +48,10 @@ class Layers:
         return Layers(kept(self.back), self.line, kept(self.front))
 
     def mirrored(self, width: float) -> Layers:
-        """Returns these layers with x = 0 and x = ``width`` swapped. The names left of the lanes stay there."""
+        """Returns a copy that is flipped horizontally, so that x = 0 and x = ``width`` are swapped.
+
+        The names of the lanes, which are at negative x, stay on the left.
+        """
 
         def mirror(shape: Shape) -> Shape:
             if not isinstance(shape, Label):
@@ -60,7 +63,7 @@ class Layers:
         return self._changed(mirror)
 
     def upside_down(self, top: float, bottom: float) -> Layers:
-        """Returns these layers with y = ``top`` and y = ``bottom`` swapped."""
+        """Returns a copy that is flipped vertically, so that y = ``top`` and y = ``bottom`` are swapped."""
 
         def flip(shape: Shape) -> Shape:
             return _moved(shape, lambda x, y: (x, top + bottom - y))
@@ -68,7 +71,7 @@ class Layers:
         return self._changed(flip)
 
     def _changed(self, change: Callable[[Shape], Shape]) -> Layers:
-        """Applies ``change`` to each shape. It must return a shape of the same kind."""
+        """Returns a copy with ``change`` applied to each shape. ``change`` must return a shape of the same type."""
         return Layers(
             back=[change(shape) for shape in self.back],
             line=[cast(Line, change(piece)) for piece in self.line],

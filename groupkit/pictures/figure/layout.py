@@ -1,4 +1,8 @@
-"""Lays out the lanes of the figure. From the top: leaders, the plot with the bands of outages, faults, and clients."""
+"""Stacks the lanes of the figure.
+
+From top to bottom, the main lanes are the leaders, the commit index chart (with a grey band for each outage), the
+faults and the clients.
+"""
 
 from __future__ import annotations
 
@@ -29,25 +33,26 @@ from groupkit.timeline.content.findings import Rate
 from groupkit.timeline.content.names import short_name
 
 # Pixels
-ROW: Final = 26.0  # a bar, and its label above it
+ROW: Final = 26.0  # The height of a row: a bar, with its label above it.
 LEAST_LABELLED_ROW: Final = TEXT + BAR_HEIGHT + 2
-OUTAGES_ROW: Final = 27.0  # above the plot: the labels of outages, and the numbers of close-ups
-SPACE: Final = 9.0  # between the lowest bar and the time axis
-NAMES_WIDTH: Final = 54.0  # left of the lanes
-TALL: Final = 240.0  # a lower picture spends no rows on room for labels
+OUTAGES_ROW: Final = 27.0  # The strip above the chart for the labels of outages and the numbers of close-ups.
+SPACE: Final = 9.0  # The gap between the lowest bar and the time axis.
+NAMES_WIDTH: Final = 54.0  # The width of the lane names, to the left of the lanes.
+TALL: Final = 240.0  # A figure that is shorter than this gets no extra rows just to make labels fit.
 
-MOST_FOR_BARS: Final = 0.6  # of the height
-MOST_FOR_LABELS: Final = 0.72  # the same if only that leaves the bars their labels
-MOST_BESIDE_ROWS: Final = 0.5  # the same if the middle lane has rows of peers, whose labels need room too
-MOST_LABELLED_OUTAGES: Final = 6  # of more, only the longest has a label
-BAND_OPACITY: Final = 0.12  # of an outage
+MOST_FOR_BARS: Final = 0.6  # The largest fraction of the height that the lanes of bars normally take.
+MOST_FOR_LABELS: Final = 0.72  # The limit may be raised this far if the bars would otherwise lose their labels.
+MOST_BESIDE_ROWS: Final = 0.5  # The limit if the middle lane has rows of peers, whose labels also need space.
+MOST_LABELLED_OUTAGES: Final = 6  # If there are more outages than this, only the longest is labelled.
+BAND_OPACITY: Final = 0.12  # For the band that marks an outage.
 
 
 class Layout:
-    """The lanes of ``content`` along the scale ``time``, from y = 0 to the time axis at y = ``height``.
+    """The lanes of ``content``, laid out along the scale ``time``, from y = 0 down to the time axis at y = ``height``.
 
-    The middle lane, for the plot, goes from y = ``top`` to ``bottom``. ``wanted`` is the full height of all other
-    lanes, in pixels. If that is more than the share ``MOST_FOR_BARS`` of ``height``, they shrink to this share.
+    The middle lane, which holds the chart, extends from y = ``top`` to y = ``bottom``. ``wanted`` is the total height
+    in pixels that all the other lanes would take at full size. They shrink if this is too large a fraction of
+    ``height``; see ``MOST_FOR_BARS`` and the two constants after it.
     """
 
     def __init__(self, content: Content, time: Scale, height: float, measure: Measure) -> None:
@@ -55,9 +60,10 @@ class Layout:
         self.leader_rows = self._leader_rows()
         self.fault_rows = fault_rows(content.faults, time, measure, height >= TALL)
         violations = [bar for bar in shown(content.marks, time) if bar.style == VIOLATION]
-        self._on_line = violations[:1] if content.commits else []  # all other marks stand in a row
+        self._on_line = violations[:1] if content.commits else []  # All other marks are drawn in a row.
         self._lower = self._lower_rows()
-        rest = [] if content.commits else [*content.writes, *violations]  # without a line, their numbers stand there
+        # If there is no commit index line, the close-up numbers of lost writes and violations go in the outages row.
+        rest = [] if content.commits else [*content.writes, *violations]
         self._outages_row = OUTAGES_ROW * bool(content.outages or any(bar.lasts for bar in content.stuck) or rest)
         above = ROW * len(self.leader_rows) + (self._outages_row or 1.5 * SPACE * bool(self.leader_rows))
         below = ROW * len(self._lower) + SPACE * bool(self._lower)
@@ -74,14 +80,17 @@ class Layout:
         if self.content.leaders is None:
             return []
         bars = without_short_breaks(self.content.leaders, self.time)
-        # A pale speck looks like a flaw of the picture.
+        # Omit very short bars of leaders without a majority, because a pale speck looks like a rendering glitch.
         bars = [
             bar for bar in bars if bar.style != MINORITY or bar.lasts or self.time.apart(bar.start, bar.end) > DOT_WIDTH
         ]
         return lane("leader", leader_rows(map(self._if_frozen, bars), self.time)) or [Row("leader", [])]
 
     def _if_frozen(self, bar: Bar) -> Bar:
-        """Returns the bar of a leader. A pale one says so if its peer is frozen: "no majority" suggests it runs."""
+        """Relabels the bar of a leader without a majority if that leader was frozen for nearly all of the time.
+
+        The usual label, "no majority", would suggest that the peer is running. Other bars are returned unchanged.
+        """
         for fault in self.content.faults if bar.style == MINORITY else ():
             overlap = min(bar.end, fault.end) - max(bar.start, fault.start)
             if fault.subject == FROZEN and bar.leader in fault.members and overlap > 0.9 * (bar.end - bar.start):
@@ -113,18 +122,25 @@ class Layout:
         ]
 
     def align_with(self, others: Sequence[Layout]) -> None:
-        """Makes the middle lane as high as the room that ``others`` all have for it. They must have the same height."""
+        """Aligns the middle lane with those of ``others``, by using the vertical range that they all have in common.
+
+        All the layouts must have the same ``height``. Nothing changes if the common range is too small.
+        """
         top, bottom = max(other.top for other in others), min(other.bottom for other in others)
         if bottom - top >= self.height * (1 - MOST_FOR_BARS) / 2:
             self.top, self.bottom = top, bottom
 
     @property
     def outages_y(self) -> float:
-        """The middle of the labels of outages."""
+        """The y coordinate on which the labels of outages are centred."""
         return self.top - self._outages_row * 0.37
 
     def bars(self, names: bool = True, avoided: Sequence[Span] = ()) -> Iterator[Shape]:
-        """Yields all but the middle lane. ``names``: those of the lanes. Labels of outages keep off the ``avoided``."""
+        """Yields the outage bands and the shapes of all lanes except the middle one.
+
+        If ``names`` is true, the names of the lanes are included. The labels of outages stay clear of the horizontal
+        spans in ``avoided``.
+        """
         yield from self._outages(avoided)
         for top, rows in (0.0, self.leader_rows), (self.bottom, self._lower):
             for number, row in enumerate(rows, 1):
@@ -137,7 +153,7 @@ class Layout:
                     yield from row.labels(self.time, y, self.measure)
 
     def _outages(self, avoided: Sequence[Span]) -> Iterator[Shape]:
-        """Yields a grey band for each outage, and its duration. The heading has the cause."""
+        """Yields the grey bands for outages, and labels with their durations. The cause is left to the heading."""
         bands = chains(self.content.outages, self.time, 1.0)
         for chain in bands:
             left, right = ends(chain[0]._replace(end=chain[-1].end), self.time)
@@ -159,10 +175,11 @@ class Layout:
     def commits(
         self, index: Scale, total: bool = True, rates: Sequence[Rate] = (), badges: Sequence[tuple[int, float]] = ()
     ) -> Layers:
-        """Returns the shapes of the middle lane.
+        """Returns the shapes of the commit index chart, using ``index`` as its y scale.
 
-        ``total``: the last index is written at the end. In a close-up it would look like that of the whole run.
-        ``rates`` are those that the headline compares. ``badges`` are numbers of close-ups, each with its x.
+        If ``total`` is true, the final index is written at the end of the line. Close-ups omit it, because it would be
+        mistaken for the final index of the whole run. ``rates`` are the commit rates that the headline compares.
+        ``badges`` has a ``(number, x)`` pair for each close-up to be marked.
         """
         canvas = Canvas(self.content, self.time, index, self.measure)
         return commit_lane(self.content, canvas, violations=self._on_line, total=total, rates=rates, badges=badges)

@@ -1,8 +1,10 @@
-"""What stands at the line of the group: its last index, numbers of close-ups, a violation, rates, and "original".
+"""Annotates the commit index chart with the final index, close-up numbers, a violation, rates and "original".
 
-Lengths are pixels, and y goes down. A label has a list of places, the best first. ``Canvas.label`` takes the first that
-is free and reserves it, and returns no label if none is. So the offsets here decide only the look: no value of them can
-make such labels overlap.
+Most labels have a list of candidate positions, the best first. ``Canvas.label`` reserves the first free position, and
+returns no label if there is none. The offsets in this module therefore affect only the appearance: changing them cannot
+make these labels overlap.
+
+Lengths are in pixels, and y increases downwards.
 """
 
 from __future__ import annotations
@@ -19,18 +21,21 @@ from groupkit.timeline.content.chart import Fall
 from groupkit.timeline.content.findings import Rate
 
 END_DOT_RADIUS: Final = 3.4
-LAST_INDEX_GAP: Final = 8  # From the end of the line to the last index.
-RING_RADIUS: Final = 3.2  # Of the mark of a violation.
-LABEL_GAP: Final = 7  # From a point sideways to its label.
-SHORT_WORDINGS: Final = 2  # Of the labels of a violation, only so many of the shortest may stand in the plot.
+LAST_INDEX_GAP: Final = 8  # The distance from the end of the line to the label with the final index.
+RING_RADIUS: Final = 3.2  # For the ring that marks a violation.
+LABEL_GAP: Final = 7  # The horizontal distance from a point to its label.
+SHORT_WORDINGS: Final = 2  # The chart uses only this many of a violation's wordings, the shortest ones.
 
-# Where the number of a close-up may stand, as (x, y) from its point on the line.
+# Candidate positions for the number of a close-up, as (x, y) offsets from its point on the line.
 BADGE_OFFSETS: Final = (0, -15), (14, 0), (0, 15), (0, -26), (0, 26), (-14, 14), (14, 14), (-14, -14), (0, -40), (0, 40)
-RATE_TENTHS: Final = (5, 6, 7, 8, 4, 9)  # Where a rate may stand, in tenths of its period.
+RATE_TENTHS: Final = (5, 6, 7, 8, 4, 9)  # Candidate positions for a rate's label, in tenths of its period.
 
 
 def last_index(canvas: Canvas, colour: str) -> list[Shape]:
-    """Returns a dot at the end of the line, and the last index right of it. ``colour`` is that of the line there."""
+    """Returns a dot at the end of the group's line, with the final index to its right.
+
+    ``colour`` is the colour of the line at that point.
+    """
     index = canvas.group[canvas.last_column]
     x, y = canvas.point(canvas.last_column, index)
     dot = Area(disc(x, y, END_DOT_RADIUS), colour)
@@ -38,21 +43,21 @@ def last_index(canvas: Canvas, colour: str) -> list[Shape]:
 
 
 def closeup_number(canvas: Canvas, number: int, x: float, falls: Sequence[Fall]) -> list[Shape]:
-    """Returns the number of a close-up near the line at ``x``, or near the top of an arrow that stands there."""
+    """Returns the circled number of a close-up, near the line at ``x``, or near the top of an arrow if there is one."""
     column = min(bisect_left(canvas.xs, x), canvas.last_column)
     arrow_tops = [fall.before for fall in falls if abs(canvas.time.pixel(fall.time) - x) < BADGE_RADIUS]
     y = canvas.index.clipped(max([canvas.group[column], *arrow_tops]))
 
-    # The canvas finds room only for texts, and two digits are about as large as the circle.
+    # The canvas only finds space for text, so use two digits as a placeholder. They are about as large as the circle.
     places = [(x + right, y + down, "center") for right, down in BADGE_OFFSETS]
     stand_in = canvas.label(["00"], places, "soft")
     if stand_in:
         return badge(number, stand_in[0].x, stand_in[0].y)
-    return badge(number, x, y)  # The close-up needs its number, even if that covers the line.
+    return badge(number, x, y)  # The number is always drawn, even if it covers the line.
 
 
 def violation_mark(canvas: Canvas, violation: Bar) -> list[Shape]:
-    """Returns a ring on the line, and its label if that has room. The heading names the violated property, too."""
+    """Returns a ring on the line, and a label if one fits. The heading also names the violated property."""
     x = canvas.time.clipped(violation.start)
     y = canvas.index.clipped(canvas.commits.group.at(violation.start))
 
@@ -68,7 +73,7 @@ def violation_mark(canvas: Canvas, violation: Bar) -> list[Shape]:
 
 
 def rate_label(canvas: Canvas, group: History, rate: Rate) -> list[Label]:
-    """Returns a label such as "3.8 per second" in the period of a rate: above the line, or else below it."""
+    """Returns a label such as "3.8 per second" for the period of ``rate``, above the line if possible, else below."""
     times = [rate.start + (rate.end - rate.start) * tenths / 10 for tenths in RATE_TENTHS]
     columns = [min(canvas.column(time), canvas.last_column) for time in times]
 
@@ -80,7 +85,7 @@ def rate_label(canvas: Canvas, group: History, rate: Rate) -> list[Label]:
         below += [(x, y + OFF + 3, "center"), (x + 5, y + OFF, "left")]
     above = [(x, y, align) for x, y, align in above if y > canvas.top + OFF]
 
-    # The label may be wider than its period, as long as its middle is in it.
+    # The label may be wider than its period, provided that its centre is inside the period.
     overhang = canvas.measure(rate.text, TEXT) / 2
     left = canvas.time.clipped(rate.start) - overhang
     right = canvas.time.clipped(rate.end) + overhang
@@ -90,7 +95,10 @@ def rate_label(canvas: Canvas, group: History, rate: Rate) -> list[Label]:
 
 
 def original_label(canvas: Canvas, original: Sequence[int]) -> list[Label]:
-    """Returns the label of the run that was forked, where its indexes by column are far from those of the fork."""
+    """In a fork, returns the label for the original run's line, positioned where that line is far from the fork's.
+
+    ``original`` holds the original run's commit index for each column.
+    """
     if not original:
         return []
 

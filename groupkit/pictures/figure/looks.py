@@ -1,7 +1,9 @@
-"""How the bars of each style look in a row of the figure: their colours, their ends, and the rules for their labels.
+"""Defines the appearance of each style of bar: its colours, the shape of its ends, and the rules for its label.
 
-A new style needs a line in ``LOOKS``, and a subject that departs from its style needs one in ``VARIANTS``. Other files
-ask ``look_of``. Colours are names from ``palette`` in ``shapes.py``, and lengths are pixels.
+To add a style, add an entry to ``LOOKS``. If bars with a particular ``subject`` should look different from the rest of
+their style, add an entry to ``VARIANTS``. Other modules call ``look_of`` to get the result.
+
+Colours are names from ``palette`` in ``shapes.py``, and lengths are in pixels.
 """
 
 from __future__ import annotations
@@ -34,15 +36,15 @@ from groupkit.timeline.content.bars.bar import (
 from groupkit.timeline.verbs import LINK_SETTINGS
 
 BAR_HEIGHT: Final = 3.5
-LEAST_WIDTH: Final = 2.0  # No bar is narrower, so that a mark can be seen.
-DOT_WIDTH: Final = 6.0  # A narrower bar is drawn as a dot.
-BAR_GAP: Final = 1.0  # This much stays free after a bar, to set it apart from the next one.
-LABEL_GAP: Final = 8.0  # This much stays free between two labels.
-OVERHANG: Final = 1.0  # A centred label may miss each end of its bar by this much.
+LEAST_WIDTH: Final = 2.0  # The minimum width of a bar, so that even an instantaneous event is visible.
+DOT_WIDTH: Final = 6.0  # A bar that is narrower than this is drawn as a dot.
+BAR_GAP: Final = 1.0  # The gap after a bar, which separates it from the next one.
+LABEL_GAP: Final = 8.0  # The minimum gap between two labels.
+OVERHANG: Final = 1.0  # A centred label may extend this far beyond each end of its bar.
 SHORT_LABEL: Final = 90.0  # About the width of "a: no majority".
-ROUNDING: Final = 0.01  # Things that overlap by no more than this only touch.
+ROUNDING: Final = 0.01  # An overlap of up to this much is treated as a rounding error.
 
-Span = tuple[float, float]  # The left and the right edge of a bar or a label.
+Span = tuple[float, float]  # The left and right edges of a bar or a label.
 
 
 class Paint(NamedTuple):
@@ -53,7 +55,7 @@ class Paint(NamedTuple):
     text: str
 
 
-OF_LEADER: Final = "of leader"  # In ``LOOKS``, this stands for the colour of the bar's leader.
+OF_LEADER: Final = "of leader"  # A placeholder in ``LOOKS`` for the colour of the bar's leader.
 AMBER: Final = Paint("amber", 1.0, "soft")
 RED: Final = Paint("red", 1.0, "red")
 GREY: Final = Paint("rule", 1.0, "quiet")
@@ -61,11 +63,11 @@ ONLY_LABEL: Final = Paint("paper", 0.0, "quiet")
 
 
 class Anchor(Enum):
-    """Where a label stands if nothing is in its way."""
+    """The preferred position of a label, which is used if nothing is in the way."""
 
-    START = auto()  # It begins where its bar begins.
-    MIDDLE = auto()  # It is centred above its bar.
-    BAND = auto()  # It is centred above the band of an outage, where the number of a close-up may stand too.
+    START = auto()  # Aligned with the start of its bar.
+    MIDDLE = auto()  # Centred above its bar.
+    BAND = auto()  # Centred above the band of an outage, where there may also be the number of a close-up.
 
 
 class Look(NamedTuple):
@@ -73,15 +75,17 @@ class Look(NamedTuple):
 
     paint: Paint
     dot_radius: float = 2.8
-    points_if_cut: bool = True  # It has an arrowhead where the edge of the picture cuts it.
-    points_if_lasting: bool = False  # It ends in an arrowhead if it is not over.
+    points_if_cut: bool = True  # Draw an arrowhead where the bar is cut off by the edge of the figure.
+    points_if_lasting: bool = False  # End the bar with an arrowhead if it is ongoing.
     anchor: Anchor = Anchor.START
     widest_label: Callable[[float], float] = lambda bar_width: math.inf
-    is_minor: bool = False  # Its label only gets the room that the labels of other bars leave.
-    allows_name_label: bool = True  # Its label may be the mere name of its leader.
-    equally_good_texts: int = 1  # Of so many first texts, an ended bar prefers one that begins exactly where it does.
-    least_room: float = 0.0  # However short it is, it takes this much of its row, so that no other bar hides it.
-    severity: int = 0  # Merged marks look like the one with the highest.
+    is_minor: bool = False  # The label uses only the space that is left by the labels of other bars.
+    allows_name_label: bool = True  # The label may consist of just the leader's name.
+    # How many of the first wordings count as equally good. Among these, a bar that has ended prefers one that can be
+    # aligned exactly with its start.
+    equally_good_texts: int = 1
+    least_room: float = 0.0  # The minimum width that the bar occupies in its row, so that other bars cannot hide it.
+    severity: int = 0  # When marks are merged, the one with the highest severity determines the appearance.
 
 
 def _within_bar(bar_width: float) -> float:
@@ -93,11 +97,11 @@ def _within_half_of_bar(bar_width: float) -> float:
 
 
 def _within_bar_unless_short(bar_width: float) -> float:
-    """A short label may be four times as wide as its bar, since a pale bar is hard to understand without one."""
+    """Lets a short label be up to four times as wide as its bar, because a pale bar is unclear without a label."""
     return max(_within_bar(bar_width), min(SHORT_LABEL, 4 * bar_width))
 
 
-# The bars of the leaders' lane form one line, so they have no arrowheads and no thick dots.
+# The bars in the leader lane form a continuous line, so they have no arrowheads, and dots are no thicker than bars.
 _LEADER: Final = Look(
     Paint(OF_LEADER, 1.0, OF_LEADER),
     dot_radius=BAR_HEIGHT / 2,
@@ -112,10 +116,10 @@ LOOKS: Final = {
         paint=Paint(OF_LEADER, 0.35, "quiet"),
         widest_label=_within_bar_unless_short,
         is_minor=True,
-        allows_name_label=False,  # The name alone would read as a leader that works.
+        allows_name_label=False,  # The name alone would suggest a working leader.
     ),
     LEADERLESS: _LEADER._replace(paint=ONLY_LABEL, widest_label=_within_half_of_bar, is_minor=True),
-    OUTAGE: Look(ONLY_LABEL, anchor=Anchor.BAND),  # ``layout.py`` paints its band and its label.
+    OUTAGE: Look(ONLY_LABEL, anchor=Anchor.BAND),  # ``layout.py`` draws its band and its label.
     DOWN: Look(AMBER, points_if_lasting=True, least_room=1.0),
     FAULT: Look(AMBER, points_if_lasting=True, least_room=1.0),
     STUCK: Look(Paint("slate", 1.0, "soft"), points_if_lasting=True),
@@ -135,7 +139,7 @@ def _with_good_second_text(look: Look) -> Look:
     return look._replace(equally_good_texts=2)
 
 
-# How the bars of some subjects depart from the look of their style.
+# Maps a subject to a function that adjusts the look of the bar's style.
 VARIANTS: Final[dict[str, Callable[[Look], Look]]] = {
     WIPE: _like_a_fault,
     **dict.fromkeys([SPLIT, STUCK, DISCARD, *LINK_SETTINGS], _with_good_second_text),
@@ -151,7 +155,7 @@ def look_of(bar: Bar) -> Look:
 
 
 def paint_of(bar: Bar, *, is_original: bool) -> Paint:
-    """Returns the colours of a bar. ``is_original`` is true if it belongs to the run from which a fork was made."""
+    """Returns the colours of a bar. In a fork, ``is_original`` is true for bars that belong to the original run."""
     paint = look_of(bar).paint
     if is_original and paint != ONLY_LABEL:
         return GREY
@@ -164,7 +168,7 @@ def paint_of(bar: Bar, *, is_original: bool) -> Paint:
 
 
 def ends(bar: Bar, time: Scale) -> Span:
-    """Returns the edges of a bar as it is drawn: inside the picture, and at least ``LEAST_WIDTH`` apart."""
+    """Returns the left and right edges of a bar as drawn: clipped to the figure, and at least ``LEAST_WIDTH`` apart."""
     left = min(time.clipped(bar.start), time.last - LEAST_WIDTH)
     right = time.clipped(bar.end)
     if bar.end < time.high:

@@ -1,12 +1,13 @@
-"""Chooses and places the labels of one row of bars. Lengths are pixels.
+"""Chooses and positions the labels for one row of bars. Lengths are in pixels.
 
-Each bar offers several texts, the best first. The bars take turns twice, the longest first:
+Each bar offers several wordings, the best first. There are two passes over the bars, each starting with the longest
+bar:
 
-1. Each reserves room for its shortest text, so that a long label cannot crowd out its neighbours.
-2. Each takes the best of its texts that has room now.
+1. Each bar reserves space for its shortest wording, so that a long label cannot crowd out its neighbours.
+2. Each bar switches to the best of its wordings that still fits.
 
-Minor bars (see ``Look``) reserve nothing, and choose last. A bar gets no label if none has room. Labels are always
-inside the picture, at least ``LABEL_GAP`` apart, and above or next to their own bar.
+Minor bars (see ``Look.is_minor``) skip the first pass, and come last in the second. A bar gets no label if none of its
+wordings fits. Labels are always inside the figure, at least ``LABEL_GAP`` apart, and above or next to their own bar.
 """
 
 from __future__ import annotations
@@ -18,13 +19,13 @@ from groupkit.pictures.figure.looks import LABEL_GAP, OVERHANG, ROUNDING, Anchor
 from groupkit.pictures.shapes import TEXT, Measure, Scale
 from groupkit.timeline.content.bars.bar import Bar
 
-MOST_LABELLED: Final = 60  # Only this many bars of a row get a turn, since each looks at all the others.
-BESIDE_NUMBER: Final = 4 * LABEL_GAP  # A label may move this far off its band, to pass the number of a close-up.
-RIGHT_BIAS: Final = 1.0  # A label that can move equally far to either side moves to the right.
+MOST_LABELLED: Final = 60  # The most bars to label in one row. Each is checked against all the others.
+BESIDE_NUMBER: Final = 4 * LABEL_GAP  # How far a label may move off its band to avoid the number of a close-up.
+RIGHT_BIAS: Final = 1.0  # Breaks ties: a label that could move equally far either way moves to the right.
 
 
 class PlacedLabel(NamedTuple):
-    """The text that a bar gets, and the edges of that text."""
+    """The wording that was chosen for a bar, and its left and right edges."""
 
     bar: Bar
     text: str
@@ -33,12 +34,12 @@ class PlacedLabel(NamedTuple):
 
     @property
     def middle(self) -> float:
-        """The x of its middle."""
+        """The x coordinate of the label's centre."""
         return (self.left + self.right) / 2
 
 
 def place_labels(bars: Sequence[Bar], time: Scale, measure: Measure, avoided: Sequence[Span] = ()) -> list[PlacedLabel]:
-    """Returns the labels that have room. They keep clear of ``avoided``, where the numbers of close-ups stand."""
+    """Returns the labels that fit. They stay clear of the spans in ``avoided``, which hold the numbers of close-ups."""
     in_turn = sorted(bars, key=lambda bar: (look_of(bar).is_minor, -bar.duration))[:MOST_LABELLED]
     row = _LabelRow(in_turn, time, measure, avoided)
 
@@ -52,7 +53,7 @@ def place_labels(bars: Sequence[Bar], time: Scale, measure: Measure, avoided: Se
 
 
 def _texts(bar: Bar) -> list[str]:
-    """Returns the texts of a bar that suit a row, which is one line high."""
+    """Returns the wordings of a bar that can be used in a row, which has space for only one line of text."""
     texts = [text for text in bar.texts() if "\n" not in text]
     if look_of(bar).allows_name_label:
         return texts
@@ -60,10 +61,10 @@ def _texts(bar: Bar) -> list[str]:
 
 
 class _LabelRow:
-    """The room above a row of bars, and the labels that stand there so far."""
+    """The space above a row of bars, and the labels that have been positioned there so far."""
 
     def __init__(self, bars: Sequence[Bar], time: Scale, measure: Measure, avoided: Sequence[Span]) -> None:
-        self.placed: dict[int, PlacedLabel] = {}  # By the index of the bar.
+        self.placed: dict[int, PlacedLabel] = {}  # Keyed by the bar's index in ``bars``.
         self._bars = bars
         self._looks = [look_of(bar) for bar in bars]
         self._edges = [ends(bar, time) for bar in bars]
@@ -72,11 +73,11 @@ class _LabelRow:
         self._avoided = avoided
 
     def place(self, index: int, texts: Sequence[str]) -> None:
-        """Gives a bar the best of these texts that has room. If none has, the bar keeps the label that it has."""
+        """Labels a bar with the best of ``texts`` that fits. If none fits, the bar keeps its current label, if any."""
         bar = self._bars[index]
         obstacles = self._obstacles(index)
 
-        fitting: dict[int, PlacedLabel] = {}  # By the rank of the text, where 0 is the best.
+        fitting: dict[int, PlacedLabel] = {}  # Keyed by the rank of the wording, where 0 is the best.
         for rank, text in enumerate(texts):
             width = self._measure(text, TEXT)
             left = self._find_room(index, width, obstacles)
@@ -87,7 +88,7 @@ class _LabelRow:
             self.placed[index] = self._best(index, fitting)
 
     def _best(self, index: int, by_rank: dict[int, PlacedLabel]) -> PlacedLabel:
-        """Returns the label of the best rank, or an equally good one that begins exactly where its ended bar does."""
+        """Returns the best-ranked label, with the exception that ``Look.equally_good_texts`` describes."""
         bar_left, _ = self._edges[index]
         if not self._bars[index].lasts:
             for rank, label in by_rank.items():
@@ -100,15 +101,16 @@ class _LabelRow:
         labels = [(label.left, label.right) for other, label in self.placed.items() if other != index]
 
         if self._looks[index].anchor is Anchor.START:
-            # Above another bar, the label would seem to belong to that one. It needs no gap from a bar, though.
+            # A label above another bar would appear to belong to that bar, so other bars are obstacles too. However, no
+            # gap is needed next to them.
             bars = [edges for other, edges in enumerate(self._edges) if other != index]
             return [*labels, *_widened(bars, -LABEL_GAP), *self._avoided]
 
-        # Centred labels need a wider gap, or two of them would read as one phrase.
+        # Centred labels need a wider gap; otherwise two of them would read as a single phrase.
         return [*_widened(labels, LABEL_GAP / 2), *self._avoided]
 
     def _find_room(self, index: int, width: float, obstacles: Sequence[Span]) -> float | None:
-        """Returns the left edge for a label of this width, nearest to its anchor, or None if it has no room."""
+        """Returns the left edge for a label of this width, as close to its anchor as possible, or None if none fits."""
         look = self._looks[index]
         left, right = self._edges[index]
         if width > look.widest_label(right - left):
@@ -119,13 +121,13 @@ class _LabelRow:
         leftmost = self._time.first
         rightmost = self._time.last - width
 
-        # The nearest free place is the wanted one, or else it touches an edge of the picture or an obstacle.
+        # The nearest free position is either the preferred one, or next to an obstacle or an edge of the figure.
         candidates = [wanted, leftmost, rightmost]
         for obstacle_left, obstacle_right in obstacles:
             candidates += [obstacle_right + LABEL_GAP, obstacle_left - LABEL_GAP - width]
         candidates.sort(key=lambda x: abs(x - wanted - RIGHT_BIAS))
 
-        # The label may slide until one of its edges meets that edge of the bar, and then by its leeway.
+        # The label may slide until one of its edges meets the same edge of the bar, and then further by its leeway.
         longest_slide = abs(right - left - width) / 2 + self._leeway(index)
         for x in candidates:
             is_at_bar = abs(x - centred) <= longest_slide

@@ -1,10 +1,11 @@
-"""Decides which bars stand in which row, in the lanes of leaders, faults, clients and marks.
+"""Assigns bars to rows in the lanes for leaders, faults, clients and marks.
 
-Bars that overlap go to different rows. Bars that are too many, or too close to be seen apart, are merged into one.
-Both depend on the size of the picture, so these functions take the scale ``time``. It maps the virtual seconds from
-``time.low`` to ``time.high`` to the pixels from ``time.first`` to ``time.last``. No function changes its arguments.
+Overlapping bars go in different rows. Bars are merged if there are too many of them, or if they are too close together
+to tell apart. Both decisions depend on the size of the figure, so these functions take the scale ``time``, which maps
+the virtual seconds from ``time.low`` to ``time.high`` onto the pixels from ``time.first`` to ``time.last``. None of the
+functions modifies its arguments.
 
-``layout.py`` stacks the rows. ``row_shapes.py`` draws each of them, and ``row_labels.py`` places its labels.
+``layout.py`` stacks the rows, ``row_shapes.py`` draws each of them, and ``row_labels.py`` positions the labels.
 """
 
 from __future__ import annotations
@@ -19,16 +20,17 @@ from groupkit.timeline.content.bars.bar import LEADERLESS, LEADS, MINORITY, WAIT
 from groupkit.timeline.content.bars.bursts import as_one, with_bursts
 from groupkit.timeline.content.times import length_text, moment_text
 
-MOST_SINGLE_FAULTS: Final = 12  # With more faults, each burst always gets one bar.
-ROOMY_ROWS: Final = 4  # A tall picture uses up to this many rows of faults only to give their labels room.
-MOST_ROWS: Final = 5  # The faults never get more rows.
+MOST_SINGLE_FAULTS: Final = 12  # If there are more faults than this, bursts are always merged into one bar each.
+ROOMY_ROWS: Final = 4  # A tall figure uses up to this many rows of faults just to make their labels fit.
+MOST_ROWS: Final = 5  # The maximum number of rows of faults.
 
-LEAST_BREAK: Final = 2.0  # A loss of the majority needs this many pixels to interrupt the bar of a leader.
-WAITS_APART: Final = 36.0  # Waits of clients are merged if fewer pixels lie between them.
-MARKS_APART: Final = 8.0  # The same holds for marks.
-LONGEST_JOINED_LABEL: Final = 60  # A label that lists merged marks has at most this many characters.
+LEAST_BREAK: Final = 2.0  # A loss of the majority interrupts a leader's bar only if it is this many pixels long.
+WAITS_APART: Final = 36.0  # Client waits can be merged if they are fewer than this many pixels apart.
+MARKS_APART: Final = 8.0  # Likewise for marks.
+LONGEST_JOINED_LABEL: Final = 60  # The maximum number of characters in a label that lists merged marks.
 
-# A *hiccup* is a wait that is over, and is below both of these limits. A few hiccups alone are not worth a lane.
+# A *hiccup* is a wait that has ended and is shorter than both of these limits. If there are only a few hiccups and no
+# other waits, the client lane is omitted.
 HICCUP_SECONDS: Final = 1.0
 HICCUP_PIXELS: Final = 2 * DOT_WIDTH
 MOST_HIDDEN_HICCUPS: Final = 2
@@ -38,17 +40,17 @@ MOST_HIDDEN_HICCUPS: Final = 2
 
 
 def shown(bars: Iterable[Bar], time: Scale) -> list[Bar]:
-    """Returns the bars that reach into the picture, in order of time."""
+    """Returns the bars that are at least partly within the figure, sorted by time."""
     inside = []
     for bar in bars:
-        is_before = bar.start < time.low and bar.end <= time.low  # A mark on the left edge is not before it.
+        is_before = bar.start < time.low and bar.end <= time.low  # A mark exactly on the left edge is visible.
         if not is_before and bar.start <= time.high:
             inside.append(bar)
     return sorted(inside, key=lambda bar: (bar.start, bar.end))
 
 
 def chains(bars: Iterable[Bar], time: Scale, apart: float) -> list[list[Bar]]:
-    """Groups the visible bars, in order of time. A new group begins after a gap of at least ``apart`` pixels."""
+    """Groups the visible bars into chains, sorted by time. A gap of at least ``apart`` pixels starts a new chain."""
     groups: list[list[Bar]] = []
     right_edge = -math.inf
     for bar in shown(bars, time):
@@ -60,7 +62,10 @@ def chains(bars: Iterable[Bar], time: Scale, apart: float) -> list[list[Bar]]:
 
 
 def packed(bars: Iterable[Bar], time: Scale, measure: Measure | None = None) -> list[list[Bar]]:
-    """Puts each visible bar into the first row that has room. With ``measure``, its best label needs room too."""
+    """Puts each visible bar in the first row in which it fits, and returns the rows.
+
+    If ``measure`` is passed, the bar's best label must fit too.
+    """
     rows: list[list[Bar]] = []
     right_edges: list[float] = []  # How far each row is filled.
     for bar in shown(bars, time):
@@ -86,13 +91,13 @@ def _room_needed(bar: Bar, time: Scale, measure: Measure | None) -> Span:
     if width <= right - left:
         return left, right
 
-    # The label sticks out to the right. At the edge of the picture it moves left, and needs no gap after it.
+    # The label overhangs the bar on the right. At the edge of the figure it shifts left, and needs no gap after it.
     left = min(left, time.last - width + LABEL_GAP)
     return left, left + width
 
 
 def _with_length(bar: Bar) -> Bar:
-    """Returns a bar with its duration in its labels, as "15 s". ``Bar.texts`` would write the longer "15.0 s"."""
+    """Fills in the duration in a bar's labels, in the short form "15 s". ``Bar.texts`` would write "15.0 s"."""
     if not bar.has_length:
         return bar
     return bar._replace(labels=filled(bar.labels, length_text(bar.duration)))
@@ -102,8 +107,8 @@ def _with_length(bar: Bar) -> Bar:
 
 
 def without_short_breaks(leaders: Iterable[Bar], time: Scale) -> list[Bar]:
-    """Returns the bars of leaders, with a term in one piece where it lacked a majority too briefly to be seen."""
-    kept: dict[int, Bar] = {}  # By the position in ``leaders``.
+    """Returns the leader bars, joining those that are separated by a loss of the majority that is too brief to see."""
+    kept: dict[int, Bar] = {}  # Keyed by the position in ``leaders``.
     positions: dict[str, list[int]] = {}  # The keys of ``kept`` for each subject.
     for position, bar in enumerate(leaders):
         own = positions.setdefault(bar.subject, [])
@@ -123,11 +128,11 @@ def without_short_breaks(leaders: Iterable[Bar], time: Scale) -> list[Bar]:
 
 
 def leader_rows(leaders: Iterable[Bar], time: Scale) -> list[list[Bar]]:
-    """Packs the bars of leaders into few rows. All bars of one leadership stay in one row."""
+    """Packs the leader bars into rows. All the bars of one leadership stay in the same row."""
     parts: dict[str, list[Bar]] = {}  # The bars that stay together.
     for bar in shown(leaders, time):
         key = bar.subject
-        if bar.style == LEADERLESS:  # These all have one subject, but do not belong together.
+        if bar.style == LEADERLESS:  # These bars all have the same subject, but are unrelated.
             key = f"{LEADERLESS} {bar.start}"
         parts.setdefault(key, []).append(bar)
 
@@ -143,11 +148,11 @@ def leader_rows(leaders: Iterable[Bar], time: Scale) -> list[list[Bar]]:
 
 
 def fault_rows(faults: Iterable[Bar], time: Scale, measure: Measure, is_tall: bool) -> list[list[Bar]]:
-    """Returns the rows of the faults, in the first of these forms that needs few enough rows.
+    """Returns the rows of the fault lane, using the first of these arrangements that does not need too many rows.
 
-    1. Each fault has its own bar, with room for its best label.
-    2. The same, but each *burst* (many short faults, one after another) has one bar.
-    3. Bursts have one bar, and labels only get the room that happens to be free.
+    1. Each fault has its own bar, with space for its best label. This is tried for up to ``MOST_SINGLE_FAULTS`` faults.
+    2. The same, except that each *burst* (a series of short faults in quick succession) is merged into one bar.
+    3. Bursts are merged, and no space is reserved for labels.
     """
     visible = shown(faults, time)
     if len(visible) <= MOST_SINGLE_FAULTS:
@@ -156,7 +161,7 @@ def fault_rows(faults: Iterable[Bar], time: Scale, measure: Measure, is_tall: bo
             return rows
 
     ended = [bar for bar in visible if not bar.lasts]
-    lasting = [bar for bar in visible if bar.lasts]  # No burst may hide these.
+    lasting = [bar for bar in visible if bar.lasts]  # Ongoing faults must not be hidden in a burst.
     fewer = [worded(bar) for bar in with_bursts(ended, time.low, time.high) + lasting]
     rows = _roomy_rows(fewer, time, measure, is_tall)
     if rows is not None:
@@ -166,8 +171,8 @@ def fault_rows(faults: Iterable[Bar], time: Scale, measure: Measure, is_tall: bo
 
 
 def _roomy_rows(faults: Sequence[Bar], time: Scale, measure: Measure, is_tall: bool) -> list[list[Bar]] | None:
-    """Returns rows with room for the best label of each fault, or None if that takes too many rows."""
-    allowed = len(packed(faults, time))  # The bars need these rows anyway.
+    """Returns rows with space for the best label of each fault, or None if that would take too many rows."""
+    allowed = len(packed(faults, time))  # The bars need this many rows even without labels.
     if is_tall:
         allowed = max(allowed, ROOMY_ROWS)
 
@@ -178,7 +183,7 @@ def _roomy_rows(faults: Sequence[Bar], time: Scale, measure: Measure, is_tall: b
 
 
 def _tight_rows(faults: Sequence[Bar], time: Scale) -> list[list[Bar]]:
-    """Returns at most ``MOST_ROWS`` rows. The last takes all that is left, in bars such as "3 more faults"."""
+    """Returns at most ``MOST_ROWS`` rows. Any overflow goes in the last row, in bars such as "3 more faults"."""
     rows = packed(faults, time)
     if len(rows) <= MOST_ROWS:
         return rows
@@ -194,8 +199,12 @@ def _tight_rows(faults: Sequence[Bar], time: Scale) -> list[list[Bar]]:
 
 
 def worded(fault: Bar) -> Bar:
-    """Returns a fault with the labels that the figure writes. One that lasts says since when, not for how long."""
-    if fault.setting is not None:  # In a lane of all faults, a bare value such as "500 ms" would read as a duration.
+    """Returns a fault's bar with its labels worded for the figure.
+
+    An ongoing fault is labelled with its start time ("since 3 s") rather than with its duration.
+    """
+    # The lane mixes all kinds of fault, so a bare value such as "500 ms" would be mistaken for a duration.
+    if fault.setting is not None:
         fault = fault._replace(labels=[label for label in fault.labels if label != fault.setting.value_label])
     if not fault.lasts:
         return _with_length(fault)
@@ -211,8 +220,12 @@ def worded(fault: Bar) -> Bar:
 
 
 def merged_waits(stuck: Iterable[Bar], time: Scale) -> list[Bar]:
-    """Returns the bars of stuck clients. Three or more waits in close succession become one bar that counts them."""
-    # The longer wordings of a cause only repeat what the lane of the faults shows.
+    """Returns the bars for the client lane, merging waits that occur in close succession.
+
+    If one of those waits spans all the others, only that one is drawn. Otherwise, three or more become a single bar
+    that is labelled with their count.
+    """
+    # The longer wordings of a cause would only repeat what the fault lane shows.
     waits = [bar.with_shortest_cause().seen_between(time.low, time.high) for bar in shown(stuck, time)]
     if len(waits) <= MOST_HIDDEN_HICCUPS and all(_is_hiccup(wait, time) for wait in waits):
         return []
@@ -239,7 +252,7 @@ def _counted_waits(waits: Sequence[Bar], longest: Bar) -> Bar:
     length = length_text(longest.duration)
     labels = [f"held up {count}, for up to {length}", f"{count}, up to {length}", count]
 
-    # A live chart leaves out brief waits, so it counts fewer. The shortest wait says what is counted here.
+    # A live chart omits brief waits, so its count can be lower. Stating the shortest wait shows what is counted here.
     least = length_text(min(wait.duration for wait in waits))
     if least != length and all(wait.has_length for wait in waits):
         labels.insert(0, f"held up {count}, for {least} to {length}")
@@ -257,7 +270,7 @@ def _counted_waits(waits: Sequence[Bar], longest: Bar) -> Bar:
 
 
 def merged_marks(marks: Iterable[Bar], time: Scale) -> list[Bar]:
-    """Returns the marks. Those that are too close to be seen apart become one, which looks like the worst of them."""
+    """Returns the marks, merging those that are too close to tell apart. A merged mark looks like its worst member."""
     bars = []
     for chain in chains(marks, time, MARKS_APART):
         worst = max(chain, key=lambda mark: look_of(mark).severity)
@@ -268,13 +281,13 @@ def merged_marks(marks: Iterable[Bar], time: Scale) -> list[Bar]:
 
 
 def _joined_labels(marks: Sequence[Bar]) -> list[str]:
-    """Returns the labels that name all of these marks at once. A single mark needs none."""
+    """Returns labels that describe all of these marks together, or an empty list for a single mark."""
     if len(marks) == 1:
         return []
     if all(mark.subject == WIPE for mark in marks):
         return [f"{len(marks):,} restarts with an empty disk", f"{len(marks):,} wipes"]
 
-    # Marks with equal labels are named once.
+    # Identical labels are listed only once.
     in_full = ", ".join(dict.fromkeys(mark.labels[0] for mark in marks))
     in_short = ", ".join(dict.fromkeys(mark.labels[-1] for mark in marks))
     return [label for label in (in_full, in_short) if len(label) <= LONGEST_JOINED_LABEL]

@@ -1,8 +1,8 @@
-"""What a browser gets. Start with ``json_data.py``.
+"""Produces the JSON data and the HTML that are sent to a browser. Start with ``json_data.py``.
 
-- ``json_data.py``: converts a run to JSON, for widgets and pages.
-- ``outage_data.py``: the part of that about outages, waits and lost writes.
-- ``outline.py``: the older part of a run in short, for the chart of a live widget.
-- ``constants.py``: the colours and numbers that the JavaScript shares with Python.
+- ``json_data.py``: converts a run to JSON, for widgets and standalone HTML pages.
+- ``outage_data.py``: the part of that JSON that describes outages, client waits and lost writes.
+- ``outline.py``: a compact summary of the earlier part of a run, for the chart in a live widget.
+- ``constants.py``: the colours and constants that the JavaScript shares with Python.
 - ``html_page.py``: the page that ``Timeline.to_html`` writes.
 """

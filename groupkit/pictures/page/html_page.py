@@ -1,4 +1,4 @@
-"""A run as one HTML page that plays it in any browser, without a kernel and without a network."""
+"""Builds a standalone HTML page that plays a run in a browser, without a kernel or a network connection."""
 
 from __future__ import annotations
 
@@ -19,15 +19,16 @@ from groupkit.timeline.content import one_line
 from groupkit.timeline.recording import Recording, rules_note
 
 BUNDLES: Final = Path(__file__).parents[1] / "bundles"
-GZIP_LEVEL: Final = 6  # of gzip; 9 takes three times as long for a page that is 3 % smaller
+GZIP_LEVEL: Final = 6  # Level 9 takes three times as long, and makes the page only 3% smaller.
 
 
 @collector_paused()
 def page(timeline: Recording, at: float | None = None) -> str:
-    """Returns the HTML page of a run, which opens at the virtual time ``at``.
+    """Returns the HTML page for a run. If ``at`` is passed, the replay opens at that virtual time.
 
-    Its content security policy allows its own scripts only, and no requests. Text that users chose is escaped. Without
-    JavaScript it shows the still picture. The program and the run are compressed, which makes the page half as large.
+    The page's content security policy allows only its own scripts, and no network requests. User-supplied text is
+    escaped. Without JavaScript, the page shows a static image. The JavaScript program and the run's data are
+    compressed, which roughly halves the size of the page.
     """
     loader, program = _bundle("page_loader.min.js"), _bundle("replay_page.min.js")
     style = _bundle("replay_page.min.css")
@@ -66,7 +67,7 @@ def _allowed(script: str) -> str:
 
 
 def _packed(text: str) -> str:
-    """Compresses a text. ``unpack`` in ``js/replay/page_loader.js`` reverses it."""
+    """Compresses text with gzip and encodes it as base64. ``unpack`` in ``js/replay/page_loader.js`` reverses this."""
     return base64.b64encode(gzip.compress(text.encode(), GZIP_LEVEL, mtime=0)).decode()
 
 
@@ -77,7 +78,7 @@ def _title(timeline: Recording) -> str:
 
 
 def _without_script(timeline: Recording) -> str:
-    """Returns the HTML that the page shows until its script has started, or without JavaScript."""
+    """Returns the HTML that the page shows until its script has started, or if JavaScript is disabled."""
     off = rules_note(timeline.meta)
     rules = f'<p class="off">{html.escape(off)}</p>\n' if off else ""
     text = "".join(f"<p>{html.escape(line)}</p>\n" for line in (one_line.headline(timeline), timeline.note) if line)
@@ -88,6 +89,6 @@ def _without_script(timeline: Recording) -> str:
 
 
 def data(timeline: Recording) -> str:
-    """Returns the run as JSON in plain ASCII. It is safe inside a ``<script>``, whatever names it contains."""
+    """Returns the run as ASCII-only JSON that is safe to embed in a ``<script>``, whatever names it contains."""
     text = json.dumps(whole_run(timeline), separators=(",", ":"), allow_nan=False, check_circular=False)
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")

@@ -1,25 +1,26 @@
-"""Converts a run to JSON data for everything that draws in a browser: live widgets, replays, and the page of a run.
+"""Converts a run to JSON data for everything that draws in a browser: live widgets, replays and standalone pages.
 
-A picture begins with a *frame* that has the state of all peers at one time, and what happened since. Live widgets then
-get frames with what is new. A frame is a dict, and not a pandas frame. Times are virtual seconds.
+The data is sent in *frames*. A frame is an update in the form of a dict, and has nothing to do with pandas. The first
+frame holds the state of all peers at one point in time, and the events since then. Live widgets then receive further
+frames that contain only what is new. A *row* is one recorded event. Times are in virtual seconds.
 
 | key | meaning |
 |---|---|
-| ``k``, ``n`` | the kind of the frame, "full" for the first one, and its number |
-| ``meta`` | facts about the run, see ``run_facts`` |
-| ``base``, ``wires``, ``since`` | the peers and the changed links before the first row, and their time |
-| ``committed`` | the committed index of the group and of each peer then; one that is down keeps its last one |
-| ``rows`` | ``[time, kind, peer, …]``, see ``row_as_json`` and ``RowWriter`` |
-| ``found`` | who led, who was down, and more: see ``analysis/period_log.py`` and ``content/bars/board.py`` |
-| ``outages`` | the ``bands`` of the chart and the ``sentence`` below it, see ``outage_data.py`` |
-| ``msgs`` | messages, see ``message_as_json`` |
-| ``late`` | ``[number, when, arrival before, arrival now]``: messages that were delayed on their way |
-| ``fates`` | ``[number, fate, when]``: messages that were not delivered as planned |
-| ``stops`` | ``[client, when]``: clients that were stopped |
-| ``says`` | the feed, see ``feed.py`` |
-| ``line``, ``note`` | the run in one line, and what was left out |
+| ``k``, ``n`` | the kind of frame ("full" for the first one), and its sequence number |
+| ``meta`` | facts about the run; see ``run_facts`` |
+| ``base``, ``wires``, ``since`` | the state of the peers and of any changed links before the first row, and that time |
+| ``committed`` | the commit index of the group and of each peer at that time; a peer that is down keeps its last one |
+| ``rows`` | ``[time, kind, peer, …]``; see ``row_as_json`` and ``RowWriter`` |
+| ``found`` | periods, such as who led and who was down; see ``analysis/period_log.py`` and ``content/bars/board.py`` |
+| ``outages`` | the chart's ``bands`` and the summary ``sentence`` below it; see ``outage_data.py`` |
+| ``msgs`` | messages; see ``message_as_json`` |
+| ``late`` | ``[number, when, old arrival, new arrival]`` for messages that were delayed in flight |
+| ``fates`` | ``[number, fate, when]`` for messages that were not delivered normally, such as lost ones |
+| ``stops`` | ``[client, when]`` for clients that were stopped |
+| ``says`` | the sentences of the event feed; see ``feed.py`` |
+| ``line``, ``note`` | a one-line summary of the run, and a note about anything that was omitted |
 | ``origin`` | how a fork or a replay differs from its recording, or "" |
-| ``t`` | the time of the run |
+| ``t`` | the current time of the run |
 """
 
 from __future__ import annotations
@@ -57,14 +58,15 @@ from groupkit.timeline.verbs import DISABLING, LINK_VERBS, PeerFaults, label_of,
 
 Frame = dict[str, Any]
 
-# The limits of ``whole_run``.
-ROWS = 60_000  # of a longer run the newest
-MESSAGES = 40_000  # of more than that, heartbeats and their answers are left out, then the oldest
-ROUTINE_KINDS = frozenset({"heartbeat", "append_reply", "commit"})  # of groupkit's Raft; a user's "commit" is none
-TIMERS = 30_000  # of more election timers the newest
+# Size limits for ``whole_run``.
+ROWS = 60_000  # Only the newest rows are kept.
+MESSAGES = 40_000  # Above this limit, routine messages are dropped first, and then the oldest of the rest.
+# The routine messages of the built-in Raft. A "commit" message in a user's protocol does not count as routine.
+ROUTINE_KINDS = frozenset({"heartbeat", "append_reply", "commit"})
+TIMERS = 30_000  # Only the newest election timers are kept.
 SENTENCES = 6_000
-ENTRIES_SHOWN = 60  # of one row, the newest ones
-# The kinds of recorded rows that change a picture.
+ENTRIES_SHOWN = 60  # The number of log entries that are sent per row. The newest are kept.
+# The kinds of recorded row that affect what the browser draws.
 PICTURED_KINDS = frozenset(
     {"state", "applied", "log", "committed", "bond", "fault", "violation", "values", "voters", "leave"}
 )
@@ -72,7 +74,7 @@ _WRITTEN = PICTURED_KINDS | {"timer", "ballot", "discard"}
 
 
 def whole_run(timeline: Recording) -> Frame:
-    """Returns the first frame, with the run up to this moment. ``note`` says what was left out to keep it small."""
+    """Returns the first frame, which covers the run so far. Its ``note`` says what was omitted to keep it small."""
     recorder, peers, end = timeline.recorder, timeline.peers, timeline.end
     first_row = max(0, len(recorder.rows) - ROWS)
     before, rows = recorder.rows[:first_row], recorder.rows[first_row:]
@@ -101,7 +103,7 @@ def whole_run(timeline: Recording) -> Frame:
         "k": "full",
         "n": 0,
         "t": round(end, 6),
-        "line": one_line.headline(timeline, with_settings=False),  # "meta" has the settings
+        "line": one_line.headline(timeline, with_settings=False),  # The settings are in "meta".
         "origin": timeline.origin,
         "note": " ".join(notes),
         "meta": run_facts(recorder, peers),
@@ -116,7 +118,7 @@ def whole_run(timeline: Recording) -> Frame:
 
 
 def _within_limit(sent: list[Sent], routine_kinds: frozenset[str]) -> tuple[list[Sent], str]:
-    """Returns at most ``MESSAGES`` of the messages, and a sentence about what is left out."""
+    """Returns at most ``MESSAGES`` messages, and a sentence that says what was omitted ("" if nothing was)."""
     if len(sent) <= MESSAGES:
         return sent, ""
     kept = [record for record in sent if kind_of(record[-1]) not in routine_kinds]
@@ -129,10 +131,14 @@ def _within_limit(sent: list[Sent], routine_kinds: frozenset[str]) -> tuple[list
 
 
 def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
-    """Returns the facts about a run that pictures need. Those that its protocol does not have are empty.
+    """Returns the facts about a run that the browser needs. Those that do not apply to its protocol are empty.
 
-    ``has``: which of ``ATTRIBUTES`` its nodes have. ``records`` and ``messages``: its kinds of rows and of messages,
-    see ``protocols.py``. ``off``: the safety rules that are switched off. ``fork``: see ``fork_facts``.
+    The less obvious keys are:
+
+    - ``has``: which of ``ATTRIBUTES`` the nodes have.
+    - ``records``, ``messages``: the protocol's kinds of row and of message; see ``protocols.py``.
+    - ``off``: the safety rules that are turned off.
+    - ``fork``: see ``fork_facts``.
     """
     meta, has, protocol = recorder.meta, attributes_of(recorder), recorded(recorder)
     config, built = meta.get("config") or {}, Latencies.of_run(meta)
@@ -157,14 +163,14 @@ def run_facts(recorder: Recorder, peers: Sequence[str]) -> Frame:
 
 
 def _fork_as_json(meta: dict[str, Any]) -> dict[str, Any]:
-    """Returns ``fork_facts``. After its stored fields, each bar of the original also has its colour and its leader."""
+    """Returns ``fork_facts``, with the colour and the leader appended to each stored bar of the original run."""
     facts = fork_facts(meta)
     bars = [[*as_stored(bar), bar.colour, bar.leader] for bar in map(from_stored, facts["bars"])]
     return {**facts, "bars": bars}
 
 
 def _menu_item(verb: str, described: Description) -> Frame:
-    """Returns the item for a fault in the menu of a peer. ``cause`` and ``undo`` are [text, verb, *arguments]."""
+    """Returns the item for a fault in a peer's menu. Its ``cause`` and ``undo`` are ``[text, verb, *arguments]``."""
     text, *arguments = described.menu
     item: Frame = {"verb": verb, "usual": verb in DISABLING, "cause": [text, verb, *arguments]}
     if described.undo_menu:
@@ -177,7 +183,10 @@ def _menu_item(verb: str, described: Description) -> Frame:
 
 
 def beginning(state: RunState, recorder: Recorder, start: float) -> Frame:
-    """Returns what a picture needs before its first row: ``state``, and the periods that had not ended by ``start``."""
+    """Returns the part of a frame that describes the situation before its first row.
+
+    This consists of ``state`` as JSON, and the periods that had not ended before ``start``.
+    """
     has, protocol = attributes_of(recorder), recorded(recorder)
     bonded = set(state.peers) if "bond" in protocol.rows else set()
     peers = {
@@ -185,7 +194,7 @@ def beginning(state: RunState, recorder: Recorder, start: float) -> Frame:
         for name, peer in state.peers.items()
     }
     newest: dict[str, Discard] = {}
-    for discard in discards_of(recorder).values():  # the panel of the logs shows the newest one of each peer
+    for discard in discards_of(recorder).values():  # The log panel shows each peer's most recent discard.
         if discard.row[TIME] <= start and discard.row[PEER] in peers:
             newest[discard.row[PEER]] = discard
     for name, discard in newest.items():
@@ -196,7 +205,10 @@ def beginning(state: RunState, recorder: Recorder, start: float) -> Frame:
 
 
 def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[str]) -> Frame:
-    """Returns a peer as ``ClusterState`` in ``js/run/state.js`` has it. ``others``: the peers it could bond with."""
+    """Converts a peer's state to the form that ``ClusterState`` in ``js/run/state.js`` expects.
+
+    ``has`` holds the protocol's attributes, and ``others`` holds the peers that this peer could have a bond with.
+    """
     data: Frame = {
         "role": role,
         "term": peer.term if "term" in has else None,
@@ -217,14 +229,18 @@ def _peer_as_json(peer: PeerState, has: frozenset[str], role: str, others: set[s
 
 
 def _discard_as_json(discard: Discard) -> Frame:
-    """Returns its ``time``, its ``first`` index, and the last ``entries`` as ``[index, term, text, was committed]``."""
+    """Converts a discard of log entries to JSON data.
+
+    The keys are ``time``, ``first`` (the first discarded index) and ``entries``, which holds the last
+    ``ENTRIES_SHOWN`` entries as ``[index, term, text, was committed]``.
+    """
     first, newest = discard.entries[0], discard.entries[-ENTRIES_SHOWN:]
     entries = [[one.at, int(one.term), command_text(one.command), one.was_committed] for one in newest]
     return {"time": round(discard.row[TIME], 6), "first": first.at, "entries": entries}
 
 
 def values_as_json(values: Iterable[tuple[str, Any]]) -> list[list[Any]]:
-    """Returns the attributes that a node shows, each as ``[name, text]``. A checksum follows a text that was cut."""
+    """Returns a node's displayed attributes, each as ``[name, text]``. A checksum is appended if the text was cut."""
     facts: list[list[Any]] = []
     for name, value in values:
         text = value_text(value)
@@ -236,11 +252,14 @@ def values_as_json(values: Iterable[tuple[str, Any]]) -> list[list[Any]]:
 
 
 class RowWriter:
-    """Converts the rows of a run to JSON. As a reader, it takes those before the first one that a picture shows.
+    """Converts the recorded rows of a run to JSON.
 
-    It adds rows with what follows from them, so that the browser need not compute it: the committed index of the group
-    ("group"), the links ("wires"), the lasting faults of a peer ("faults"), and the health line ("health"). When a call
-    begins or ends, it adds ``[time, "client", None, client, its state]``, see ``clients.py``.
+    Pass any rows that precede the first displayed row to ``take``, which updates the writer's state without converting
+    them. Pass the remaining rows to ``as_json``.
+
+    The writer inserts derived rows, so that the browser does not have to compute them: the group's commit index
+    ("group"), the state of the links ("wires"), a peer's ongoing faults ("faults"), and the health line ("health").
+    When a client's request begins or ends, it inserts ``[time, "client", None, client, state]``; see ``clients.py``.
     """
 
     def __init__(self, recorder: Recorder) -> None:
@@ -251,30 +270,32 @@ class RowWriter:
 
     @classmethod
     def after(cls, recorder: Recorder, rows: Iterable[Row]) -> RowWriter:
-        """Returns a writer for the rows that follow these."""
+        """Returns a writer that has already processed ``rows``, and is ready for the rows that follow them."""
         writer = cls(recorder)
         for row in with_derived(rows, recorder):
             writer.take(row)
         return writer
 
     def take(self, row: Row) -> None:
-        """Applies the next row without converting it."""
+        """Updates the writer's state with the next row, without converting the row."""
         self.clients.take(row)
         self.health.take(row)
         if row[KIND] in INDEX_KINDS:
             self._group.take(row)
 
     def copy(self) -> RowWriter:
-        """Returns a copy that takes further rows independently."""
+        """Returns a copy that can process further rows independently."""
         return deepcopy(self, {id(shared): shared for shared in (self.health.meta, self.clients.inputs)})
 
     def first_rows(self, time: float) -> list[list[Any]]:
-        """Returns rows of the moment ``time`` for the health, and for the clients that have made calls before."""
+        """Returns the initial rows, dated ``time``: the health, and the state of each client that has made requests."""
         return [*self._health_rows(time), *(self._client_row(time, number) for number in self.clients.states)]
 
     def as_json(self, rows: Iterable[Row]) -> Iterator[list[Any]]:
-        """Takes the next rows, and yields those that pictures use."""
-        changed_at = None  # The health is judged after the last row of a moment: "down" follows a kill.
+        """Processes the next rows, and yields the JSON rows that the browser needs, including the derived ones."""
+        # The health is evaluated only after the last row with a given time, because a kill is followed by a separate
+        # "down" row.
+        changed_at = None
         texts: dict[int, str] = {}
         for row, following in pairwise(chain(rows, [()])):
             time, kind = row[TIME], row[KIND]
@@ -297,7 +318,7 @@ class RowWriter:
                 _, _, peer, verb, _ = row
                 state = self.health.state
                 if verb == "link" and following[:2] == (time, "fault") and following[3] == "link":
-                    continue  # ``set_loss`` has a row for each direction, and each row "wires" lists all links
+                    continue  # ``set_loss`` records a row per direction, but one "wires" row covers all links.
                 if verb in LINK_VERBS:
                     yield [round(time, 6), "wires", None, state.links.as_lists()]
                 elif peer in state.peers:
@@ -309,7 +330,7 @@ class RowWriter:
         return [round(time, 6), "client", None, number, self.clients.states[number].as_json()]
 
     def _health_rows(self, time: float) -> list[list[Any]]:
-        """Returns a row if the health has changed since the last one."""
+        """Returns a list with a "health" row if the health has changed since the last such row, or an empty list."""
         before, self._written = self._written, self.health.health()
         return [] if self._written == before else [[round(time, 6), "health", None, self._written.as_json()]]
 
@@ -319,9 +340,10 @@ def _faults_as_json(faults: PeerFaults) -> dict[str, str]:
 
 
 def row_as_json(row: Row, texts: dict[int, str]) -> list[Any]:
-    """Returns ``[time, kind, peer, …]`` with the details that pictures use. Of many log entries it has the last.
+    """Converts a row to ``[time, kind, peer, …]``, keeping only the details that the browser needs.
 
-    For ``texts`` see ``entries_as_json``.
+    If the row has more than ``ENTRIES_SHOWN`` log entries, only the last ones are included. ``texts`` is a cache; see
+    ``entries_as_json``.
     """
     match row:
         case (time, "timer", peer, (due, longest)):
@@ -351,9 +373,9 @@ def row_as_json(row: Row, texts: dict[int, str]) -> list[Any]:
 
 
 def entries_as_json(entries: Iterable[Any], texts: dict[int, str]) -> list[Any]:
-    """Returns recorded log entries, each as ``[term, text]``. Under bonded quorum the term's leader follows.
+    """Converts recorded log entries to ``[term, text]``. With a bonded quorum, the term's leader is a third item.
 
-    ``texts`` keeps the text of each command by its id, since the rows of all peers have the same commands.
+    ``texts`` caches the text of each command by its ``id``, because the same commands appear in the rows of all peers.
     """
     converted = []
     for term, command, *_ in entries:
@@ -364,10 +386,11 @@ def entries_as_json(entries: Iterable[Any], texts: dict[int, str]) -> list[Any]:
 
 
 def terms_as_json(log: PeerLog, first: int, last: int) -> list[list[Any]]:
-    """Returns ``[index, term]`` for the beginning of each term between two indexes of a log, oldest first.
+    """Returns ``[index, term]`` for the start of each term between two log indexes, oldest first.
 
-    Under bonded quorum the term's leader follows. The term is None for entries in a snapshot, and for all but the
-    newest terms. A log may have millions of entries, so each beginning is found by bisection.
+    With a bonded quorum, the term's leader is a third item. Entries that are in a snapshot, or that precede the newest
+    ``ENTRIES_SHOWN`` terms, are covered by a single item whose term is None. A log may have millions of entries, so the
+    start of each term is found by binary search.
     """
 
     def term_at(index: int) -> Any:
@@ -392,8 +415,8 @@ def _leader_of(term: int) -> list[str]:
 
 
 def messages_as_json(sent: Sequence[Sent], recorder: Recorder, brief: bool) -> Frame:
-    """Returns the keys ``msgs``, ``late`` and ``fates`` of a frame, for these messages."""
-    numbers = dict.fromkeys(record[0] for record in sent)  # in order
+    """Returns the ``msgs``, ``late`` and ``fates`` entries of a frame for these messages."""
+    numbers = dict.fromkeys(record[0] for record in sent)  # Used as an ordered set.
     return {
         "msgs": [message_as_json(record, recorder, brief) for record in progress.counted(sent, "writing messages")],
         "late": [[number, *times] for number, *times in late_as_json(recorder.rows) if number in numbers],
@@ -404,8 +427,9 @@ def messages_as_json(sent: Sequence[Sent], recorder: Recorder, brief: bool) -> F
 def message_as_json(record: Sent, recorder: Recorder, brief: bool) -> list[Any]:
     """Returns ``[number, sent, arrival, source, destination, kind, term, answer, number of entries, text]``.
 
-    The answer is yes or no. In a message of a user's protocol, it is the only field that is true or false. The text is
-    "" unless ``brief`` is set. The answer to a pre-vote has a further item, True.
+    ``answer`` is True or False for a reply that says yes or no, and otherwise None. In a user's protocol, a message
+    counts as such a reply if it has exactly one boolean field. ``text`` is "" unless ``brief`` is true. For the reply
+    to a pre-vote, an extra item, True, is appended.
     """
     number, sent, arrival, source, destination, message = record
     term, answer, text = recorded(recorder).outline(message, brief)
@@ -415,10 +439,10 @@ def message_as_json(record: Sent, recorder: Recorder, brief: bool) -> list[Any]:
 
 
 def late_as_json(rows: Iterable[Row]) -> list[list[Any]]:
-    """Returns ``[number, when, arrival before, arrival now]`` for each message that these rows delayed."""
+    """Returns ``[number, when, old arrival, new arrival]`` for each message that was delayed in these rows."""
     return [[number, round(time, 6), round(before, 6), round(after, 6)] for time, number, before, after in delays(rows)]
 
 
 def fate_as_json(number: int, fate: str, time: float) -> list[Any]:
-    """Returns ``[number, fate, when]`` for a message that was not delivered as planned."""
+    """Returns ``[number, fate, when]`` for a message that was not delivered normally, such as a lost one."""
     return [number, fate, round(time, 6)]

@@ -1,4 +1,7 @@
-"""The key ``outages`` of a frame: what a chart shows of a run's harm. Later events can revise all of it."""
+"""Builds the ``outages`` entry of a frame (see ``json_data.py``): what a chart shows about the problems in a run.
+
+Any of this data can be revised by later events.
+"""
 
 from __future__ import annotations
 
@@ -20,19 +23,23 @@ from groupkit.timeline.content.chart import falls_of
 from groupkit.timeline.content.headline import headline_of
 from groupkit.timeline.recording import Recording
 
-MAX_BRANCH_STEPS: Final = 500  # Of a line with more steps, a page gets samples.
+MAX_BRANCH_STEPS: Final = 500  # A line with more steps than this is downsampled for the browser.
 
 
 def outages_as_json(run: Recording, most: int | None = None) -> dict[str, Any]:
-    """Returns these keys. With ``most``, the lists have only so many of the newest of each kind.
+    """Returns a dict with the following keys.
 
-    - ``bands``: the outages and the marked waits, by their start. See ``Band``.
-    - ``lingering``: ``[start, end, band]`` of each time in which a client still waited after an outage, but too briefly
-      to be marked. The band is its whole wait.
-    - ``headline``, and the ``sentence`` below the chart as ``[lead, band]`` for each of its lines.
-    - ``titled``: the bars of ``title_bars``, as ``[subject, start, end, style, term, labels, colour, leader]``.
-    - ``falls``: the arrows of lost writes, as ``[time, index before, index after, labels]``.
-    - ``branches``: the other histories.
+    - ``bands``: the outages, and the client waits that are marked in the chart, sorted by start time. See ``Band``.
+    - ``lingering``: ``[start, end, band]`` for each interval in which a client was still waiting after an outage, but
+      too briefly to be marked. ``band`` describes the client's whole wait.
+    - ``headline``: the headline, which reports the worst problem.
+    - ``sentence``: the summary below the chart, as ``[lead, band]`` for each of its lines. See ``sentence_of``.
+    - ``titled``: the bars from ``title_bars``, as ``[subject, start, end, style, term, labels, colour, leader]``.
+    - ``falls``: the arrows that mark lost writes, as ``[time, index before, index after, labels]``.
+    - ``branches``: the histories that conflict with the group's.
+
+    If ``most`` is passed, only that many of the newest falls, branches and bands of each kind are included, plus any
+    bands that are still open.
     """
     newest = slice(-most if most else 0, None)
     found = newest_bands(run, most)
@@ -73,7 +80,7 @@ def _title_as_json(bar: Bar) -> list[Any]:
 
 
 def _branch_as_json(branch: Branch) -> dict[str, Any]:
-    """Returns a ``Branch`` as ``js/chart/chart_layout.js`` has it."""
+    """Converts a ``Branch`` to the JSON form that ``js/chart/chart_layout.js`` expects."""
     peers = sorted(branch.peers.items())
     return {
         "shared": branch.shared,
@@ -88,7 +95,8 @@ def _branch_as_json(branch: Branch) -> dict[str, Any]:
 def _samples(times: Sequence[float], indexes: Sequence[int]) -> list[list[float | None]]:
     kept = sorted({*range(0, len(times), math.ceil(len(times) / MAX_BRANCH_STEPS)), len(times) - 1})
     line = [[_rounded(times[0]), indexes[0]]]
-    for before, step in pairwise(kept):  # A sample also has the time since which the line rises to it.
+    # If steps were skipped, the sample gets a third item: the time at which the line starts rising towards it.
+    for before, step in pairwise(kept):
         since = [_rounded(times[before + 1])] if step > before + 1 else []
         line.append([_rounded(times[step]), indexes[step], *since])
     return line
