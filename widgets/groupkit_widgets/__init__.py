@@ -1,37 +1,46 @@
 """Live widgets for notebooks, such as ``Dashboard(cluster)``, ``TimelinePlot(cluster)``, ``bind`` and ``LivePlot``.
 
-By itself, ipykernel does not deliver every move of a slider while a cell awaits, and it may run a callback on another
-thread. So ``import groupkit`` adapts the kernel, for all widgets in it:
+**Changes to the kernel.** On its own, ipykernel does not deliver every movement of a slider while a cell is awaiting,
+and it may run a widget's callback on another thread. ``import groupkit`` therefore patches the kernel. This affects all
+widgets in that kernel, not just groupkit's:
 
-- Callbacks run on the thread of the cells. They wait while a cell computes, and run while it awaits.
-- They do not display or close the matplotlib figures of that cell. The stop button ends both the callback and the cell.
+- Callbacks run on the same thread as the cells. They wait while a cell is computing, and run while it is awaiting.
+- Callbacks do not display or close the matplotlib figures of the awaiting cell.
+- If you press the stop button during a callback, it interrupts both the callback and the cell.
 
-For this, groupkit wraps the kernel's handling of widget messages, and adds callbacks to IPython's ``pre_run_cell`` and
-``post_run_cell``. These give each cell a handler of SIGINT, which delays the stop button until the present event of the
-simulation has ended. ipykernel 7.0 to 7.3, JupyterLite and other kernels are not adapted.
+To do this, groupkit wraps the kernel's handling of widget messages, and registers two hooks for IPython's
+``pre_run_cell`` and ``post_run_cell`` events. The hooks install a SIGINT handler for each cell, which defers the stop
+button until the current simulation event has finished. groupkit does not patch ipykernel 7.0 to 7.3, JupyterLite or
+other kernels. If a new version of Python or ipykernel breaks one of the patches, a ``CompatibilityWarning`` tells you
+what has stopped working.
 
-With ``GROUPKIT_ADAPT_KERNEL=0``, the import does none of this. The first cluster still adds the two callbacks. On
-ipykernel 6, clicks then wait for the end of the cell. If a new version of Python or ipykernel breaks an adaptation, a
-``CompatibilityWarning`` says what no longer works.
+To prevent the import from making any of these changes, set the environment variable ``GROUPKIT_ADAPT_KERNEL=0`` first.
+The two hooks are still registered when you create your first cluster. On ipykernel 6, clicks are then not handled until
+the running cell has finished.
 
-A saved notebook has a still picture of each widget, with about the newest 300 changes. The latest dashboard keeps what
-was on the screen. Other widgets keep the end of their cell, or your last click in them.
+**Saved notebooks.** A saved notebook contains a static image of each widget. For a long run, a dashboard's image covers
+roughly the last 300 changes, such as faults and new leaders. If you display several dashboards for the same cluster,
+only the image of the most recent one is kept up to date. Each earlier image shows the cluster as it was at the end of
+that dashboard's cell, or after your last click in it. The same applies to ``TimelinePlot`` and to the parts of the
+dashboard, such as ``Topology``.
 """
 
-# Each widget has a part in Python, which runs in the kernel, and a part in JavaScript, which runs in the browser.
+# Each widget has a Python part, which runs in the kernel, and a JavaScript part, which runs in the browser.
 #
 #   widget                      Python        JavaScript
-#   Dashboard and its parts     dashboard/    dashboard.js, controls.js, forks.js and side_panel.js, here
+#   Dashboard and its parts     dashboard/    dashboard.js, controls.js, forks.js and side_panel.js, in this folder
 #   TimelinePlot                dashboard/    dashboard.js and timeline_plot.js
 #   Replay                      replay.py     replay.js
 #   Stepper                     stepper/      stepper/stepper.js
-#   LivePlot; bind (no script)  bindings/     bindings/live_plot.js
+#   LivePlot                    bindings/     bindings/live_plot.js
+#   bind                        bindings/     none
 #
-# The ring, the plots and the feed are drawn by groupkit/pictures/js/, as on the HTML page of a run. The widgets load
-# their JavaScript from bundles/, so run ``dev.py bundle`` after a change.
+# The ring of peers, the charts and the event feed are drawn by groupkit/pictures/js/, which the standalone HTML page of
+# a run also uses. The widgets load their JavaScript from bundles/, so run ``dev.py bundle`` after you change it.
 #
-# All widgets share saved.py and saved.js (the still picture in a saved notebook). old_kernels.py lets clicks through
-# while a cell awaits. Start with dashboard/__init__.py, which explains how the kernel and a page communicate.
+# All widgets use saved.py and saved.js for their static image in a saved notebook. old_kernels.py helps clicks reach
+# the kernel while a cell is awaiting. Start with dashboard/__init__.py, which explains how the kernel communicates with
+# a *page* (a browser tab that shows a widget).
 
 from typing import TYPE_CHECKING, Any
 
@@ -61,10 +70,10 @@ __all__ = [
 ]
 
 
-if not TYPE_CHECKING:  # or a type checker would accept every misspelt name
+if not TYPE_CHECKING:  # Hidden from type checkers, which would otherwise accept any misspelt name.
 
     def __getattr__(name: str) -> Any:
-        """Loads ``Stepper`` at its first use: it needs the search and its libraries, and a dashboard does not."""
+        """Imports ``Stepper`` on first use. It depends on the model checker, which a dashboard does not need."""
         if name != "Stepper":
             raise AttributeError(f"groupkit_widgets has no {name!r}. {advice(name, __all__)}")
         from groupkit_widgets.stepper import Stepper

@@ -1,9 +1,11 @@
-"""Lets clicks reach the kernel while a cell awaits, in JupyterLite and before ipykernel 7.4.
+"""Supports kernels that delay clicks while a cell is awaiting: JupyterLite, and ipykernel before 7.4.
 
-- ipykernel from 7.4 on delivers the messages of widgets at once. The others keep them until the cell has ended.
-- In JupyterLite, the widgets' JavaScript sends through a ``BroadcastChannel`` instead.
-- On ipykernel 6, the messages of widgets bypass the kernel's queue (``groupkit.runtime.notebook.kernels``).
-- For ipykernel 7.0 to 7.3 no way is known, so the dashboard shows a note.
+ipykernel 7.4 and later deliver widget messages immediately. The other kernels hold them until the cell has finished,
+and each needs a different workaround:
+
+- In JupyterLite, the widgets' JavaScript sends its messages through a ``BroadcastChannel`` instead.
+- On ipykernel 6, ``groupkit.runtime.notebook.kernels`` makes widget messages bypass the kernel's queue.
+- For ipykernel 7.0 to 7.3 there is no known workaround, so the dashboard shows a note.
 """
 
 from __future__ import annotations
@@ -18,28 +20,31 @@ from anywidget import AnyWidget
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.runtime.notebook.kernels import is_adapted
 
-Receive = Callable[[Any, dict[str, Any], Any], None]  # takes the widget, the content of a message, and its buffers
+Receive = Callable[[Any, dict[str, Any], Any], None]  # Called with the widget, a message's content, and its buffers.
 
 
 def needs_channel() -> bool:
-    """Whether pages have to use a ``BroadcastChannel``: in JupyterLite."""
+    """Whether the browser must send its messages through a ``BroadcastChannel``, which is the case in JupyterLite."""
     return sys.platform == "emscripten" and jupyter_shell() is not None
 
 
 def connect(widget: AnyWidget, uid: str, receive: Receive) -> None:
-    """Calls ``receive(widget, content, None)`` for each message on the channel named ``uid``, if pages need one."""
+    """Arranges for ``receive(widget, content, None)`` to be called for each message on the channel named ``uid``.
+
+    Does nothing unless the kernel needs a ``BroadcastChannel``.
+    """
     if needs_channel():
         _open_channel(widget, uid, receive)
 
 
 def holds_messages() -> bool:
-    """Whether ordinary messages of widgets wait for the end of the cell."""
-    # ``is_adapted``: groupkit has patched the kernel, so that these messages bypass its queue.
+    """Whether this kernel holds ordinary widget messages until the running cell has finished."""
+    # ``is_adapted`` means that groupkit has patched the kernel, so that widget messages bypass its queue.
     return needs_channel() or (_version() < (7, 4) and not is_adapted(jupyter_shell().kernel))
 
 
 def kernel_note() -> str:
-    """Returns one line of advice if this kernel delays clicks until the end of the cell, or "" if it does not."""
+    """Returns a line of advice if the kernel is ipykernel 7.0 to 7.3, which delays clicks. Otherwise returns ""."""
     version = _version()
     if not (7,) <= version < (7, 4):
         return ""
@@ -51,7 +56,7 @@ def kernel_note() -> str:
 
 
 def _version() -> tuple[int, ...]:
-    """Returns the major and minor version of ipykernel. Without ipykernel it is 7.4, which needs no help."""
+    """Returns ipykernel's major and minor version. If it is not loaded, returns (7, 4), which needs no workaround."""
     return getattr(sys.modules.get("ipykernel"), "version_info", (7, 4))[:2]
 
 

@@ -1,4 +1,4 @@
-"""``Replay``: the widget that plays a recorded run."""
+"""``Replay``: a widget that plays back a recorded run."""
 
 from __future__ import annotations
 
@@ -12,27 +12,30 @@ from groupkit.timeline.content import one_line
 from groupkit_widgets.bundles import bundle
 from groupkit_widgets.saved import LayoutArgument, SavedWidget, layout_option
 
-MOST_LEADERSHIPS = 12  # in the text alternative
+MOST_LEADERSHIPS = 12  # The maximum number that the plain-text output lists.
 
 
 class Replay(SavedWidget):
-    """Plays a recorded run: ring, commit plot, logs and feed, with controls to move in time.
+    """A widget that plays back a recorded run.
 
-    It shows the run up to the moment at which the widget was made, and needs no kernel after that.
-    ``timeline.to_html(path)`` writes the same as a page of its own.
+    It shows the ring of peers, the commit index chart, the logs and the event feed, with controls for moving through
+    time. The replay covers the run up to the moment when the widget was created. Playback happens in the browser, and
+    needs no further help from the kernel.
+
+    To save the same replay as a standalone HTML page, use ``timeline.to_html(path)``.
 
     Parameters
     ----------
     timeline : Timeline
-        The run, such as ``cluster.timeline`` or ``Timeline.load(path)``.
+        The run to play, such as ``cluster.timeline`` or ``Timeline.load(path)``.
     layout : ipywidgets.Layout or dict, optional
-        The layout of the widget, as for any other widget.
+        The widget's layout, as for any other ipywidget.
     """
 
     _esm = bundle("replay.min.js")
     _css = bundle("replay.min.css")
 
-    _run = traitlets.Unicode().tag(sync=True)  # the whole run as JSON
+    _run = traitlets.Unicode().tag(sync=True)  # The run's data, as JSON.
 
     def __init__(self, timeline: Timeline, *, layout: LayoutArgument = None) -> None:
         if not isinstance(timeline, Timeline):
@@ -51,7 +54,7 @@ class Replay(SavedWidget):
 
 
 def _text(timeline: Timeline) -> str:
-    """Returns the run and its leaders in a few lines, for front ends that show neither widgets nor pictures."""
+    """Returns a short text summary of the run and its leaders, for front ends that cannot show widgets or images."""
     leaderships = periods_of(timeline.recorder).leaderships(timeline.end)
     lines = [one_line.headline(timeline)]
     for period in leaderships[:MOST_LEADERSHIPS]:

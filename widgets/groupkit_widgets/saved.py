@@ -1,11 +1,12 @@
-"""``SavedWidget``: keeps a still picture of a widget, which a saved notebook shows when it has no kernel.
+"""``SavedWidget``: maintains a static image of a widget, which a saved notebook shows when it has no kernel.
 
-If an output has a widget view, JupyterLab shows that view whatever else the output has. Without a kernel, the view is
-an error text. So a cell that shows a widget gets two outputs: the widget, and below it the still picture.
+The code calls this image the *still*. If an output contains a widget view, JupyterLab displays that view and ignores
+the output's other representations. Without a kernel, the view is just an error message. A cell that displays a widget
+therefore gets two outputs: the widget, and the image below it.
 
-- While the widget is alive, the page hides the picture (``hideStill`` in ``saved.js``).
-- Without a kernel, the CSS in ``PICTURE`` hides the error text.
-- The kernel replaces the picture after each cell, because the notebook may be saved at any time.
+- While the widget is live, its JavaScript hides the image (see ``hideStill`` in ``saved.js``).
+- Without a kernel, the CSS in ``PICTURE`` hides the error message.
+- The kernel updates the image after each cell, because the notebook may be saved at any time.
 """
 
 from __future__ import annotations
@@ -27,11 +28,12 @@ from groupkit.runtime.notebook.interrupts import jupyter_shell
 
 LayoutArgument: TypeAlias = Layout | dict[str, Any] | None
 
-# The rules of the CSS, in their order:
-# - Hide the advice to run the cell (``gk-run``) outside a notebook, as in a page that was exported to HTML.
-# - While the page loads the widget, its output is text without child elements. Show ``gk-wait`` then, not ``gk-run``.
-# - Hide the error text of a widget that has no kernel.
-# - Show the picture only after 1.5 s, so that it does not flash before a live widget hides it.
+# The CSS rules do the following, in order:
+# - Hide the advice to run the cell (``gk-run``) outside a notebook, for example in a notebook exported to HTML.
+# - Show ``gk-wait`` instead of ``gk-run`` while the widget is loading. During that time, the widget's output is plain
+#   text with no child elements.
+# - Hide the error message of a widget that has no kernel.
+# - Delay the image by 1.5 s, so that it does not flash up before a live widget hides it.
 PICTURE = """<div data-gk-still="{uid}">
 <p class="gk-run">This is a saved picture. To start again, use <i>Run All Above</i>, and run this cell.
 If you have just installed groupkit, reload this page first.</p>
@@ -50,27 +52,29 @@ If you have just installed groupkit, reload this page first.</p>
 
 
 class SavedWidget(anywidget.AnyWidget):
-    """Base class of widgets whose last picture stays in a saved notebook. A subclass implements ``_still``."""
+    """Base class for widgets that leave a static image in a saved notebook. Subclasses implement ``_still``."""
 
-    _uid = traitlets.Unicode().tag(sync=True)  # identifies the widget and its picture on a page
-    _shown = traitlets.Float().tag(sync=True)  # when a cell showed it last, in seconds of wall time
+    _uid = traitlets.Unicode().tag(sync=True)  # Identifies the widget and its image in the browser.
+    _shown = traitlets.Float().tag(sync=True)  # When a cell last displayed the widget, as a Unix timestamp.
 
-    # The picture in the notebook, by MIME type. None turns its updates off, as before the widget is shown and after it
-    # is closed. An empty dict means that ``_update_after_cells`` has turned them on, but nothing is drawn yet.
+    # The image that is currently in the notebook, keyed by MIME type. None disables updates, which is the case before
+    # the widget is displayed and after it is closed. An empty dict means that ``_update_after_cells`` has enabled
+    # updates, but nothing has been drawn yet.
     _drawn: dict[str, str] | None = None
-    # What has shown the picture. ``%%capture`` replaces the shell's publisher by one that would swallow an update.
+    # The display publisher that first showed the image. Updates reuse it, because ``%%capture`` replaces the shell's
+    # publisher with one that would swallow them.
     _publisher: Any = None
 
     def __init__(self, **options: Any) -> None:
         uid = uuid4().hex
-        super().__init__(model_id=uid, _uid=uid, **options)  # ``revive.js`` finds the comm by this id
+        super().__init__(model_id=uid, _uid=uid, **options)  # ``revive.js`` uses this id to find the comm.
 
     def _still(self) -> tuple[str, str] | None:
-        """Returns the current picture as text and as SVG, or None if there is nothing to draw any more."""
+        """Returns the current image as ``(text, svg)``, or None if there is no longer anything to draw."""
         raise NotImplementedError
 
     def _repr_mimebundle_(self, **kwargs: Any) -> Any:
-        """Returns the widget and its picture as one output, for front ends in which two outputs do not work."""
+        """Returns the widget and its image as a single output, for front ends in which two outputs do not work."""
         bundle, still = super()._repr_mimebundle_(**kwargs), self._still()
         if bundle is None or still is None:
             return bundle
@@ -79,7 +83,7 @@ class SavedWidget(anywidget.AnyWidget):
         return {**data, "text/plain": text, "image/svg+xml": svg}, metadata
 
     def _ipython_display_(self) -> None:
-        """Shows the widget, and below it the picture for the saved notebook."""
+        """Displays the widget, followed by the image for the saved notebook."""
         shell = jupyter_shell()
         if shell is None or self.comm is None or not _can_hide_pictures():
             raise NotImplementedError  # IPython then uses ``_repr_mimebundle_``, or ``repr`` for a closed widget.
@@ -92,7 +96,7 @@ class SavedWidget(anywidget.AnyWidget):
         shell.display_pub.publish(self._drawn, transient=self._transient)
 
     def _update_after_cells(self) -> None:
-        """Updates the picture after each cell from now on."""
+        """Arranges for the image to be updated after each cell."""
         shell = jupyter_shell()
         if shell is not None and self._drawn is None:
             self._drawn = {}
@@ -101,11 +105,11 @@ class SavedWidget(anywidget.AnyWidget):
 
     @property
     def _transient(self) -> dict[str, str]:
-        """The display id with which IPython finds the output of the picture again."""
+        """The display id that identifies the image's output, so that it can be updated."""
         return {"display_id": f"groupkit-{self._uid}"}
 
     def _as_output(self) -> dict[str, str]:
-        """Returns the current picture by MIME type, or the last one if there is nothing to draw any more."""
+        """Returns the current image, keyed by MIME type, or the previous one if there is no longer anything to draw."""
         still = self._still()
         if still is None:
             return self._drawn or {"text/plain": ""}
@@ -115,14 +119,14 @@ class SavedWidget(anywidget.AnyWidget):
         return {"text/plain": text, "text/html": page}
 
     def _is_on_other_thread(self) -> bool:
-        """Whether the caller is on another thread than the simulation, which is usually on the main thread."""
+        """Whether the caller is on a different thread from the simulation, which usually runs on the main thread."""
         return threading.current_thread() is not threading.main_thread()
 
     def _cell_ended(self) -> None:
         self._update_still()
 
     def _update_still(self) -> None:
-        """Replaces the picture in the notebook with the current one."""
+        """Replaces the image in the notebook with the current one."""
         if self._drawn is not None:
             self._replace_still(self._as_output())
 
@@ -134,7 +138,7 @@ class SavedWidget(anywidget.AnyWidget):
             publisher.publish(output, transient=self._transient, update=True)
 
     def close(self) -> None:
-        """Removes the widget from all pages, and its picture from the notebook."""
+        """Closes the widget, removing all its views and its static image from the notebook."""
         if self._drawn is not None:
             self._replace_still({"text/plain": ""})
         self._drawn = None
@@ -142,15 +146,19 @@ class SavedWidget(anywidget.AnyWidget):
 
 
 def layout_option(layout: LayoutArgument) -> dict[str, Any]:
-    """Returns the keyword argument that passes ``layout`` on to a base class, or none if ``layout`` is None.
+    """Returns the keyword arguments that pass ``layout`` on to a base class. The dict is empty if ``layout`` is None.
 
-    A user's subclass may have set its layout already, or may have another base class that takes no layout.
+    None is not passed on because a user's subclass may already have set its layout, or may have another base class that
+    does not accept one.
     """
     return {} if layout is None else {"layout": layout}
 
 
 def _after_cell_callback(widget_ref: weakref.ref[SavedWidget], events: Any) -> Any:
-    """Returns a callback for ``post_run_cell``. It does not keep the widget alive, and unregisters itself after it."""
+    """Returns a ``post_run_cell`` callback that updates the widget's image.
+
+    The callback does not keep the widget alive, and unregisters itself once the widget has been closed or collected.
+    """
 
     def update(*_: Any) -> None:
         widget = widget_ref()
@@ -163,12 +171,12 @@ def _after_cell_callback(widget_ref: weakref.ref[SavedWidget], events: Any) -> A
 
 
 def _is_captured(shell: Any) -> bool:
-    """Whether ``%%capture`` is collecting the outputs now."""
+    """Whether ``%%capture`` is currently capturing output."""
     from IPython.core.displaypub import CapturingDisplayPublisher
 
     return isinstance(shell.display_pub, CapturingDisplayPublisher)
 
 
 def _can_hide_pictures() -> bool:
-    """Whether the CSS of one output reaches the other outputs. In Colab it does not: each cell is a separate page."""
+    """Whether the CSS in one output applies to other outputs. It does not in Colab, where each cell is its own page."""
     return "google.colab" not in sys.modules

@@ -1,4 +1,4 @@
-"""Argument checks of ``bind`` and ``LivePlot``."""
+"""Argument checks for ``bind`` and ``LivePlot``."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from groupkit.runtime.watchers import Source, source_of
 
 
 def checked_source(source: Any, caller: str) -> Source[Any]:
-    """Returns the value behind a watcher, or behind the ``when()`` of a cluster or a group.
+    """Returns the ``Source`` behind a watcher. For a cluster or a group, the watcher is its ``when()``.
 
-    Raises ``TypeError`` for anything else. Its text names the ``caller``.
+    Raises ``TypeError`` for anything else. ``caller`` is the name to use in the error message.
     """
     watcher = source.when() if isinstance(source, Cluster | Group) else source
     if not hasattr(type(watcher), "latest"):
@@ -25,7 +25,10 @@ def checked_source(source: Any, caller: str) -> Source[Any]:
 
 
 def check_plain_function(function: Any, expected: str) -> None:
-    """Raises ``TypeError`` if ``function`` is async or cannot take one value. ``expected`` begins the error text."""
+    """Raises ``TypeError`` unless ``function`` is a non-async callable that accepts one argument.
+
+    ``expected`` is the beginning of the error message.
+    """
     check_function(function, expected, None)
     if inspect.iscoroutinefunction(function):
         raise TypeError(f"{expected}; write it without async")

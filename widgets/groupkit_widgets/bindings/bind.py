@@ -1,4 +1,4 @@
-"""``bind``: lets any ipywidget show a value of the When API."""
+"""``bind``: makes any ipywidget display a value from the When API, such as ``group.when().committed()``."""
 
 from __future__ import annotations
 
@@ -14,31 +14,55 @@ from groupkit_widgets.bindings.arguments import check_plain_function, checked_so
 from groupkit_widgets.bindings.updater import WidgetUpdater
 
 WidgetT = TypeVar("WidgetT", bound=ipywidgets.Widget)
-SHARE = 1 / 30  # of the wall time, for all bindings
+SHARE = 1 / 30  # The fraction of wall time that all bindings together may use.
 
 
 def bind(widget: WidgetT, source: Any, function: Callable[[Any], Any] | None = None, trait: str = "value") -> WidgetT:
-    """Keeps a trait of an ipywidget equal to a watched value of a cluster.
+    """Keep a widget in sync with a changing value from a cluster, such as its leader or its commit index.
 
-    The binding ends with the widget or the cluster, when its cell or its ``interact`` runs again, and when the same
-    trait is bound again.
+    ``bind`` sets one trait (attribute) of the widget immediately, and sets it again when the value changes. If the
+    value changes quickly, intermediate values are skipped.
 
     Parameters
     ----------
     widget : ipywidgets.Widget
-        An open widget, such as ``Label()``.
-    source : watcher
-        ``group.when()``, ``cluster.when()``, ``group.when().committed()`` or ``group.when().log()``.
+        The widget to update, such as ``Label()``. It must not have been closed.
+    source : watcher, Cluster or Group
+        The value to follow: ``group.when()``, ``cluster.when()``, ``group.when().committed()`` or
+        ``group.when().log()``. Passing a cluster or a group is the same as passing its ``when()``.
     function : callable, optional
-        The widget shows ``function(value)``. By default it shows the value itself. An ``HTML`` widget escapes that
-        value, but takes the result of ``function`` as HTML.
+        If you pass a function, the widget shows ``function(value)`` rather than the value itself. In an ``HTML``
+        widget, the plain value is escaped, but the result of ``function`` is not: it is interpreted as HTML.
     trait : str, default "value"
-        The trait of the widget that is set.
+        The name of the trait to set, such as ``"disabled"``.
 
     Returns
     -------
     ipywidgets.Widget
-        The same ``widget``.
+        The widget that you passed in.
+
+    Raises
+    ------
+    TypeError
+        If ``widget`` is not an open widget, if ``source`` cannot be watched, or if ``function`` is async or does not
+        accept one argument. Also raised if the source provides a whole status, the trait is not a string, and there is
+        no ``function`` to convert the status.
+    ValueError
+        If the widget has no such trait.
+
+    Notes
+    -----
+    The updates stop when you close the widget or the cluster, when you bind the same trait of the widget again, or when
+    the cell or ``interact`` function that called ``bind`` runs again.
+
+    Examples
+    --------
+    Show the name of the leader in a label, and the commit index in a progress bar::
+
+        from ipywidgets import IntProgress, Label
+
+        label = bind(Label(), cluster.when(), lambda status: f"leader: {status.leader}")
+        bar = bind(IntProgress(max=20), group.when().committed())
     """
     if not isinstance(widget, ipywidgets.Widget) or widget.comm is None:
         raise TypeError(f"bind takes an open widget first, such as Label(), not {widget!r}")
@@ -66,5 +90,5 @@ def bind(widget: WidgetT, source: Any, function: Callable[[Any], Any] | None = N
             value = int(value)
         setattr(widget, trait, value)
 
-    WidgetUpdater(widget, trait, watched, show, SHARE)  # it keeps itself alive in ``WidgetUpdater.active``
+    WidgetUpdater(widget, trait, watched, show, SHARE)  # Kept alive by ``WidgetUpdater.active``.
     return widget

@@ -1,4 +1,4 @@
-"""The JavaScript and CSS of each widget as one file. ``dev.py bundle`` writes them."""
+"""The bundled JavaScript and CSS files of the widgets. ``dev.py bundle`` generates them."""
 
 from pathlib import Path
 

@@ -1,13 +1,14 @@
-"""``Stepper``: runs a protocol by hand, with one event for each click.
+"""``Stepper``: a widget for running a protocol by hand, one event per click.
 
-The steps themselves are made by ``groupkit.Stepping`` (``groupkit/experiments/explore/manual/``). This package shows
-them. A *position* is the state after some steps, and a *way* is the list of positions from the beginning.
+The steps themselves are executed by ``groupkit.Stepping`` (see ``groupkit/experiments/explore/manual/``), and this
+package displays them. A *position* is the state of the system after some steps, and a *way* is the list of positions
+from the beginning. The *page* is the part of the widget that runs in the browser.
 
-- ``widget.py``: the widget, and the messages of its page. Start here.
-- ``view.py``: one position as plain data for the page.
-- ``signs.py``: what is drawn of one peer.
-- ``diagram.py``: the space-time diagram as SVG.
-- ``still.py``: the picture for a saved notebook.
+- ``widget.py``: the widget, and the messages that it exchanges with the page. Start here.
+- ``view.py``: converts a position to plain data for the page.
+- ``signs.py``: decides how the attributes of a peer are shown.
+- ``diagram.py``: draws the space-time diagram as SVG.
+- ``still.py``: draws the static image for a saved notebook.
 - ``stepper.js``, ``parts.js`` and ``types.js``: the page.
 """
 

@@ -1,13 +1,13 @@
-"""Draws the space-time diagram of a ``Stepper`` as SVG, for its page and for a saved notebook.
+"""Draws the space-time diagram of a ``Stepper`` as SVG, for both the live widget and a saved notebook.
 
-In a ``Stepper``, the user runs a protocol by hand: each *step* is one action, such as the delivery of a message.
-``way`` is the path so far, as a ``Position`` (the state of all peers and messages) for each step: ``way[0]`` is the
-beginning, and ``way[n]`` the position after step n. Messages that were lost before ``way[0]`` are not drawn.
+In a ``Stepper``, the user runs a protocol by hand, and each *step* is one action, such as delivering a message. ``way``
+is the path so far, with a ``Position`` (the state of all peers and messages) for each step: ``way[0]`` is the initial
+position, and ``way[n]`` is the position after step n. Messages that were lost before ``way[0]`` are not drawn.
 
-Horizontal places are percentages, so the same SVG fits every width. The only labels are the numbers of steps and of
-terms, and each step has a column of its own.
+Each peer has a horizontal *lane*, and each step has its own column. The only labels are step numbers and term numbers.
+Horizontal coordinates are percentages, so the same SVG fits any width.
 
-A shape has a class such as ``gk-c-red`` in place of a colour. ``colours`` defines these classes for each theme.
+Shapes have a CSS class such as ``gk-c-red`` instead of a colour. ``colours`` defines these classes for each theme.
 """
 
 from __future__ import annotations
@@ -25,26 +25,26 @@ from groupkit.internal.colours import LIGHT, Theme, colour_of_leader, ink_on_ter
 from groupkit.plain.text import valid_xml
 from groupkit_widgets.stepper.signs import PeerSigns, signs
 
-TOP: Final = 6  # pixels above the first lane, for a crown
-AXIS: Final = 14  # pixels below the last lane
-FEW_STEPS: Final = 16  # up to so many steps, each has its number and large signs
+TOP: Final = 6  # The space above the first lane, in pixels, which is needed for a leader's crown.
+AXIS: Final = 14  # The space below the last lane, in pixels.
+FEW_STEPS: Final = 16  # With up to this many steps, every step is numbered, and there is space for larger symbols.
 CROWN: Final = "M-1 0l-.1-.95.65.53.45-.73.45.73.65-.53-.1.95z"
 
 
 def escape(text: str) -> str:
-    """Returns the text escaped for SVG, which allows no control characters."""
+    """Escapes text for SVG, and replaces control characters, which SVG does not allow."""
     return html.escape("".join(char if char.isprintable() else " " for char in valid_xml(text)))
 
 
 def term_class(term: int | None) -> str:
-    """Returns the CSS class with the colour of a term. The colours repeat, and term 0 has one of its own."""
+    """Returns the CSS class for the colour of a term. The colours repeat in a cycle, and term 0 has its own."""
     if term is None:
         return "gk-c-plain"
     return f"gk-c-{(term - 1) % len(LIGHT.terms) + 1 if term else 0}"
 
 
 def colours(theme: Theme, scope: str) -> str:
-    """Returns the CSS that gives each class its ``color`` inside the selector ``scope``."""
+    """Returns the CSS that sets the ``color`` of each class within the selector ``scope``."""
     named: dict[Any, str] = dict(enumerate((theme.none, *theme.terms)))
     named |= {name: getattr(theme, name) for name in ("ink", "paper", "amber", "red", "accent")}
     named |= {f"leader{number}": colour for number, colour in enumerate(theme.deep, 1)}
@@ -53,7 +53,7 @@ def colours(theme: Theme, scope: str) -> str:
 
 
 def token(peer: PeerSigns, radius: float) -> str:
-    """Returns a peer as SVG, drawn as on the dashboard, around the point (0, 0)."""
+    """Returns a peer's *token*, the symbol that represents it on the dashboard, as SVG centred on (0, 0)."""
     leads = peer.role == "leader"
     colour = f"gk-c-{colour_of_leader(peer.term)}" if leads else term_class(peer.term or 0)
     corner = 2 if peer.role == "observer" else radius
@@ -82,41 +82,41 @@ def _cross(size: float) -> str:
 
 @dataclass
 class Arrow:
-    """A message, with the steps in which it was sent, and in which it arrived or was lost."""
+    """A message, with the step in which it was sent and the step in which it was delivered or lost."""
 
-    delivery: Action  # the action that delivers it
+    delivery: Action  # The action that delivers the message.
     sent: int
-    ended: int | None = None  # None while it is on its way
+    ended: int | None = None  # None while the message is in flight.
     lost: bool = False
 
 
 def arrows(way: Sequence[Position]) -> list[Arrow]:
-    """Returns an arrow for each message of these steps, and one more for each extra delivery of a message."""
+    """Returns an arrow for each message sent in these steps, plus one for each duplicate delivery."""
     messages: list[Arrow] = []
     model, actions = way[-1].judge.space.model, way[-1].actions
-    # A start is a peer's first handler. It runs in step 0, unless it makes random choices (``draws``): then the user
-    # picks their result in a step, so it is among the ``actions``.
+    # A *start* is the first handler that a peer runs. It normally runs in step 0. If it makes random choices
+    # (``draws``), the user picks their outcome in a separate step, so the start is one of the ``actions`` instead.
     starts = [(0, start) for start in model.starts(actions) if not start.draws]
-    # ``actions`` begins with the actions that led to ``way[0]``, which get the step numbers up to 0. They only lose
-    # messages and run no handler, so ``way[step - 1]`` below is not read for them.
+    # ``actions`` begins with the actions that led to ``way[0]``, which get step numbers of 0 or less. These only lose
+    # messages and run no handler, so ``way[step - 1]`` below is not evaluated for them.
     first_step = 1 - len(way[0].actions)
     for step, action in [*starts, *enumerate(actions, first_step)]:
-        if action.sender:  # the action delivers, repeats or loses a message
+        if action.sender:  # The action delivers, duplicates or loses a message.
             delivery = action.event._replace(kind="deliver")
             arrow = next(arrow for arrow in messages if arrow.ended is None and arrow.delivery == delivery)
             if action.kind == "repeat":
                 messages.append(replace(arrow, ended=step))
             else:
                 arrow.ended, arrow.lost = step, action.kind == "lose"
-        if action.kind not in ("lose", "stop"):  # a handler runs, and may send
+        if action.kind not in ("lose", "stop"):  # A handler runs, and may send messages.
             # -1 is a placeholder: for a start, ``outcome`` ignores the state.
             state_before = -1 if action.kind == "start" else way[step - 1].local_state(action.peer)
             sent = model.outcome(state_before, action).sent
             messages += [Arrow(Action("deliver", to, number, action.peer), step) for to, number in sent]
-        for arrow in messages:  # a message to a peer that is down is lost
+        for arrow in messages:  # Messages to a peer that is down are lost.
             if arrow.ended is None and arrow.delivery.peer in way[max(step, 0)].judge.space.down:
                 arrow.ended, arrow.lost = step, True
-    # Messages that ended before ``way[0]`` are left out. If no action led there, those of step 0 are shown.
+    # Omit messages that ended before ``way[0]``. If no actions led to ``way[0]``, keep those that ended in step 0.
     return [arrow for arrow in messages if arrow.ended is None or arrow.ended > 0 or not way[0].actions]
 
 
@@ -131,10 +131,13 @@ class Diagram:
         self._lane_height = 28 if len(peers) <= 3 else 19
         self._radius = 8 if self._last_step <= FEW_STEPS and len(peers) <= 3 else 6
         self._columns = max(self._last_step, 7) + 1.5
-        self._id = uuid4().hex[:8]  # ids are shared by all pictures of a page
+        self._id = uuid4().hex[:8]  # SVG ids must be unique across all images on a web page.
 
     def as_data(self) -> dict[str, Any]:
-        """Returns the content of the ``svg`` element, and in pixels its least width, its height and that of a lane."""
+        """Returns the markup for the inside of the ``svg`` element, along with its dimensions in pixels.
+
+        ``width`` is the minimum width, ``height`` is the total height, and ``lane`` is the height of one lane.
+        """
         height = TOP + self._lane_height * len(self._signs) + AXIS
         svg = "".join([*self._steps(height), *self._lanes(), *self._arrows(), *self._events()])
         width = round(self._columns * (16 if self._last_step <= FEW_STEPS else 12))
@@ -147,7 +150,7 @@ class Diagram:
         return TOP + self._lane_height * (self._model.peers.index(peer) + 0.5)
 
     def _at(self, step: float, y: float, shape: str) -> str:
-        """Returns ``shape``, moved from the point (0, 0) to this step and height."""
+        """Returns ``shape``, translated from (0, 0) to the column of ``step`` and the height ``y``."""
         return f'<svg x="{self._x(step)}" y="{y}" style="overflow:visible" pointer-events="none">{shape}</svg>'
 
     def _line(self, start: tuple[float, float], end: tuple[float, float], style: str, title: str = "") -> str:
@@ -172,7 +175,7 @@ class Diagram:
             yield "</g>"
 
     def _lanes(self) -> Iterator[str]:
-        """Yields the lanes. A lane has the colour of its peer's term, which is full and wide while the peer leads."""
+        """Yields the lanes, each in the colour of its peer's term. A lane is bolder and wider while its peer leads."""
         for peer, states in self._signs.items():
             y = self._y(peer)
             yield self._line((0, y), (self._columns, y), 'class="gk-c-plain" opacity=".25"')
@@ -188,9 +191,10 @@ class Diagram:
                     yield self._line(*ends, f'class="{term_class(term or 0)}" stroke-width="3"')
 
     def _arrows(self) -> Iterator[str]:
-        """Yields the messages, and then the definitions of their arrowheads.
+        """Yields the arrows for the messages, followed by the definitions of their arrowheads.
 
-        A message on its way is a short dashed line towards its receiver. A lost one ends in a cross before it.
+        A message in flight is a short dashed line that points towards its receiver. A lost message ends in a cross just
+        short of the receiver's lane.
         """
         heads: dict[str, str] = {}
         for arrow in arrows(self._way):
@@ -224,10 +228,10 @@ class Diagram:
         return (old.role, old.term) != (new.role, new.term)
 
     def _events(self) -> Iterator[str]:
-        """Yields a sign for each step on the lane of its peer.
+        """Yields a symbol for each step other than a message loss, on the lane of the peer concerned.
 
-        It is a cross for a crash or an error, the peer's token if its role or term changes, a dot for another delivery,
-        and a diamond for anything else, such as a timer.
+        The symbol is a cross for a crash or an error, the peer's token if its role or term changes, a dot for any other
+        delivery, and a diamond for anything else, such as a timer.
         """
         for step, action in enumerate(self._way[-1].actions[len(self._way[0].actions) :], 1):
             if action.kind == "lose":

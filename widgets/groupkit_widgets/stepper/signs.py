@@ -1,4 +1,4 @@
-"""Chooses what a ``Stepper`` draws of a peer: role, term and log as graphics (*signs*), other attributes as text."""
+"""Decides how a ``Stepper`` shows a peer: role, term and log as symbols (*signs*), and other attributes as text."""
 
 from __future__ import annotations
 
@@ -11,17 +11,20 @@ from groupkit.timeline.short_texts import term_and_text
 
 
 class PeerSigns(NamedTuple):
-    """What is drawn of one peer. Role, term and log get the same signs as on the dashboard."""
+    """The data needed to draw one peer. The role, term and log use the same symbols as on the dashboard."""
 
     role: str
     term: int | None = None
-    log: list[tuple[int, str]] | None = None  # the term and the text of each entry
+    log: list[tuple[int, str]] | None = None  # The term and text of each entry.
     committed: int = 0
-    values: Mapping[str, str] = {}  # the attributes that have no sign, as text
+    values: Mapping[str, str] = {}  # The attributes that have no symbol, as text.
 
 
 def signs(position: Position, peer: str) -> PeerSigns:
-    """Returns what is drawn of a peer. An attribute becomes a sign if it has the name and shape that it has in Raft."""
+    """Returns the data needed to draw a peer.
+
+    An attribute is drawn as a symbol if it has the same name and structure as the corresponding attribute in Raft.
+    """
     if peer in position.judge.space.down:
         return PeerSigns("down")
     model, state = position.judge.space.model, position.local_state(peer)
@@ -37,7 +40,7 @@ def signs(position: Position, peer: str) -> PeerSigns:
         with_sign["log"] = [term_and_text(entry) for entry in log]
         if _is_count(committed) and committed <= len(log):
             with_sign["committed"] = committed
-    if isinstance(model, RaftModel):  # its other attributes are names of peers
+    if isinstance(model, RaftModel):  # The built-in Raft's other attributes are names of peers.
         values = {name: "–" if text == "None" else text.strip("'") for name, text in values.items()}
     without_sign = {name: text for name, text in values.items() if name not in with_sign}
     return PeerSigns("", values=without_sign)._replace(**with_sign)

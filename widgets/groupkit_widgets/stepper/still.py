@@ -1,4 +1,4 @@
-"""Draws a ``Stepper`` for a saved notebook: the violation, the diagram, and each step with its effects."""
+"""Draws the static image of a ``Stepper`` for a saved notebook: any violation, the diagram, and the list of steps."""
 
 from __future__ import annotations
 
@@ -13,15 +13,16 @@ from groupkit.timeline.sentences import counted
 from groupkit_widgets.stepper.diagram import TOP, Diagram, colours, escape
 from groupkit_widgets.stepper.view import QUICK_SEARCH
 
-WIDTH: Final = 640  # pixels, as are the following
+WIDTH: Final = 640  # In pixels, like the next four constants.
 MARGIN: Final = 12
 FONT_SIZE: Final = 12
 LINE_HEIGHT: Final = 17
-INDENT: Final = 32  # of steps, behind their numbers
+INDENT: Final = 32  # The indentation of a step's text, which leaves space for its number.
 QUIET: Final = 'class="gk-c-ink" opacity=".7"'
 RED: Final = 'class="gk-c-red"'
-LETTER_WIDTHS: Final = {" ijl'.,:;": 0.4, "frt()[]-_": 0.5, "abcdeghknopqsuvxyz0123456789": 0.72}  # times FONT_SIZE
-OTHER_WIDTH: Final = 1.25  # of any other character
+# Maps groups of characters to their width, as a multiple of ``FONT_SIZE``.
+LETTER_WIDTHS: Final = {" ijl'.,:;": 0.4, "frt()[]-_": 0.5, "abcdeghknopqsuvxyz0123456789": 0.72}
+OTHER_WIDTH: Final = 1.25  # The width of any other character.
 
 
 def picture(board: Board, way: Sequence[Position]) -> str:
@@ -39,7 +40,7 @@ def picture(board: Board, way: Sequence[Position]) -> str:
         canvas.put(f"{step}.", INDENT - 6, canvas.bottom + FONT_SIZE, 'text-anchor="end"')
         canvas.write(position.sentence.replace(" -> ", " → ", 1), "", INDENT)
         for kind, text in effects(way[: step + 1]):
-            if kind not in ("message", "timer"):  # a message or timer that matters appears as a later step
+            if kind not in ("message", "timer"):  # A message or timer that matters appears as a later step.
                 canvas.write(text, RED if kind in ("error", "refusal", "lost") else QUIET, INDENT + 12)
     height = canvas.bottom + MARGIN
     css = f"{colours(LIGHT, '.gk-steps')}@media (prefers-color-scheme:dark){{{colours(DARK, '.gk-steps')}}}"
@@ -52,7 +53,7 @@ def picture(board: Board, way: Sequence[Position]) -> str:
 
 
 class _Canvas:
-    """The parts of an SVG, filled from the top. ``bottom`` is the height that is used so far."""
+    """Collects the elements of an SVG from top to bottom. ``bottom`` is the height used so far."""
 
     def __init__(self) -> None:
         self.parts: list[str] = []
@@ -63,14 +64,14 @@ class _Canvas:
         self.parts.append(f'<text x="{x}" y="{y}" {style}>{escape(text)}</text>')
 
     def write(self, text: str, style: str, indent: int = 0) -> None:
-        """Adds text at the bottom, wrapped to the width."""
+        """Appends text at the bottom, wrapped to fit the width of the image."""
         for paragraph in text.splitlines():
             for line in _wrapped(paragraph, WIDTH - 2 * MARGIN - indent):
                 self.put(line, indent, self.bottom + FONT_SIZE, style)
                 self.bottom += LINE_HEIGHT
 
     def draw(self, diagram: Diagram, peers: Sequence[str]) -> None:
-        """Adds a diagram at the bottom, with the names of its peers. One with many steps is scaled down."""
+        """Appends a diagram at the bottom, with the names of its peers. It is scaled down if it is too wide."""
         data, left = diagram.as_data(), round(max(map(_width, peers))) + 8
         width = max(data["width"], WIDTH - 2 * MARGIN - left)
         scale = (WIDTH - 2 * MARGIN) / (left + width)
@@ -82,7 +83,10 @@ class _Canvas:
 
 
 def _width(text: str) -> float:
-    """Returns the pixels that a text needs in a wide, bold font: SVG cannot wrap, and the font is not known."""
+    """Estimates the width of ``text`` in pixels, for wrapping it, which SVG cannot do itself.
+
+    The actual font is not known, so the estimate assumes a wide, bold one.
+    """
     return FONT_SIZE * sum(map(_letter_width, text))
 
 
@@ -91,7 +95,7 @@ def _letter_width(letter: str) -> float:
 
 
 def _wrapped(text: str, room: float) -> Iterator[str]:
-    """Yields the text in lines of at most ``room`` pixels. A word may be broken after 32 characters."""
+    """Wraps text into lines that are at most ``room`` pixels wide. A word may be broken after 32 characters."""
     line = ""
     for word in re.findall(r"\s?\S{1,32}", text):
         if _width(line + word) > room:

@@ -1,7 +1,7 @@
-"""Converts a position of a ``Stepper`` to plain data for its page. ``types.js`` describes the fields.
+"""Converts a position of a ``Stepper`` to plain data for the browser. ``types.js`` describes the fields.
 
-In a ``Stepper`` the user chooses each event of a run by hand. A ``Position`` is the state after some steps, with the
-``choices`` for the next one. The ``Board`` has the invariants, the limits on faults, and perhaps a goal to reach.
+In a ``Stepper``, the user chooses each event of a run by hand. A ``Position`` is the state after some steps, together
+with the ``choices`` for the next step. The ``Board`` holds the invariants, the limits on faults, and an optional goal.
 """
 
 from __future__ import annotations
@@ -18,31 +18,33 @@ from groupkit.experiments.explore.notes import overtaken
 from groupkit_widgets.stepper.diagram import Diagram, term_class, token
 from groupkit_widgets.stepper.signs import PeerSigns, signs
 
-QUICK_SEARCH: Final = 200  # states that are tried after each step to reach the goal
-FEW_CELLS: Final = 6  # of a longer log, the beginning that all peers share is folded
+QUICK_SEARCH: Final = 200  # The number of states that are searched after each step to see if the goal is reachable.
+FEW_CELLS: Final = 6  # If a log is longer than this, the prefix that all peers share is collapsed.
 FAULT_LABELS: Final = {"lose": "lose", "repeat": "twice", "restart": "crash", "stop": "stay down"}
 Data = dict[str, Any]
 
 
 def view(board: Board, positions: Sequence[Position], place: int, story: Sequence[str] = ()) -> Data:
-    """Returns the position at the index ``place`` as plain data. *Next* leads to the positions after it.
+    """Returns ``positions[place]`` as plain data. Any later positions are those that the *Next* button leads to.
 
-    The lines of a ``story`` are shown before the first step."""
+    The lines of ``story`` are shown at the initial position, in place of the effects of the last step.
+    """
     now, model = positions[place], board.model
-    stuck = board.why_goal_unreachable(now, QUICK_SEARCH)  # the reason; "" if it is reachable; None if that is unknown
+    # Why the goal is unreachable. "" if it is reachable, and None if that is unknown.
+    stuck = board.why_goal_unreachable(now, QUICK_SEARCH)
     space = now.judge.space
-    # How much is left of each limit. ``space.stops`` counts the peers that steps have made stay down.
+    # How much of each limit remains. ``space.stops`` counts the peers that earlier steps have stopped permanently.
     left = space.left(now.state)._asdict() | {"down": board.limits.down - space.stops}
     violation = now.violation or stuck or ""
     notes: list[str] = []
     if violation:
-        notes += overtaken(model, now.actions)  # a note if a timer ran out before one that was due earlier
+        notes += overtaken(model, now.actions)  # Adds a note if a timer expired before one that was due earlier.
         notes += model.assumptions() if stuck else board.warnings()
     if now.error:
         notes.append("The peers are shown as they were before this step.")
     done = [Effect("state", line) for line in story] if story and not place else effects(positions[: place + 1])
     folded = _folded([signs(now, peer).log for peer in model.peers])
-    # The page keeps one peer in view: that of the last step, or at the beginning that of the first step to come.
+    # The browser keeps one peer in view: the peer of the last step or, at the initial position, that of the next step.
     step = max(place, 1)
     peer_in_view = positions[step].actions[-1].peer if step < len(positions) else None
     return {
@@ -68,13 +70,13 @@ def view(board: Board, positions: Sequence[Position], place: int, story: Sequenc
 def _checks(board: Board, now: Position, stuck: str | None) -> Iterator[Data]:
     """Yields each invariant, and then the goal, with its state: "holds", "broken" or "open"."""
     for number, (check, (why_broken, _)) in enumerate(zip(board.checks, now.verdicts), 1):
-        if board.open_starts(now):  # nothing is checked until the user has chosen each peer's random start
+        if board.open_starts(now):  # Nothing is checked until the user has made each peer's initial random choices.
             state = "open"
         else:
             state = "broken" if why_broken else "holds"
         yield {"text": board.titled(name_of(check)).replace("<lambda>", f"invariant {number}"), "state": state}
     if (goal := board.goal) is not None:
-        if stuck is None:  # the quick search has not decided it
+        if stuck is None:  # The quick search was inconclusive.
             text, state = "is not reached yet", "open"
         elif stuck:
             text, state = "can no longer be reached", "broken"
@@ -86,15 +88,15 @@ def _checks(board: Board, now: Position, stuck: str | None) -> Iterator[Data]:
 
 
 def _folded(logs: Sequence[Sequence[tuple[int, str]] | None]) -> int:
-    """Returns how many entries at the beginning of the logs get no cell. The last entry that all share keeps one."""
+    """Returns how many entries at the start of the logs are collapsed. The last shared entry always stays visible."""
     known = [log for log in logs if log is not None]
     shared = len(list(takewhile(lambda entries: len(set(entries)) == 1, zip(*known))))
     folded = min(shared - 1, max(map(len, known), default=0) - FEW_CELLS + 1)
-    return folded if folded > 1 else 0  # a single entry is not worth folding
+    return folded if folded > 1 else 0  # A single entry is not worth collapsing.
 
 
 def _peer(peer: str, before: Position, now: Position, folded: int) -> Data:
-    """Returns the card of one peer: its signs, its attributes before and after the last step, and its faults."""
+    """Returns the data for a peer's card: symbols, attributes before and after the last step, and fault buttons."""
     old, new = signs(before, peer), signs(now, peer)
     faults = [
         _button(text, action)
@@ -122,18 +124,18 @@ def _log_cells(peer: PeerSigns) -> Iterator[Data]:
 
 
 def _event(step: str, action: Action, faults: list[Data], waits: str = "") -> Data:
-    """Returns one line of the list of events. ``waits`` is the reason why the event cannot happen now, or ""."""
+    """Returns one line of the event list. ``waits`` is the reason why the event cannot happen yet, or "" if it can."""
     return {"step": step, "kind": action.kind, "faults": faults, "waits": waits}
 
 
 def _button(step: str, action: Action) -> Data:
-    """Returns the button for a fault. A click on it takes the step with the sentence ``step``."""
+    """Returns the button for a fault. Clicking it takes the step whose description is ``step``."""
     return {"label": FAULT_LABELS[action.kind] + (f", draws {action.drawn}" if action.draws else ""), "step": step}
 
 
 def _events(model: ProtocolModel, now: Position) -> list[Data]:
-    """Returns the events that can happen next, and then the messages and timers that have to wait, with the reason."""
-    faults: dict[Action, list[Data]] = {}  # the delivery of a message -> its buttons "lose" and "twice"
+    """Returns the events that can happen next, followed by the blocked messages and timers, each with the reason."""
+    faults: dict[Action, list[Data]] = {}  # Maps the delivery of a message to its "lose" and "twice" buttons.
     for text, action in now.choices.items():
         if action.kind in ("lose", "repeat"):
             faults.setdefault(action.event._replace(kind="deliver"), []).append(_button(text, action))
@@ -145,8 +147,8 @@ def _events(model: ProtocolModel, now: Position) -> list[Data]:
     messages = [Action("deliver", to, number, sender) for (sender, to), number in space.messages(now.state)]
     timers = [action for state in space.locals(now.state).values() for action, _ in model.timers(state)]
     for action in [*messages, *timers]:
-        if action not in listed:  # it is no choice now. Only messages have a ``sender``
+        if action not in listed:  # The action cannot be chosen at present. Only messages have a ``sender``.
             why = "behind an earlier one" if action.sender else "limit of timers"
             events.append(_event(model.sentence(action), action, [], why))
-        listed.discard(action)  # an equal message behind this one has to wait
+        listed.discard(action)  # An identical message that is queued behind this one has to wait.
     return events

@@ -1,11 +1,15 @@
-"""The widget ``Stepper``, and the messages that it exchanges with its page.
+"""The ``Stepper`` widget, and the messages that it exchanges with the browser.
 
-A page sends ``{"do": name, ...}``; ``_receive`` has all names. After each move, by a click or by a cell, the kernel
-sends the whole position as ``{"k": "view", ...}``.
+A *page* (a browser tab that shows the widget) sends ``{"do": name, ...}``, and ``_receive`` lists the possible names.
+After each move, whether it comes from a click or from a cell, the kernel sends the whole position as
+``{"k": "view", ...}``.
 
-The user tries to reach a violation. The base class ``Stepping`` keeps the state: ``_positions[n]`` is the position
-after n steps, and its ``actions`` are these steps. ``_place`` is the index of the present position, ``_now``. The page
-counts steps from the index ``_start``. ``_turn`` is a lock, and ``_in_time()`` holds it with a time limit.
+The user's aim is to reach a violation. The state is kept by the base class, ``Stepping``:
+
+- ``_positions[n]`` is the position after n steps, and its ``actions`` are those steps.
+- ``_place`` is the index of the current position, ``_now``.
+- ``_start`` is the index from which the page numbers the steps.
+- ``_turn`` is a lock. ``_in_time()`` holds it and also enforces a time limit.
 """
 
 from __future__ import annotations
@@ -28,27 +32,46 @@ from groupkit_widgets.stepper.view import QUICK_SEARCH, view
 
 
 class Stepper(Stepping, SavedWidget):
-    """Runs a protocol by hand: a click delivers or loses a message, lets a timer run out, or crashes a peer.
+    """A widget for running a protocol by hand, one event at a time.
 
-    It takes the arguments of ``explore``, or its result: ``Stepper(result)``; also a ``Situation``, or its answer. It
-    shows the invariants, the peers, a space-time diagram, what the last step did, and what can happen next. Each button
-    is also a method, see ``groupkit.Stepping``. A violation that you reach is *solved*: it shows the fewest moves.
+    With each click, you deliver or lose a message, make a timer expire, or crash a peer. The widget shows the
+    invariants, the peers, a space-time diagram, the effects of the last step, and the events that can happen next. When
+    you reach a violation, it says *Solved*, and shows the fewest moves possible if it can determine that number.
+
+    ``Stepper`` takes the same arguments as ``explore``; they are described under ``groupkit.Stepping``. To step through
+    a counterexample, pass the result of ``explore`` instead: ``Stepper(result)``. You can also pass a ``Situation``, or
+    an answer that a ``Situation`` has returned.
+
+    To control the widget from code, use the methods that it inherits from ``Stepping``: ``take``, ``undo``, ``redo``,
+    ``hint`` and ``as_cell``.
+
+    Examples
+    --------
+    Allow peers to vote twice in a term, and try to elect two leaders::
+
+        from groupkit import Rules
+
+        Stepper(rules=Rules().without("one_vote_a_term", "pre_vote"), timers=2)
     """
 
     _esm = bundle("stepper.min.js")
     _css = bundle("stepper.min.css") + colours(LIGHT, ".gk-stepper") + colours(DARK, ".gk-stepper[data-theme=dark]")
-    _channel = traitlets.Bool().tag(sync=True)  # whether pages send to the BroadcastChannel named _uid
+    _channel = traitlets.Bool().tag(sync=True)  # Whether pages send through the BroadcastChannel named ``_uid``.
 
     def _opened(self) -> None:
-        """Sets up the widget. The constructor of ``Stepping`` calls this when the first position is there."""
-        self._hints_asked = 0  # in this position. The first hint gives the distance, and the second the next step
-        self._last_picture: tuple[Any, str] = None, ""  # the steps of the last still picture, and its SVG
-        # Only the answer of a ``Situation`` has a ``_story``, its summary. If the situation names a leader, that leader
-        # sends heartbeats at once, and the answer may begin by losing them. The widget opens after these losses.
+        """Sets up the widget. ``Stepping.__init__`` calls this once the first position exists."""
+        # The number of hints requested in this position. The first gives the distance to a violation, and the second
+        # reveals the next step.
+        self._hints_asked = 0
+        self._last_picture: tuple[Any, str] = None, ""  # The actions shown in the last static image, and its SVG.
+        # Only the answer from a ``Situation`` has a ``_story``, which is its summary. If the situation specifies a
+        # leader, that leader sends heartbeats immediately, and the answer may begin by losing them. The widget opens at
+        # the position after these losses.
         if self._story:
             actions = self._positions[-1].actions
             self._place = self._start = next((n for n, action in enumerate(actions) if action.kind != "lose"), 0)
-        self._puzzle = _Glance(self._positions[-1].actions)  # the user's own moves begin after all given steps
+        # The user's own moves start after all the steps that were passed in.
+        self._puzzle = _Glance(self._positions[-1].actions)
         SavedWidget.__init__(self, _channel=old_kernels.needs_channel())
         self.on_msg(Stepper._receive)
         old_kernels.connect(self, self._uid, Stepper._receive)
@@ -64,7 +87,10 @@ class Stepper(Stepping, SavedWidget):
         self.send(json.loads(json.dumps({"k": "view", **shown, **extra_fields})))
 
     def _solved(self) -> str:
-        """Returns after how many moves of the user the present violation began, and the fewest if known; else ""."""
+        """Returns a message such as "Solved in 6 moves." if the user's own moves have reached a violation, else "".
+
+        Moves after the violation began are not counted. The fewest possible moves are also stated, if known.
+        """
         given, way = self._puzzle.actions, self._positions[len(self._puzzle.actions) : self._place + 1]
         moves = len(way)
         while moves and (way[moves - 1].violation or self._board.why_goal_unreachable(way[moves - 1], QUICK_SEARCH)):
@@ -75,7 +101,7 @@ class Stepper(Stepping, SavedWidget):
         return f"Solved in {counted(moves, 'move')}." + (f" The fewest possible: {len(fewest)}." if fewest else "")
 
     def _search_fewest(self) -> bool:
-        """Searches for a moment for the shortest solution of the puzzle. Returns whether to call it again."""
+        """Runs one slice of the search for the puzzle's shortest solution. Returns whether to call this again."""
         self._puzzle.resume()
         with suppress(_Paused):
             if self._puzzle.actions not in self._hints:
@@ -84,37 +110,43 @@ class Stepper(Stepping, SavedWidget):
         return self._puzzle.seconds < self._seconds
 
     def _outlook(self) -> dict[str, Any]:
-        """Returns a sentence if no violation can be reached any more, and the position to go ``back`` to, if known."""
-        step = self._dead_end()  # the index of the first position from which a violation is known to be unreachable
-        if not step:  # None: no such position is known. 0: no violation was ever reachable, so no step was a mistake
+        """Returns the fields that warn of a dead end, a position from which no violation can be reached.
+
+        ``outlook`` is the warning, or "" if there is none. ``back`` is the position to go back to, or None if unknown.
+        """
+        step = self._dead_end()  # The index of the first position that is known to be a dead end.
+        # None means that no dead end is known. 0 means that no violation was ever reachable, so no step was a wrong
+        # move.
+        if not step:
             return {"outlook": "", "back": None}
-        # ``_hints`` has the positions with a known path to a violation. If the previous position is among them, exactly
-        # this step was the mistake. Otherwise it may have been an earlier step.
+        # ``_hints`` holds the positions that have a known path to a violation. If the previous position is one of them,
+        # this step was the wrong move. Otherwise, it may have been an earlier step.
         if step > self._start and self._positions[step - 1].actions in self._hints:
             step -= self._start
             return {"outlook": f"Since step {step}, no violation can be reached.{self._doubts()}", "back": step - 1}
         return {"outlook": f"No violation can be reached from here.{self._doubts()}", "back": None}
 
     def _send_outlook(self, page: Any) -> None:
-        """Searches for a moment for a dead end or, once solved, for the fewest moves. Sends what is known.
+        """Runs one slice of a background search, and sends what is known so far.
 
-        With ``more``, the ``page`` should ask again. So a click never waits for more than one slice of the search.
+        The search looks for a dead end or, once the puzzle is solved, for the shortest solution. If ``more`` is true in
+        the reply, ``page`` should ask again. This way, a click never waits for more than one slice of the search.
         """
         with self._turn:
             more = False
-            with suppress(Exception):  # a mistake that lies ahead is reported at its step, or by a hint
+            with suppress(Exception):  # An error in a future step is reported when that step is taken, or by a hint.
                 more = self._search_fewest() if self._solved() else self._look_ahead()
             self.send({"k": "outlook", **self._outlook(), "solved": self._solved(), "more": more, "page": page})
 
     def _receive(self, request: dict[str, Any], buffers: Any) -> None:
-        """Handles a message from a page. Runs on any thread."""
+        """Handles a message from a page. May be called on any thread."""
         try:
             match request:
                 case {"do": "open"}:
                     self._send_view()
                 case {"do": "take", "step": str(step)} if step in self.choices:
                     self.take(step)
-                case {"do": "take"}:  # a second click, before the page had the answer to the first one
+                case {"do": "take"}:  # A second click, sent before the page received the reply to the first.
                     self._send_view()
                 case {"do": "go", "steps": int(steps)}:
                     self._go(steps)
@@ -142,7 +174,7 @@ class Stepper(Stepping, SavedWidget):
             self._send_view(hint=hint.text + (" Another hint shows the next step." if hint.steps else ""))
 
     def _repr_html_(self) -> None:
-        """Returns no HTML: some front ends would show the diagram of a ``Stepping`` in place of the widget."""
+        """Returns None, because some front ends would otherwise show the diagram from ``Stepping``, not the widget."""
 
     def _still(self) -> tuple[str, str] | None:
         with self._in_time():
