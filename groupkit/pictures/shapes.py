@@ -133,7 +133,7 @@ class Scale:
         return bool(start < self.low - 1e-6), bool(end > self.high + 1e-6)
 
     def apart(self, low: float, high: float) -> float:
-        """Returns the signed distance in pixels from the value ``low`` to the value ``high``."""
+        """Returns the distance in pixels between two values. It is negative if ``high`` is less than ``low``."""
         return (self.place(high) - self.place(low)) / self.unit
 
     def ticks(self, apart: float, least: float = 0.0) -> list[float]:

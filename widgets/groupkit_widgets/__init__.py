@@ -10,19 +10,21 @@ widgets in that kernel, not just groupkit's:
 
 To do this, groupkit wraps the kernel's handling of widget messages, and registers two hooks for IPython's
 ``pre_run_cell`` and ``post_run_cell`` events. The hooks install a SIGINT handler for each cell, which defers the stop
-button until the current simulation event has finished. groupkit does not patch ipykernel 7.0 to 7.3, JupyterLite or
-other kernels. If a new version of Python or ipykernel breaks one of the patches, a ``CompatibilityWarning`` tells you
-what has stopped working.
+button until the current simulation event has finished. On ipykernel 7.0 to 7.3, JupyterLite and other kernels, groupkit
+registers the hooks, but does not change the handling of widget messages. If a new version of Python or ipykernel breaks
+one of the patches, a ``CompatibilityWarning`` tells you what has stopped working.
 
 To prevent the import from making any of these changes, set the environment variable ``GROUPKIT_ADAPT_KERNEL=0`` first.
-The two hooks are still registered when you create your first cluster. On ipykernel 6, clicks are then not handled until
-the running cell has finished.
+The two hooks are still registered when you create your first cluster. With this setting, ipykernel 6 does not handle
+clicks until the running cell has finished.
 
 **Saved notebooks.** A saved notebook contains a static image of each widget. For a long run, a dashboard's image covers
-roughly the last 300 changes, such as faults and new leaders. If you display several dashboards for the same cluster,
-only the image of the most recent one is kept up to date. Each earlier image shows the cluster as it was at the end of
-that dashboard's cell, or after your last click in it. The same applies to ``TimelinePlot`` and to the parts of the
-dashboard, such as ``Topology``.
+roughly the last 300 changes (such as faults and new leaders) or the last 60 virtual seconds, whichever is longer.
+
+If you display several dashboards for the same cluster, only the image of the most recent one is kept up to date. Each
+earlier image shows the cluster as it was at the end of that dashboard's cell, or after your last click in it. The same
+applies to ``TimelinePlot`` and to the parts of the dashboard, such as ``Topology``. It does not apply to widgets that
+are displayed only inside a container such as an ``HBox``.
 """
 
 # Each widget has a Python part, which runs in the kernel, and a JavaScript part, which runs in the browser.

@@ -62,7 +62,7 @@ class SavedWidget(anywidget.AnyWidget):
     # updates, but nothing has been drawn yet.
     _drawn: dict[str, str] | None = None
     # The display publisher that first showed the image. Updates reuse it, because ``%%capture`` replaces the shell's
-    # publisher with one that would swallow them.
+    # publisher with one that would swallow them. It stays None if the image was first shown under ``%%capture``.
     _publisher: Any = None
 
     def __init__(self, **options: Any) -> None:

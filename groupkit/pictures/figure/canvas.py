@@ -18,7 +18,7 @@ from groupkit.pictures.shapes import BOLD, TEXT, Label, Line, Measure, Point, Sc
 from groupkit.timeline.content.chart import Content
 
 # Pixels
-STEP: Final = 4.0  # If one index is less than this high, the steps of a line are smoothed into a slope.
+STEP: Final = 4.0  # If consecutive indexes are closer together than this, a line's steps are smoothed into a slope.
 JUMP: Final = 8.0  # A rise that is higher than this is still drawn as a step.
 PAUSE: Final = 7.0  # A flat section that is longer than this stays flat, unless it is typical of the line.
 TOLERANCE: Final = 1.5  # How far a simplified line may deviate from the original.

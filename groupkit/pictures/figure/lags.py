@@ -132,7 +132,7 @@ def _lags(canvas: Canvas, peer: str) -> Iterator[Lag]:
     for first, last in _true_ranges(own < highest for own, highest in zip(indexes, group)):
         lag = Lag(peer, dict(enumerate(indexes[first:last], first)))
         start, end = canvas.times[first], canvas.times[last - 1] + 3 * canvas.time.unit
-        # The lost writes already have a red wedge here (see ``fall_marks.py``).
+        # Skip a lag during which writes were lost. That loss is drawn as a red wedge (see ``fall_marks.py``).
         is_in_wedge = any(fall.lost and start <= fall.time <= end for fall in commits.falls)
         if not is_in_wedge and len(_deep(canvas, lag)) >= LEAST_LENGTH:
             yield lag

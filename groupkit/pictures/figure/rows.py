@@ -24,7 +24,7 @@ MOST_SINGLE_FAULTS: Final = 12  # If there are more faults than this, bursts are
 ROOMY_ROWS: Final = 4  # A tall figure uses up to this many rows of faults just to make their labels fit.
 MOST_ROWS: Final = 5  # The maximum number of rows of faults.
 
-LEAST_BREAK: Final = 2.0  # A loss of the majority interrupts a leader's bar only if it is this many pixels long.
+LEAST_BREAK: Final = 2.0  # Losing the majority interrupts a leader's bar only if it lasts at least this many pixels.
 WAITS_APART: Final = 36.0  # Client waits can be merged if they are fewer than this many pixels apart.
 MARKS_APART: Final = 8.0  # Likewise for marks.
 LONGEST_JOINED_LABEL: Final = 60  # The maximum number of characters in a label that lists merged marks.
@@ -201,7 +201,8 @@ def _tight_rows(faults: Sequence[Bar], time: Scale) -> list[list[Bar]]:
 def worded(fault: Bar) -> Bar:
     """Returns a fault's bar with its labels worded for the figure.
 
-    An ongoing fault is labelled with its start time ("since 3 s") rather than with its duration.
+    An ongoing fault is labelled with its start time ("since 3 s", or "throughout" if it began at time 0) rather than
+    with its duration.
     """
     # The lane mixes all kinds of fault, so a bare value such as "500 ms" would be mistaken for a duration.
     if fault.setting is not None:

@@ -2,7 +2,8 @@
 
 The data is sent in *frames*. A frame is an update in the form of a dict, and has nothing to do with pandas. The first
 frame holds the state of all peers at one point in time, and the events since then. Live widgets then receive further
-frames that contain only what is new. A *row* is one recorded event. Times are in virtual seconds.
+frames that contain only what is new. A *row* is one event, either recorded or derived from the recording. Times are in
+virtual seconds.
 
 | key | meaning |
 |---|---|
@@ -65,7 +66,7 @@ MESSAGES = 40_000  # Above this limit, routine messages are dropped first, and t
 ROUTINE_KINDS = frozenset({"heartbeat", "append_reply", "commit"})
 TIMERS = 30_000  # Only the newest election timers are kept.
 SENTENCES = 6_000
-ENTRIES_SHOWN = 60  # The number of log entries that are sent per row. The newest are kept.
+ENTRIES_SHOWN = 60  # The maximum number of log entries that are sent per row. The newest are kept.
 # The kinds of recorded row that affect what the browser draws.
 PICTURED_KINDS = frozenset(
     {"state", "applied", "log", "committed", "bond", "fault", "violation", "values", "voters", "leave"}

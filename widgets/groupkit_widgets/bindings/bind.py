@@ -45,15 +45,16 @@ def bind(widget: WidgetT, source: Any, function: Callable[[Any], Any] | None = N
     ------
     TypeError
         If ``widget`` is not an open widget, if ``source`` cannot be watched, or if ``function`` is async or does not
-        accept one argument. Also raised if the source provides a whole status, the trait is not a string, and there is
-        no ``function`` to convert the status.
+        accept one argument. Also raised if you bind a whole status, such as ``cluster.when()``, to a trait that does
+        not hold text, without passing a ``function`` to convert it.
     ValueError
         If the widget has no such trait.
 
     Notes
     -----
-    The updates stop when you close the widget or the cluster, when you bind the same trait of the widget again, or when
-    the cell or ``interact`` function that called ``bind`` runs again.
+    The updates stop when the widget is closed, when the cluster ends, or when the peer that is being watched leaves.
+    They also stop when you bind the same trait of the widget again, or when the cell or ``interact`` function that
+    called ``bind`` runs again.
 
     Examples
     --------

@@ -175,7 +175,7 @@ class Diagram:
             yield "</g>"
 
     def _lanes(self) -> Iterator[str]:
-        """Yields the lanes, each in the colour of its peer's term. A lane is bolder and wider while its peer leads."""
+        """Yields the lanes, each in the colour of its peer's term. A leader's lane is wider and in full colour."""
         for peer, states in self._signs.items():
             y = self._y(peer)
             yield self._line((0, y), (self._columns, y), 'class="gk-c-plain" opacity=".25"')

@@ -36,11 +36,12 @@ class Stepper(Stepping, SavedWidget):
 
     With each click, you deliver or lose a message, make a timer expire, or crash a peer. The widget shows the
     invariants, the peers, a space-time diagram, the effects of the last step, and the events that can happen next. When
-    you reach a violation, it says *Solved*, and shows the fewest moves possible if it can determine that number.
+    your own moves break an invariant or make the goal unreachable, it says *Solved*, and shows the fewest moves
+    possible if it can determine that number.
 
-    ``Stepper`` takes the same arguments as ``explore``; they are described under ``groupkit.Stepping``. To step through
-    a counterexample, pass the result of ``explore`` instead: ``Stepper(result)``. You can also pass a ``Situation``, or
-    an answer that a ``Situation`` has returned.
+    ``Stepper`` takes the same arguments as ``explore``, but some defaults differ. In particular, ``timers`` defaults to
+    0. See ``groupkit.Stepping`` for details. To step through a counterexample, pass the result of ``explore`` instead:
+    ``Stepper(result)``. You can also pass a ``Situation``, or an answer that a ``Situation`` has returned.
 
     To control the widget from code, use the methods that it inherits from ``Stepping``: ``take``, ``undo``, ``redo``,
     ``hint`` and ``as_cell``.
