@@ -1,4 +1,8 @@
-"""Finds the exercise that a command names: a built-in one, such as ``vote``, or a lecturer's, as ``my.py:lock``."""
+"""Looks up an exercise by the name given on the command line, which is called its *address*.
+
+An address is either the name of a built-in exercise, such as ``vote``, or a file and a variable, such as
+``my.py:lock``.
+"""
 
 from __future__ import annotations
 
@@ -12,12 +16,12 @@ from groupkit import exercises
 from groupkit.exercises.error_texts import line_of
 from groupkit.exercises.exercise import Exercise
 
-# The built-in exercises, by their names.
+# The built-in exercises, by name.
 ALL: Final = {name: value for name in exercises.__all__ if isinstance(value := getattr(exercises, name), Exercise)}
 
 
 class Entry(NamedTuple):
-    """An exercise, the name of its variable, and the lecturer's file if it is not built in."""
+    """An exercise, the name of the variable that holds it, and the file that defines it (None if it is built in)."""
 
     exercise: Exercise
     variable: str
@@ -25,12 +29,12 @@ class Entry(NamedTuple):
 
     @property
     def address(self) -> str:
-        """The text with which ``look_up`` finds this exercise in another process."""
+        """The string to pass to ``look_up`` to find this exercise in another process."""
         return f"{self.file}:{self.variable}" if self.file else self.variable
 
 
 def look_up(address: str) -> Entry:
-    """Returns the exercise that ``address`` names. Raises ``LookupError`` with the reason if there is none."""
+    """Returns the exercise at ``address``. Raises ``LookupError`` with an explanation if there is none."""
     if address in ALL:
         return Entry(ALL[address], address)
     file, _, variable = (address, "", "") if address.endswith(".py") else address.rpartition(":")
@@ -49,7 +53,10 @@ def look_up(address: str) -> Entry:
 
 
 def _imported(path: Path) -> ModuleType:
-    """Imports the lecturer's file. A student's ``import`` then gets this module, and not a copy that was handed in."""
+    """Imports the lecturer's file.
+
+    The module is registered in ``sys.modules``, so a student's ``import`` gets it rather than a submitted copy.
+    """
     loaded = sys.modules.get(path.stem)
     if loaded is not None and getattr(loaded, "__file__", "") == str(path):
         return loaded
@@ -65,5 +72,5 @@ def _imported(path: Path) -> ModuleType:
         del sys.modules[path.stem]
         raise LookupError(f"{path.name} cannot be loaded: {type(error).__name__}: {error}{line_of(error)}") from None
     finally:
-        sys.path.remove(str(path.parent))  # the lecturer's own solution may be there
+        sys.path.remove(str(path.parent))  # that folder may contain the lecturer's own solution
     return module

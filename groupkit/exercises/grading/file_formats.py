@@ -1,4 +1,4 @@
-"""Reads the file that a student hands in: a Python file, a notebook, or one of them saved as text."""
+"""Extracts the code from a submitted file, which is a Python file or a notebook, possibly saved as a text file."""
 
 from __future__ import annotations
 
@@ -15,14 +15,15 @@ from groupkit.internal.bases import GroupkitError
 
 
 class Unreadable(ValueError, GroupkitError):
-    """A file that cannot be graded. The text says why."""
+    """A file cannot be read as code, so it cannot be graded. The message explains why."""
 
 
 class Block(NamedTuple):
-    """One cell of a notebook, or a whole file. ``name`` is shown in errors.
+    """The code of one notebook cell, or of a whole Python file.
 
-    ``writes`` has the arguments of ``%%writefile``, if the cell begins with that. ``magics`` has the number and the
-    text of each line that was replaced in ``text``. ``left_out`` is the body of a cell magic that is not run.
+    ``name`` identifies the block in error messages. If the cell writes a Python file with ``%%writefile``, ``writes``
+    holds the magic's arguments. ``magics`` holds the line number and original text of each IPython magic that was
+    replaced in ``text``. ``left_out`` is the body of a cell magic that the grader does not run.
     """
 
     name: str
@@ -33,11 +34,11 @@ class Block(NamedTuple):
 
 
 ADVICE: Final = "hand in the notebook (.ipynb) or a Python file (.py)"
-# ``classroom/archives.py`` writes one of these in place of a file that it cannot unpack or copy.
+# ``classroom/archives.py`` writes one of these markers instead of the content of a file that it cannot unpack or copy.
 NOT_UNPACKED: Final = b"\0not unpacked"
 NOT_READ: Final = b"\0not read"
 TOO_LARGE: Final = b"\0too large"
-NOT_CODE: Final = {  # how a file begins, and what it is
+NOT_CODE: Final = {  # the first bytes of a file -> a description for the error message
     NOT_READ: "locked, or may not be read",
     TOO_LARGE: "too large (the limit is 20 MB; for notebooks and archives 200 MB)",
     NOT_UNPACKED: "damaged in its archive, or needs a password",
@@ -52,7 +53,7 @@ NOT_CODE: Final = {  # how a file begins, and what it is
     b"\x89PNG": "a picture",
     b"\xff\xd8\xff": "a picture",
 }
-BYTE_ORDER_MARKS: Final = {  # the first one that fits counts
+BYTE_ORDER_MARKS: Final = {  # the first match is used
     codecs.BOM_UTF8: "utf-8-sig",
     codecs.BOM_UTF32_LE: "utf-32",
     codecs.BOM_UTF32_BE: "utf-32",
@@ -62,7 +63,7 @@ BYTE_ORDER_MARKS: Final = {  # the first one that fits counts
 
 
 def read(path: str | Path, shown: str = "") -> list[Block]:
-    """Returns the code in a file. Raises ``Unreadable`` if it has none. The error calls the file ``shown``."""
+    """Returns the code in a file, or raises ``Unreadable``. Error messages refer to the file as ``shown``."""
     path, shown = Path(path), shown or str(path)
     if path.is_dir():
         raise Unreadable(f"{shown} is a folder: name a file in it, or grade all of them with 'class'")
@@ -83,9 +84,9 @@ def read(path: str | Path, shown: str = "") -> list[Block]:
 
 
 def decoded(data: bytes) -> str:
-    """Returns the text of a file, in the encoding that it names, or else in UTF-8, UTF-16 or Windows-1252."""
+    """Decodes a file using the encoding that it declares, or otherwise as UTF-8, UTF-16 or Windows-1252."""
     encoding = next((name for mark, name in BYTE_ORDER_MARKS.items() if data.startswith(mark)), "")
-    if not encoding and b"\0" in data[:200]:  # Python code begins with ASCII, of which UTF-16 fills every other byte
+    if not encoding and b"\0" in data[:200]:  # code starts with ASCII, so in UTF-16 every other byte is zero
         encoding = "utf-16-le" if data[1:2] == b"\0" else "utf-16-be"
     if not encoding:
         try:
@@ -94,8 +95,8 @@ def decoded(data: bytes) -> str:
         except (SyntaxError, UnicodeDecodeError):
             encoding = "cp1252"
     text = data.decode(encoding, errors="replace")
-    text = text.replace("\r\n", "\n").replace("\r", "\n").rstrip("\x1a")  # Ctrl-Z is the end-of-file mark of DOS
-    # Code that was copied from a web page may have zero-width and no-break spaces, which are syntax errors in Python.
+    text = text.replace("\r\n", "\n").replace("\r", "\n").rstrip("\x1a")  # Ctrl-Z is the DOS end-of-file marker
+    # Code copied from a web page may contain zero-width and no-break spaces, which are syntax errors in Python.
     return re.sub("[\u200b\ufeff]", "", text.replace("\u00a0", " "))
 
 
@@ -105,7 +106,7 @@ def _code_cells(text: str, path: Path, shown: str) -> list[Block] | None:
         return None
     try:
         notebook: Any = json.loads(text)
-        # Version 3 of the notebook format has its cells in "worksheets", and their code in "input".
+        # Version 3 of the notebook format stores the cells under "worksheets", and their code under "input".
         cells = notebook["cells"] if "cells" in notebook else notebook["worksheets"][0]["cells"]
         return [
             Block(f"{path.name}, cell {number}", _joined(cell.get("source", cell.get("input", ""))))
@@ -115,7 +116,7 @@ def _code_cells(text: str, path: Path, shown: str) -> list[Block] | None:
     except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
         if path.suffix != ".ipynb":
             return None
-        if text.strip() and not text.lstrip().startswith("{"):  # a Python file with another name
+        if text.strip() and not text.lstrip().startswith("{"):  # a Python file with the wrong extension
             return None
         raise Unreadable(f"{shown} is {'no complete notebook' if text.strip() else 'empty'}: save it again") from None
 
@@ -124,11 +125,12 @@ def _joined(source: str | list[str]) -> str:
     return source if isinstance(source, str) else "".join(source)
 
 
-# -- what only a notebook understands
+# -- IPython syntax
 
-RUNNING_MAGICS: Final = ("time", "timeit", "capture", "prun")  # cell magics that run the cell
-OTHER_LANGUAGES: Final = ("script", "bash", "sh", "html", "markdown", "latex", "writefile", "file")  # define no name
-# Data files pass these patterns, too. To take linear time, they stay within a line and do not backtrack.
+RUNNING_MAGICS: Final = ("time", "timeit", "capture", "prun")  # cell magics that run the cell as Python
+# Cell magics that define no Python names.
+OTHER_LANGUAGES: Final = ("script", "bash", "sh", "html", "markdown", "latex", "writefile", "file")
+# These patterns also run on large data files. To take linear time, they stay within one line and do not backtrack.
 MAGICS: Final = (
     (re.compile(r"^((?:[\w., \t]|\[[^\]\n]*+\])++=[ \t]*+)[%!].*$", re.MULTILINE), r"\1None"),  # files = !ls
     (re.compile(r"^([ \t]*+)([%!?].*|[\w.]++\?{1,2}[ \t]*+)$", re.MULTILINE), r"\1pass"),  # %matplotlib inline, len?
@@ -136,11 +138,11 @@ MAGICS: Final = (
 
 
 def as_code(name: str, text: str) -> Block:
-    """Returns a cell as a block of plain Python."""
+    """Converts a notebook cell to a block of plain Python."""
     magic = re.match(r"\s*%%(?:writefile|file)[ \t]+(?P<arguments>.+)", text)
     if magic and re.search(r"\.py\b", magic["arguments"]):
         return Block(name, text[magic.end() :], magic["arguments"])
-    if re.fullmatch(r"(?:run|time) .++\s*+", text) and not parses(text):  # a cell of one line needs no %
+    if re.fullmatch(r"(?:run|time) .++\s*+", text) and not parses(text):  # in a one-line cell, the % is optional
         text = f"%{text}"
     code = without_magics(text)
     if code == text:
@@ -152,8 +154,8 @@ def as_code(name: str, text: str) -> Block:
 
 
 def without_magics(text: str) -> str:
-    """Returns the code without IPython's magics. Lines keep their numbers."""
-    if not re.search("[%!?]", text) or parses(text):  # to parse a large data file takes much memory
+    """Returns the code with IPython magics removed. Line numbers are preserved."""
+    if not re.search("[%!?]", text) or parses(text):  # avoid parsing large data files, which needs a lot of memory
         return text
     if cell_magic := re.match(r"\s*%%(?P<name>\w+).*", text):
         if cell_magic["name"] not in RUNNING_MAGICS:
@@ -162,14 +164,15 @@ def without_magics(text: str) -> str:
     old_lines = text.split("\n")
     for pattern, replacement in MAGICS:
         text = pattern.sub(replacement, text)
-    # A line such as "!= other" or "% 2" may continue an expression. But "% matplotlib inline" is a magic.
+    # A line such as "!= other" or "% 2" may continue an expression, but "% matplotlib inline" is a magic. So keep such
+    # lines only if the code then parses.
     lines = [old if old.lstrip().startswith(("!=", "% ")) else new for old, new in zip(old_lines, text.split("\n"))]
     with_operators = "\n".join(lines)
     return with_operators if with_operators != text and parses(with_operators) else text
 
 
 def parses(text: str) -> bool:
-    """Whether this is Python, top-level ``await`` included."""
+    """Whether the text is valid Python, allowing top-level ``await``."""
     try:
         compile(text, "", "exec", ast.PyCF_ONLY_AST | ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True)
     except (SyntaxError, ValueError, RecursionError, MemoryError):

@@ -1,11 +1,12 @@
-"""Grades a file in a process of its own, which can be stopped whatever the solution does.
+"""Grades a file in a separate process, so that grading can be stopped whatever the solution does.
 
-The process (``grading_process.py``) appends a line of JSON to the file ``steps`` before each step. When it has ended or
-was stopped, the last line shows how far it came:
+Before each step, the process (``grading_process.py``) appends a line of JSON to a file called ``steps``. After the
+process has ended or been stopped, the keys in the last line show how far it got:
 
-- ``result``: it has finished.
-- ``classes``: it was stopped while it checked these classes. The solution fails every part.
-- ``statement``: it was stopped while it loaded this statement. A new process tries again without the statement.
+- ``result``: it finished.
+- ``classes``: it was stopped while checking these classes. The solution fails every part.
+- ``statement``: it was stopped while running this statement of the file. A new process tries again and skips the
+  statement, up to ``MOST_SKIPPED`` times.
 - Anything else: the file is not graded.
 """
 
@@ -31,8 +32,8 @@ from groupkit.exercises.grading.file_formats import Unreadable, read
 from groupkit.exercises.grading.grading_process import CPU_SECONDS, MEMORY, Job
 from groupkit.exercises.grading.results import FileResult, as_result, ungraded
 
-LIMIT: Final = 60.0  # seconds of wall time for one file
-MOST_SKIPPED: Final = 4  # statements that are left out because they do not end
+LIMIT: Final = 60.0  # seconds of wall-clock time for each attempt to grade a file
+MOST_SKIPPED: Final = 4  # the maximum number of statements that are skipped because they do not finish
 PROCESS_CODE: Final = "from groupkit.exercises.grading.grading_process import work; work()"
 
 
@@ -45,29 +46,31 @@ def grade_file(
     shown: str = "",
     ended: Event | None = None,
 ) -> FileResult:
-    """Grades one file, and takes at most ``limit`` seconds for each attempt.
+    """Grades one file, allowing at most ``limit`` seconds for each attempt.
 
-    ``names`` are the classes to grade, with commas between them. Without them, ``find_solution.py`` looks for the
-    student's solution. ``shown`` is the name of the file in messages, by default ``path``. A caller can stop a worker
-    thread, which gets no Ctrl-C, by setting ``ended``: this function then raises ``KeyboardInterrupt``.
+    ``names`` is a comma-separated list of the classes to grade. If it is empty, ``find_solution.py`` chooses them.
+    ``shown`` is the name to use for the file in messages, and defaults to ``path``.
+
+    Worker threads do not receive Ctrl-C. To interrupt this function in one, set the ``ended`` event, which makes it
+    raise ``KeyboardInterrupt``.
     """
     exercise, shown = entry.exercise, shown or path
     try:
         read(path, shown)
     except (Unreadable, OSError) as error:
         return ungraded(exercise, str(error), shown, "unreadable")
-    skipped: dict[str, str] = {}  # the place of a statement -> why it was stopped
+    skipped: dict[str, str] = {}  # the location of a statement -> why it was stopped
     while True:
         with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
             job = Job(entry.address, os.path.abspath(path), shown, names, seed, folder, [*skipped])
             why = _run([sys.executable, "-c", PROCESS_CODE, json.dumps(job)], limit, ended)
             step = _last_step(Path(folder, "steps"))
-        why = step.get("why", why)  # a process that stops itself, for example when it is idle, writes its own reason
+        why = step.get("why", why)  # a process that stops itself, for example when it is idle, records its own reason
         if "result" in step:
             result = FileResult(*step["result"])
             found_no_solution = result.content == "nothing"
             if found_no_solution and skipped:
-                # The solution may need a skipped statement. So report why one was stopped, not that a class is missing.
+                # The solution may depend on a skipped statement, so report that rather than a missing class.
                 return ungraded(exercise, f"{shown} cannot be loaded. {min(skipped.values())}", shown)
             return result
         if "classes" in step:
@@ -84,7 +87,7 @@ def _last_step(file: Path) -> dict[str, Any]:
 
 
 def _run(command: list[str], limit: float, ended: Event | None) -> str:
-    """Runs a command until it ends or must be stopped. Returns the reason to give if it has left no result."""
+    """Runs a command until it ends or has to be stopped. Returns the message to report if it left no result."""
     env = {**os.environ, "PYTHONHASHSEED": "0", "MPLBACKEND": "Agg", "OPENBLAS_NUM_THREADS": "1"}
     env.update(PYTHONUTF8="1", PYTHONIOENCODING="utf-8:replace")  # a grade must not depend on the system's encoding
     silent: Any = subprocess.DEVNULL
@@ -104,9 +107,9 @@ def _run(command: list[str], limit: float, ended: Event | None) -> str:
 
 
 def _wait(process: subprocess.Popen[bytes], limit: float, ended: Event | None) -> str:
-    """Waits until the process ends, and returns "". If it must be stopped before that, returns the reason.
+    """Waits for the process to end, and returns "". If it exceeds a limit first, returns the reason to stop it.
 
-    Memory is measured from here, because only Linux enforces the limit that the process sets for itself.
+    Memory use is monitored from this process, because only Linux enforces the limit that the child sets for itself.
     """
     end = time.monotonic() + limit
     while time.monotonic() < end:
@@ -122,7 +125,10 @@ def _wait(process: subprocess.Popen[bytes], limit: float, ended: Event | None) -
 
 
 def _with_children(process: subprocess.Popen[bytes]) -> list[psutil.Process]:
-    """Returns the process and all that it has started. On Windows, an environment's Python starts the real one."""
+    """Returns the process and all its descendants.
+
+    On Windows, a virtual environment's Python is a launcher that starts the real interpreter as a child.
+    """
     try:
         first = psutil.Process(process.pid)
         return [first, *first.children(recursive=True)]
@@ -131,7 +137,7 @@ def _with_children(process: subprocess.Popen[bytes]) -> list[psutil.Process]:
 
 
 def _stop(process: subprocess.Popen[bytes]) -> None:
-    """Stops the process and all that it has started."""
+    """Kills the process, together with the processes that it has started."""
     with suppress(OSError):
         if sys.platform == "win32":
             for child in _with_children(process)[1:]:

@@ -1,23 +1,27 @@
-"""Decides which class of a file is the solution of an exercise, or says why that is not clear.
+"""Decides which class in a submitted file is the solution, or explains why that is unclear.
 
-A student may hand in a whole lesson, with its examples, the templates of other exercises, and several attempts. Unless
-the lecturer names the class, it is chosen in these steps:
+A student may submit a whole lesson notebook, with its examples, the templates (starter code) of other exercises, and
+several attempts. Unless the lecturer names the class, it is chosen as follows:
 
-1. Drop the classes that are no attempt at this exercise, such as the examples of a lesson (``_why_not``).
-2. Drop those that are still the template (``_unwritten``). If no class is left, the template gets 0 points.
-3. Prefer the newest class with an expected name, such as that of the template. Otherwise prefer the classes that the
-   file itself passes to ``check``.
-4. If classes with different names are still left, raise ``Unclear``. Otherwise the newest one is the solution.
-5. If the exercise takes several classes, add the others (``_with_partners``).
+1. Discard classes that are not attempts at this exercise, such as the examples in a lesson (``_why_not``).
+2. Discard classes that are still the template (``_unwritten``). If none are left, the template gets 0 points.
+3. Prefer the newest class with an expected name, such as the name in the template. Otherwise, prefer the classes that
+   the file itself passes to ``check``.
+4. If classes with different names remain, raise ``Unclear``. Otherwise, the newest one is the solution.
+5. If the exercise takes several classes, add the remaining ones (``_with_partners``).
 
-The other attempts are returned too, so that ``grading_process.py`` can refuse a grade if one of them is better.
+The other attempts are returned too, so that ``grading_process.py`` can withhold the grade if one of them is better.
 
-A class's *fingerprint* is a hash of its body, which shows whether the student has changed it. ``exercise.takes`` names
-the classes of a solution, such as a coordinator and a worker; those after the first are its *partners*.
+A class's *fingerprint* is a hash of its body, which shows whether the student has changed it. If a solution consists of
+several classes, such as a coordinator and a worker, those after the first are called its *partners*.
 
-``exercise.begin`` is the source of the template, whose class is usually called "Mine". ``exercise.names`` are further
-names for that class, such as "MyVote" in a lesson. ``loaded.defined`` lists each definition of a ``Node`` class in the
-file, the oldest first. ``loaded.broken`` has the error for each class name whose last definition has failed.
+This module relies on the following attributes:
+
+- ``exercise.begin`` is the source of the template, whose class is usually called "Mine".
+- ``exercise.names`` lists other names for that class, such as "MyVote" in a lesson.
+- ``exercise.takes`` lists the classes that make up a solution.
+- ``loaded.defined`` lists every definition of a ``Node`` subclass in the file, oldest first.
+- ``loaded.broken`` holds the error for each class name whose last definition failed.
 """
 
 from __future__ import annotations
@@ -41,19 +45,19 @@ Solution = tuple[ClassDefinition, ...]  # one class for each name in the ``takes
 
 
 class Unclear(GroupkitError):
-    """A file may have a solution, but it cannot be graded. The text says why."""
+    """A file may contain a solution, but cannot be graded. The message explains why."""
 
     content: Content = "unclear"
 
 
 class NoSolution(Unclear):
-    """A file has no class for this exercise."""
+    """A file contains no class for this exercise."""
 
     content: Content = "nothing"
 
 
 class OtherClass(NoSolution):
-    """A file has an attempt, but not under the name that the lecturer has stated."""
+    """A file contains an attempt, but not under the class name that the lecturer specified."""
 
     content: Content = "other class"
 
@@ -63,31 +67,34 @@ class Choice(NamedTuple):
 
     solution: Solution
     others: tuple[Solution, ...] = ()  # other attempts that the student may have meant
-    unwritten: str = ""  # why the solution is still the template, or ""
+    unwritten: str = ""  # a message if the solution is still the template, otherwise ""
 
 
 def choose(exercise: Exercise, loaded: LoadedFile, names: str = "") -> Choice:
-    """Returns the solution in a file, or raises ``Unclear``. ``names`` are the classes that the lecturer has stated."""
+    """Returns the solution in a file, or raises ``Unclear``.
+
+    ``names`` is a comma-separated list of the classes that the lecturer specified, or "" to choose automatically.
+    """
     candidates = _Candidates(exercise, loaded)
     return candidates.named(names.split(",")) if names else candidates.meant()
 
 
 class _Candidates:
-    """The classes of one file, as candidates for one exercise."""
+    """The classes in one file, considered as possible solutions to one exercise."""
 
     def __init__(self, exercise: Exercise, loaded: LoadedFile) -> None:
         self.exercise, self.loaded = exercise, loaded
         self.template = classes_in(exercise.begin)  # the name and the fingerprint of each class
-        # With a single class, ``takes`` is by default just ("solution",). The last class of the template gives the
-        # name.
+        # If the solution is a single class, ``takes`` defaults to ("solution",), which is not a class name. Use the
+        # name of the template's last class instead.
         main = exercise.takes[:1] if len(exercise.takes) > 1 else [name for name, _ in self.template[-1:]]
         self.expected = [*exercise.names, *main]  # the usual names of the solution's first class
         self.latest = {  # the last definition of each name
             definition.name: definition for definition in loaded.defined if definition.name not in loaded.broken
         }
         self.examples = {definition.cls for definition in loaded.defined if self._is_example(definition)}
-        # The unchanged examples of lessons, which a solution must not inherit from. It may inherit from the
-        # ``SCAFFOLDS``, and from the templates, whose names begin with "My".
+        # The unmodified lesson examples that a solution must not inherit from. It may inherit from the ``SCAFFOLDS``,
+        # and from the templates, whose names start with "My".
         self.answers = {
             cls
             for name, cls, _, fingerprint in loaded.defined
@@ -95,9 +102,12 @@ class _Candidates:
         }
 
     def named(self, names: list[str]) -> Choice:
-        """Returns the last written definitions of these names as the solution, unless they are no attempt."""
+        """Chooses the classes with these names, preferring the last definition that is not just the template.
+
+        Raises ``Unclear`` if they are missing or cannot count as the student's attempt.
+        """
         self._check_loaded(names)
-        self.examples -= {  # an example that the student has changed counts if the lecturer asks for it
+        self.examples -= {  # a modified example is eligible if the lecturer names it
             cls
             for name, cls, _, fingerprint in self.loaded.defined
             if name in names and (name, fingerprint) not in lesson_classes()
@@ -118,7 +128,7 @@ class _Candidates:
         return Choice((first, *[self._versions(name)[0] for name in names[1:]]), (), self._unwritten(first))
 
     def meant(self) -> Choice:
-        """Returns the solution that the student has most likely meant."""
+        """Chooses the solution that the student most likely meant."""
         self._check_loaded([*self.expected, *self.exercise.takes[1:]])
         fitting = [definition for definition in reversed(self.loaded.defined) if not self._why_not(definition)]
         attempts = [definition for definition in fitting if not self._unwritten(definition)]  # the newest first
@@ -137,7 +147,10 @@ class _Candidates:
         return Choice(solution, tuple(others))
 
     def _untouched_template(self, fitting: list[ClassDefinition]) -> Choice:
-        """Returns the choice for a file without an attempt. Raises if the attempt may be a class that has failed."""
+        """Chooses the template, for a file that contains no attempt.
+
+        Raises ``Unclear`` if there is no template either, or if the attempt may be a class that failed to load.
+        """
         self._check_loaded([name for name in self.loaded.broken if name not in dict(lesson_classes())])
         if not fitting:
             raise self._no_solution()
@@ -145,7 +158,7 @@ class _Candidates:
         return Choice((template,), (), self._unwritten(template))
 
     def _checked_in_file(self) -> list[tuple[type, ...]]:
-        """Returns the classes of each call in which the file itself checks this exercise."""
+        """Returns the classes passed in each of the file's own calls to this exercise's ``check``."""
         return [
             classes
             for exercise, classes in self.loaded.checked
@@ -153,14 +166,14 @@ class _Candidates:
         ]
 
     def _checked_partners(self, first: ClassDefinition) -> list[tuple[type, ...]]:
-        """Returns the further classes of each such call that begins with this class."""
+        """Returns the partners from each of the file's own ``check`` calls whose first argument is this class."""
         return [classes[1:] for classes in self._checked_in_file() if classes[0] is first.cls]
 
     def _with_partners(self, first: ClassDefinition) -> list[Solution]:
-        """Returns the solutions that begin with this class: the likeliest first, then those with earlier partners.
+        """Returns the solutions that start with this class: the most likely first, then those with older partners.
 
-        The partners are the classes with which the file checks it, or else the only other class, or else the classes
-        with the names in ``takes``.
+        The partners are the classes that the file passes to ``check`` together with this one. Failing that, the only
+        other class is used, or else the classes that are named in ``takes``.
         """
         name_of = {definition.cls: definition.name for definition in self.loaded.defined}
         checked = {tuple([name_of.get(cls, "") for cls in partners]) for partners in self._checked_partners(first)}
@@ -183,15 +196,15 @@ class _Candidates:
         ]
 
     def _versions(self, name: str) -> list[ClassDefinition]:
-        """Returns the definitions of this name: the newest first, and an untouched template last."""
+        """Returns the definitions with this name, newest first, but with any untouched template last."""
         versions = [definition for definition in reversed(self.loaded.defined) if definition.name == name]
         return sorted(versions, key=lambda definition: (definition.name, definition.fingerprint) in self.template)
 
     def _is_example(self, definition: ClassDefinition) -> bool:
-        """Whether this class is an example of a lesson.
+        """Whether this class is an example from a lesson.
 
-        If the file is a lesson, an edited class with the name of an example counts as an example, too. The exception
-        is a direct subclass of ``Node`` that has an expected name or is passed to ``check``.
+        If the file is a lesson, a class that has the name of an example counts as one even if it was edited. The
+        exception is a direct subclass of ``Node`` that has an expected name or is passed to ``check``.
         """
         name, cls, _, fingerprint = definition
         if name in self.exercise.names:
@@ -203,12 +216,12 @@ class _Candidates:
         return file_is_lesson and not from_scratch and name in dict(lesson_classes())
 
     def _why_not_own(self, definition: ClassDefinition) -> str:
-        """Returns why this class has an answer that the student has not written, or else ""."""
+        """Returns a message if this class is, or inherits, an answer that the student did not write, or "" if not."""
         exercise, cls = self.exercise, definition.cls
         start = getattr(exercise, "Start", None)  # the base class that the exercise provides, if any
         if cls in self.examples:
             return f"{definition.name} belongs to another part of a lesson"
-        # With a provided base class, only the origin of the methods that the student has to write (``own``) matters.
+        # If the exercise provides a base class, only the origin of the methods that the student must write matters.
         bases = [owner(cls, name) for name in exercise.own] if start else cls.__mro__
         for base in bases:
             if base in self.answers:
@@ -218,26 +231,26 @@ class _Candidates:
         return ""
 
     def _why_not(self, definition: ClassDefinition) -> str:
-        """Returns why this class is no attempt at the exercise, or "" if it is one."""
+        """Returns the reason why this class is not an attempt at the exercise, or "" if it is one."""
         if why := self._why_not_own(definition):
             return why
         exercise, cls = self.exercise, definition.cls
         start = getattr(exercise, "Start", None)
         if start is not None:
-            # If ``Start`` is a Raft, any subclass of ``textbook.Raft`` fits. ``unwritten`` names the missing base
-            # class.
+            # If ``Start`` is a subclass of ``textbook.Raft``, any other subclass is accepted too. For a class that does
+            # not fit, ``unwritten`` returns a message about the missing base class.
             fits = issubclass(cls, start) or (issubclass(cls, Raft) and issubclass(start, Raft))
             return "" if fits else exercise.unwritten(cls).rstrip(".")
         lacking = [name for name in (*exercise.methods, *exercise.attributes) if not _may_have(cls, name)]
         return f"{definition.name} has no {lacking[0]}" if lacking else ""
 
     def _unwritten(self, definition: ClassDefinition) -> str:
-        """Returns why this class is still the template, or "" if the student has written something."""
+        """Returns a message if this class is still the template, or "" if the student has written something."""
         if why := self.exercise.unwritten(definition.cls):
             return why
         templates = {fingerprint for _, fingerprint in self.template}
         templates |= {fingerprint for name, fingerprint in lesson_classes() if name in self.exercise.names}
-        # The work may be in a base class, although the body is that of the template.
+        # Even if the body is the same as the template's, the student's work may be in a base class.
         bases = set(definition.cls.__bases__)
         student_classes = {other.cls for other in self.loaded.defined} - self.examples
         if definition.fingerprint in templates and len(bases) == 1 and not bases & student_classes:
@@ -245,7 +258,7 @@ class _Candidates:
         return ""
 
     def _check_loaded(self, names: list[str]) -> None:
-        """Raises ``Unclear`` if the last definition of one of these classes has failed."""
+        """Raises ``Unclear`` if the last definition of any of these classes failed to load."""
         for name in names:
             if name in self.loaded.broken:
                 raise Unclear(f"cannot be loaded: {self.loaded.broken[name]}")
@@ -258,18 +271,18 @@ class _Candidates:
         return NoSolution(f"has no solution of {self.exercise.name}: {reasons}")
 
     def _request_for_name(self, names: list[str]) -> str:
-        """Returns the text that lists these classes, and asks the lecturer to name one."""
+        """Returns a message that lists these classes, and asks the lecturer to choose one."""
         example = ",".join(["Name"] * len(self.exercise.takes))
         file = Path(self.loaded.path).name
         return f"defines {', '.join(dict.fromkeys(names))}. Name what is to be graded: {file}:{example}"
 
 
 def _may_have(cls: type, name: str) -> bool:
-    """Whether objects of the class may have this attribute."""
+    """Whether instances of the class might have this attribute."""
     with suppress(Exception):
         if hasattr(cls, name) or hasattr(cls(), name):
             return True
-    with suppress(Exception):  # __init__ may need its peers, and a helper may set the attribute
+    with suppress(Exception):  # __init__ may need a cluster, and may set the attribute through a helper
         if hasattr(Cluster(3, node=cls, record=False)["a"].node, name):
             return True
     methods = [value for base in cls.__mro__ for value in vars(base).values() if hasattr(value, "__code__")]

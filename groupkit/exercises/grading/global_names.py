@@ -1,4 +1,4 @@
-"""Finds the global names that a student's statement reads, binds and changes, without running it."""
+"""Finds the global names that a student's statement reads, binds or mutates, without running the statement."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Final
 
 FUNCTIONS: Final = (ast.FunctionDef, ast.AsyncFunctionDef)
 COMPREHENSIONS: Final = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
-# Python's own methods and functions that change their object, or their first argument.
+# Built-in methods and functions that mutate the object they are called on, or their first argument.
 MUTATORS: Final = (
     "append", "appendleft", "extend", "insert", "add", "update", "setdefault", "pop", "remove", "discard", "clear",
     "sort", "reverse", "setattr",
@@ -16,12 +16,12 @@ MUTATORS: Final = (
 
 
 def _walk(tree: ast.AST, bodies: bool) -> Iterator[tuple[ast.AST, set[str], bool]]:
-    """Yields each node, the names that are local there, and whether a name that it binds belongs to a class.
+    """Yields each syntax node, the names that are local at that point, and whether it is in the scope of a class.
 
-    ``bodies``: whether to enter the bodies of functions.
+    Function bodies are visited only if ``bodies`` is true.
     """
     waiting: list[tuple[ast.AST, set[str], bool]] = [(tree, set(), False)]
-    for node, local, in_class in waiting:  # grows while it is read
+    for node, local, in_class in waiting:  # the list grows during iteration
         yield node, local, in_class
         children = list(ast.iter_child_nodes(node))
         if isinstance(node, (*FUNCTIONS, ast.Lambda)):
@@ -41,7 +41,7 @@ def _parameters(arguments: ast.arguments) -> list[str]:
 
 
 def read_names(tree: ast.AST, bodies: bool = False) -> set[str]:
-    """Returns the global names that code reads; with ``bodies``, also inside the functions that it defines."""
+    """Returns the global names that the code reads. With ``bodies``, this includes reads inside function bodies."""
     return {
         node.id
         for node, local, _ in _walk(tree, bodies)
@@ -50,7 +50,7 @@ def read_names(tree: ast.AST, bodies: bool = False) -> set[str]:
 
 
 def bound_names(tree: ast.AST, bodies: bool = False) -> set[str]:
-    """Returns the global names that code assigns, defines or imports; "*" for ``import *``."""
+    """Returns the global names that the code assigns, defines or imports. ``import *`` is reported as "*"."""
     names = set()
     for node, local, in_class in _walk(tree, bodies):
         if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
@@ -67,14 +67,14 @@ def bound_names(tree: ast.AST, bodies: bool = False) -> set[str]:
 
 
 class Changes:
-    """Finds the names whose objects a statement changes: ``x[0] = 1``, ``x.append(1)`` or ``fill(x)``."""
+    """Finds the names whose objects a statement mutates, as in ``x[0] = 1``, ``x.append(1)`` or ``fill(x)``."""
 
     def __init__(self) -> None:
-        # By the name of a function or method: the positions and names of the parameters whose objects it changes.
+        # Maps the name of a function or method to the positions and names of the parameters that it mutates.
         self._changed_parameters: dict[str, set[int | str]] = {name: {0} for name in MUTATORS}
 
     def learn(self, tree: ast.AST) -> None:
-        """Notes which of their parameters the functions in this code change."""
+        """Records which parameters are mutated by each function that this code defines."""
         for node in ast.walk(tree):
             if isinstance(node, FUNCTIONS):
                 changed = self.names(ast.Module(node.body, []))
@@ -83,7 +83,7 @@ class Changes:
                         self._changed_parameters.setdefault(node.name, set()).update([position, name])
 
     def names(self, tree: ast.AST, bodies: bool = False) -> set[str]:
-        """Returns the global names whose objects this code changes."""
+        """Returns the global names whose objects this code mutates."""
         names = set()
         for node, local, _ in _walk(tree, bodies):
             for target in self._targets(node):
@@ -94,7 +94,7 @@ class Changes:
         return names
 
     def _targets(self, node: ast.AST) -> list[ast.expr]:
-        """Returns the expressions whose objects this node changes."""
+        """Returns the expressions whose objects this syntax node mutates."""
         match node:
             case ast.Attribute(ctx=ast.Store() | ast.Del()) | ast.Subscript(ctx=ast.Store() | ast.Del()):
                 return [node.value]

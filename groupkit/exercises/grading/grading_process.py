@@ -1,7 +1,7 @@
-"""The process that grades one file: it loads the file, chooses the class, and checks it. ``work`` is its main function.
+"""The child process that grades one file: it loads the file, chooses the solution, and checks it.
 
-It writes down each step before it begins, so that ``file_grading.py`` can tell where a stopped process was. A second
-thread ends the process if a step waits for too long.
+The entry point is ``work``. The process records each step before starting it, so that ``file_grading.py`` can tell how
+far it got if it is stopped. A watchdog thread ends the process if a step is idle for too long.
 """
 
 from __future__ import annotations
@@ -28,24 +28,24 @@ from groupkit.exercises.grading.handed_out import lesson_classes
 from groupkit.exercises.grading.loading import LoadedFile, do_nothing
 from groupkit.exercises.grading.results import FileResult, as_result, ungraded
 
-CPU_SECONDS: Final = 40  # of processor time: many times as much as a check takes
-IDLE_SECONDS: Final = 10.0  # in which a solution only waits
-SCRATCH_SECONDS: Final = 3.0  # of work or of waiting, for a statement that has no class, function or import
+CPU_SECONDS: Final = 40  # the limit on processor time, which is many times what a check needs
+IDLE_SECONDS: Final = 10.0  # how long a step may wait without doing any work
+SCRATCH_SECONDS: Final = 3.0  # the time allowed for a *scratch* statement, which contains no class, function or import
 MEMORY: Final = 2**31  # bytes
-MOST_OTHERS: Final = 5  # other attempts in a file that are checked, too
+MOST_OTHERS: Final = 5  # the maximum number of other attempts in a file that are also checked
 LEFT_OUT_ADVICE: Final = "Define it with plain statements, or run the file yourself"
 
 
 class Job(NamedTuple):
-    """The task of one process."""
+    """The arguments for one grading process."""
 
-    exercise: str  # its address, for ``look_up``
+    exercise: str  # the address to pass to ``look_up``
     path: str
-    shown: str  # the name of the file in texts
-    names: str  # of the classes that the lecturer has stated, or ""
+    shown: str  # the name to use for the file in messages
+    names: str  # the class names that the lecturer specified, separated by commas, or ""
     seed: int
     folder: str  # for temporary files
-    skipped: Sequence[str] = ()  # the places of the statements to leave out
+    skipped: Sequence[str] = ()  # the locations of the statements to skip
 
 
 def judge(
@@ -58,8 +58,8 @@ def judge(
 ) -> FileResult:
     """Grades the solution in a loaded file.
 
-    ``report`` records which step begins. If the process is stopped after ``report(classes=...)``, these classes fail
-    the exercise. If it is stopped after ``report()``, the file is not graded.
+    ``report`` is called to record the start of each step. If the process is stopped after ``report(classes=...)``,
+    those classes fail the exercise. If it is stopped after ``report()``, the file is not graded.
     """
     try:
         solution, others, why_unwritten = choose(exercise, loaded, names)  # ``others``: the student's other attempts
@@ -73,7 +73,7 @@ def judge(
         return ungraded(exercise, f"{file}: {left_out}", file)
     if why_unwritten:  # the class is still the template
         return as_result(replace(exercise.failed(why_unwritten), classes=classes), file, content="template")
-    if not left_out:  # otherwise an endless loop may not be the student's fault
+    if not left_out:  # if code was skipped, an endless loop may not be the student's fault
         report(classes=classes)
     grade = replace(_check(exercise, solution, seed), classes=classes)
     report()  # an endless loop in another attempt must not count against the solution
@@ -94,7 +94,7 @@ def _check(exercise: Exercise, solution: Solution, seed: int) -> Grade:
 
 
 def _left_out_name(loaded: LoadedFile, attempts: Sequence[Solution]) -> str:
-    """Returns a sentence if one of these attempts depends on code that the grader has left out, or else ""."""
+    """Returns a message if any of these attempts depends on code that the grader skipped, or "" if none does."""
     for attempt in attempts:
         if name := loaded.left_out.needed_by([definition.name for definition in attempt]):
             return f"{name} may not be what the student had, since {loaded.left_out.doubtful[name]}. {LEFT_OUT_ADVICE}"
@@ -102,7 +102,7 @@ def _left_out_name(loaded: LoadedFile, attempts: Sequence[Solution]) -> str:
 
 
 def _left_out_class(loaded: LoadedFile, names: str) -> str:
-    """Returns a sentence if the grader has left out a class that may be the solution, or else ""."""
+    """Returns a message if the grader skipped the definition of a class that may be the solution, or "" if not."""
     for name, why in loaded.left_out.classes.items():
         is_example = name in dict(lesson_classes()) and not name.startswith("My")
         if name in names.split(",") or not (names or is_example):
@@ -111,7 +111,7 @@ def _left_out_class(loaded: LoadedFile, names: str) -> str:
 
 
 def _missing_definition(grade: Grade, loaded: LoadedFile) -> str:
-    """Returns a sentence if the solution has failed for a name whose definition could not be loaded, or else ""."""
+    """Returns a message if the solution failed because a definition that it needs could not be loaded, or "" if not."""
     for part in grade.parts:
         if error := re.search(r"NameError.*name '(?P<name>\w+)' is not defined", part.text):
             name = error["name"]
@@ -122,7 +122,7 @@ def _missing_definition(grade: Grade, loaded: LoadedFile) -> str:
 
 
 def _better_attempt(exercise: Exercise, grade: Grade, solution: Solution, others: Sequence[Solution], seed: int) -> str:
-    """Returns a sentence if another attempt in the file could get more points, or else ""."""
+    """Returns a message if another attempt in the file might get more points, or "" if not."""
     if grade:  # a ``Grade`` is true if all parts have passed
         return ""
     advice = "Name the class that is to be graded, or remove the others"
@@ -140,10 +140,10 @@ def _label(solution: Solution) -> str:
 
 
 def work() -> None:
-    """The main function of the process. Its argument is a ``Job`` as JSON."""
+    """The entry point of the process. It reads a ``Job``, encoded as JSON, from the first command-line argument."""
     job = Job(*json.loads(sys.argv[1]))
     _limit_resources()
-    sys.path[:] = filter(None, sys.path)  # "" is the lecturer's working folder, which is no part of a submission
+    sys.path[:] = filter(None, sys.path)  # "" is the lecturer's working directory, which is not in the submission
     sys.dont_write_bytecode = True
     entry, progress = look_up(job.exercise), _Progress(Path(job.folder, "steps"))
     threading.Thread(target=progress.watch, daemon=True).start()
@@ -161,7 +161,7 @@ def work() -> None:
 
 
 def _limit_resources() -> None:
-    """Limits what this process can use, where the system allows it."""
+    """Limits this process's processor time and memory, where the operating system supports it."""
     with suppress(ImportError, ValueError, OSError):
         import resource  # not on Windows
 
@@ -171,30 +171,30 @@ def _limit_resources() -> None:
 
 
 class _Progress:
-    """Writes a line of JSON for each step, and ends the process if a step does not end."""
+    """Records each step as a line of JSON, and ends the process if a step hangs."""
 
     def __init__(self, file: Path) -> None:
         self._file = file
         self.report()
 
     def report(self, **step: Any) -> None:
-        """Writes down the step that begins now."""
-        self._current = step, time.process_time()  # one tuple, since another thread reads it
+        """Records the step that is about to start."""
+        self._current = step, time.process_time()  # a single assignment, because another thread reads it
         with open(self._file, "a", encoding="utf-8") as file:
             file.write(json.dumps(step) + "\n")
 
     def end(self, **step: Any) -> NoReturn:
-        """Writes down the last step, and ends the process."""
+        """Records the final step, and ends the process."""
         self.report(**step)
-        os._exit(0)  # threads and open clusters of the student end, too
+        os._exit(0)  # this also ends any threads and clusters that the student's code has started
 
     def watch(self) -> None:
-        """Ends the process if a step is idle for too long, or a statement that defines nothing is slow.
+        """Ends the process if a step is idle for too long, or if a scratch statement exceeds ``SCRATCH_SECONDS``.
 
-        Runs in a thread of its own. A step is idle while the process uses almost no processor time.
+        This method runs in its own thread. A step is idle while the process uses almost no processor time.
         """
         cpu_when_busy, idle, watched = 0.0, 0.0, self._current
-        while not threading.Event().wait(0.5):  # not ``time.sleep``, which is replaced while the file is loaded
+        while not threading.Event().wait(0.5):  # ``time.sleep`` is patched while the file is being loaded
             current = self._current
             idle += 0.5
             if time.process_time() - cpu_when_busy > 0.05 or current is not watched:

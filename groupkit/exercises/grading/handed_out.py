@@ -1,6 +1,7 @@
-"""Recognises the classes that students are given: templates, and the examples of the lessons.
+"""Recognises the classes that are handed out to students: starter code, and the examples in the lessons.
 
-A class is recognised by its name and its fingerprint. ``RELEASED`` holds fingerprints, so their calculation must stay.
+A class is recognised by its name and its *fingerprint*, which is a hash of its body. ``RELEASED`` stores fingerprints
+from earlier releases, so the way they are computed must not change.
 """
 
 from __future__ import annotations
@@ -17,7 +18,8 @@ from groupkit.exercises.grading.file_formats import parses, read
 from groupkit.lesson_files import PACKAGED
 
 SCAFFOLDS: Final = ("Phase1", "Proposer")  # examples that a solution may inherit from
-# The classes in the lessons of all releases, which students have saved. Newer ones are read from the notebooks.
+# The classes in all released versions of the lessons, since students may have copies of those. Newer classes are read
+# from the notebooks.
 RELEASED: Final = {
     ("Alive", "9c0e1e75fb"), ("AlwaysYes", "d0c13906bb"), ("Answering", "55974e9755"), ("Anyone", "a3378db36e"),
     ("Asking", "b53fc7b966"), ("Bills", "7c101f4745"), ("Careful", "0351400bd6"), ("Careful", "85b9aef344"),
@@ -48,12 +50,12 @@ RELEASED: Final = {
 
 
 def fingerprint(definition: ast.ClassDef) -> str:
-    """Returns a short hash of a class's body. It does not depend on comments, docstrings and layout."""
+    """Returns a short hash of a class's body, ignoring comments, docstrings and formatting."""
     return hashlib.sha256(ascii([*_syntax_of(definition.body)]).encode()).hexdigest()[:10]
 
 
 def _syntax_of(node: Any) -> Iterator[Any]:
-    """Yields the syntax tree as plain values. ``ast.dump`` would differ between versions of Python."""
+    """Yields the syntax tree as plain values. Unlike ``ast.dump``, this is the same across Python versions."""
     if isinstance(node, list):
         for child in node:
             yield from _syntax_of(child)

@@ -1,8 +1,10 @@
-"""Finds out whether a solution depends on code that ran for the student, but that the grader has left out.
+"""Determines whether a solution depends on code that ran for the student, but that the grader skipped (*left out*).
 
-After ``LOW = 0`` and ``LOW = await measure()``, the grader has another ``LOW`` than the student had. Such a name is
-*doubtful*, and so is each name that is computed from it. A solution that fails and uses a doubtful name is not graded.
-This is a guess from the source. It never gives or takes points.
+For example, suppose that a notebook runs ``LOW = 0`` and then ``LOW = await measure()``. The grader skips the second
+statement, so its ``LOW`` differs from the student's. Such a name is *doubtful*, and so is any name computed from it. If
+a solution fails and uses a doubtful name, it is not graded.
+
+The analysis is a heuristic based on the source code. It can withhold a grade, but never changes a score.
 """
 
 from __future__ import annotations
@@ -20,40 +22,42 @@ from groupkit.exercises.grading.file_formats import RUNNING_MAGICS, parses, read
 from groupkit.exercises.grading.global_names import FUNCTIONS, Changes, bound_names, read_names
 from groupkit.nodes.node import Node
 
-ANY_NAME: Final = "from unknown import *"  # stands for code that is not known
-OPTIONS: Final = re.compile(r"^(?:\s*+-\w++(?:\s++\d++)?)*+\s*+")  # of a magic: -q -n 10
+ANY_NAME: Final = "from unknown import *"  # a placeholder for unknown code, which could define any name
+OPTIONS: Final = re.compile(r"^(?:\s*+-\w++(?:\s++\d++)?)*+\s*+")  # the options of a magic, such as -q -n 10
 DEFINITIONS: Final = (*FUNCTIONS, ast.ClassDef, ast.Assign, ast.AnnAssign, ast.Import, ast.ImportFrom)
 
 
 class LeftOut:
-    """The doubtful names of one file.
+    """Tracks the doubtful names in one file.
 
-    ``namespace`` has its globals. The file is in ``folder``, and ``%%writefile`` writes into ``written``.
-    ``run_written`` is called with such a file if ``%run`` names it.
+    ``namespace`` holds the file's globals. ``folder`` is the folder that contains the file, and ``written`` is the
+    folder that ``%%writefile`` writes to. If ``%run`` refers to a file in ``written``, ``run_written`` is called with
+    its path.
     """
 
     def __init__(
         self, namespace: dict[str, Any], written: str, folder: str, run_written: Callable[[Path], None]
     ) -> None:
-        self.doubtful: dict[str, str] = {}  # each name, with the reason. "*" stands for any name that is missing
-        self.classes: dict[str, str] = {}  # the ``Node`` classes that were left out, with the reason
+        self.doubtful: dict[str, str] = {}  # name -> reason. The key "*" applies to any undefined name
+        self.classes: dict[str, str] = {}  # the name of a skipped ``Node`` subclass -> reason
         self._namespace, self._written, self._folder = namespace, written, folder
         self._run_written = run_written
         self._changes = Changes()
-        # By name: the globals that its definition reads, and those that its functions change when they are called.
+        # For each name, ``_uses`` holds the globals that its definition reads, and ``_effects`` holds the globals that
+        # its functions modify when they are called.
         self._uses: defaultdict[str, set[str]] = defaultdict(set)
         self._effects: defaultdict[str, set[str]] = defaultdict(set)
 
     def needed_by(self, names: Iterable[str]) -> str:
-        """Returns a doubtful name that these names need, or "" if there is none."""
+        """Returns a doubtful name that these names depend on, or "" if there is none."""
         if not self.doubtful:
             return ""
         return next((name for name in self._with_used(names) if name in self.doubtful), "")
 
     def note_run(self, statement: ast.stmt, place: str, failed: bool) -> None:
-        """Notes a statement that the grader has run, with or without an error."""
+        """Records a statement that the grader has run. ``failed`` says whether it raised an exception."""
         if isinstance(statement, ast.Assign) and ast.Name not in map(type, ast.walk(statement.value)):
-            statement = ast.Assign(statement.targets, ast.Constant(None))  # a large table of data would take long
+            statement = ast.Assign(statement.targets, ast.Constant(None))  # analysing a large literal would be slow
         self._changes.learn(statement)
         bound, read_now = bound_names(statement), read_names(statement)
         needed = self.needed_by(read_now)
@@ -81,23 +85,26 @@ class LeftOut:
         self.note_magics(statement, list(_exported_magics(statement)), place)
 
     def note_code(self, tree: ast.AST, what: str) -> None:
-        """Notes code that the grader has left out. ``what`` names its place and its kind."""
+        """Records code that the grader has skipped. ``what`` describes its location and why it was skipped."""
         self._changes.learn(tree)
         self._doubt(tree, f"the grader has left out {what}", failed=True)
 
     def note_missing_module(self, statement: ast.stmt, place: str, error: ModuleNotFoundError) -> None:
-        """Notes a statement that needs a module which the student may have had. Its names may still have old values."""
+        """Records a statement that failed because of a missing module, which the student may have had installed.
+
+        The names that it should have set become doubtful, because they may still hold earlier values.
+        """
         for name in self._all_changes(statement):
             self.doubtful[name] = f"{place} raised ModuleNotFoundError: {error}"
 
     def note_text(self, text: str, what: str) -> None:
-        """Notes the text of code that the grader has left out. IPython takes it with prompts or indented, too."""
+        """Records skipped code from its source text. Like IPython, this accepts prompts and indentation."""
         text = without_magics(dedent(re.sub(r"(?m)^(?:>>>|\.\.\.) ", "", text)))
         if parses(text):
             self.note_code(ast.parse(text), what)
 
     def note_magics(self, statement: ast.stmt, magics: Sequence[str], place: str) -> None:
-        """Notes the lines with magics, such as ``%time x = f()``, that were part of this statement."""
+        """Records the magics, such as ``%time x = f()``, that were removed from this statement."""
         for line in magics:
             if magic := re.match(r"(?P<target>[^%!]*+)(?P<name>!|%\w*+)(?P<rest>.*)", line.strip()):
                 what, code = f"{place} ({magic['name']})", self._code_of(magic["name"][1:], magic["rest"])
@@ -119,12 +126,12 @@ class LeftOut:
         return ANY_NAME if magic in ("pylab", "aimport") else ""
 
     def _code_in_file(self, arguments: str) -> str:
-        """Returns the code of the file that ``%run`` names."""
+        """Returns the code in the file that ``%run`` or ``%load`` refers to."""
         name, *_ = re.findall(r""""[^"]*"|'[^']*'|\S+""", arguments) or [""]
         name = name.strip("\"'")
         for file in (name, f"{name}.py"):
             with suppress(OSError, ValueError):
-                if Path(f"{self._written}/{file}").is_file():  # the grader has run it with its cell
+                if Path(f"{self._written}/{file}").is_file():  # already run with its %%writefile cell
                     self._run_written(Path(f"{self._written}/{file}"))
                     return ""
                 blocks = read(Path(self._folder, file))
@@ -133,13 +140,13 @@ class LeftOut:
         return ANY_NAME
 
     def _doubt(self, tree: ast.AST, why: str, failed: bool) -> None:
-        """Makes all names doubtful that this code sets or changes. ``failed``: it has not run to its end."""
+        """Marks the names that this code binds or mutates as doubtful. ``failed`` means that it did not complete."""
         names = self._all_changes(tree)
         for name in self._with_used(read_names(tree, bodies=True)):
-            if not self._is_node_class(name):  # what peers do in an experiment is no part of the solution
+            if not self._is_node_class(name):  # side effects of nodes in an experiment are not part of the solution
                 names |= self._effects[name]
         for node in ast.walk(tree):
-            if isinstance(node, ast.alias):  # a second import gives the same again
+            if isinstance(node, ast.alias):  # importing a name again does not change its value
                 names -= bound_names(node) & self._namespace.keys()
             elif failed and isinstance(node, ast.ClassDef) and node.name in names:
                 bases = [getattr(base, "attr", getattr(base, "id", "")) for base in node.bases]
@@ -155,10 +162,10 @@ class LeftOut:
         return isinstance(value, type) and issubclass(value, Node)
 
     def _with_used(self, names: Iterable[str]) -> list[str]:
-        """Returns these names, and all that their definitions use, directly or not."""
+        """Returns these names, and all names that their definitions use, directly or indirectly."""
         found = sorted(names)
         seen = set(found)
-        for name in found:  # grows while it is read
+        for name in found:  # the list grows during iteration
             found += sorted(self._uses[name] - seen)
             seen |= self._uses[name]
         return found
@@ -169,7 +176,7 @@ def _runs_on_import(statement: ast.If) -> bool:
 
 
 def _exported_magics(statement: ast.stmt) -> Iterator[str]:
-    """Yields the magics in a statement of a script that was exported from a notebook, as the notebook had them."""
+    """Yields the magics in a statement from a notebook that was exported as a script, converted to IPython syntax."""
     for node in ast.walk(statement):
         match node:
             case ast.Call(ast.Attribute(attr="run_line_magic"), [ast.Constant(str(name)), ast.Constant(str(rest))]):

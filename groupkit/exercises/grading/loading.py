@@ -1,11 +1,12 @@
-"""Runs the code that a student handed in, and collects its classes.
+"""Runs the code in a submitted file, and collects the classes that it defines.
 
-A notebook is full of cells that have nothing to do with the solution. So:
+A notebook usually contains many cells that are unrelated to the solution, so the code is run defensively:
 
-- Statements run one by one, and the next one runs even if one fails. The error is kept for the names that the statement
-  should have defined. It matters only if the solution needs such a name.
-- Statements with ``await`` are left out. ``check`` only notes its arguments, experiments raise an error, and
-  ``time.sleep`` returns at once. ``left_out.py`` notes which names may differ from the student's because of that.
+- Statements are run one at a time, and loading continues after an error. The error is recorded for each name that the
+  statement should have defined, and matters only if the solution needs one of those names.
+- Statements that use ``await`` are skipped. ``Exercise.check`` only records its arguments, experiments such as
+  ``storm`` raise an error, and ``time.sleep`` returns immediately. ``left_out.py`` tracks which names may have
+  different values than they had for the student as a result.
 """
 
 from __future__ import annotations
@@ -39,30 +40,30 @@ from groupkit.nodes.node import Node
 
 MODULE: Final = "handed_in"
 DEFINES: Final = (ast.ClassDef, ast.FunctionDef, ast.Import, ast.ImportFrom)
-EXPERIMENTS: Final = ("explore", "storm", "sweep", "run", "run_sync")  # they take long, and define no class
+EXPERIMENTS: Final = ("explore", "storm", "sweep", "run", "run_sync")  # these are slow, and define no classes
 NO_EXPERIMENTS: Final = "experiments do not run while a file is graded"
-APPEND: Final = re.compile(r"(^|\s)(-a|--append)\b")  # the option of ``%%writefile``
+APPEND: Final = re.compile(r"(^|\s)(-a|--append)\b")  # the append option of ``%%writefile``
 ENDLESS_SLEEP: Final = "a loop with time.sleep does not end"
 
 
 def do_nothing(*arguments: Any, **named: Any) -> None:
-    """Stands in for a function that only shows or reports something."""
+    """A replacement for functions that only display or report something."""
 
 
 class ClassDefinition(NamedTuple):
-    """One definition of a ``Node`` class in a file. A file may define the same name several times."""
+    """One definition of a ``Node`` subclass in a file. A file may define the same name several times."""
 
     name: str
     cls: type[Node]
     place: str  # the file or cell, and the line
-    fingerprint: str  # of its body; "" if a later statement has changed the class, or its source is not known
+    fingerprint: str  # a hash of the body; "" if the class was modified later or its source is unavailable
 
 
 class LoadedFile:
-    """The ``Node`` classes of a file, in the order of their definitions. ``load`` runs the file.
+    """A submitted file, and the ``Node`` subclasses that it defines. Call ``load`` to run the file's code.
 
-    ``%%writefile`` writes into ``folder``. The statements at the places in ``skipped`` do not run. ``report`` is called
-    before each statement.
+    ``%%writefile`` cells write to ``folder``. ``skipped`` lists the locations of statements that must not be run.
+    ``report`` is called before each statement.
     """
 
     def __init__(
@@ -70,25 +71,25 @@ class LoadedFile:
     ) -> None:
         self.path, self.skipped = path, skipped
         self.defined: list[ClassDefinition] = []
-        self.checked: list[tuple[Exercise, tuple[type, ...]]] = []  # the file's own calls of ``check``
+        self.checked: list[tuple[Exercise, tuple[type, ...]]] = []  # the file's own calls to ``check``
         self.broken: dict[str, str] = {}  # classes whose last definition failed, and why
         self.undefined: dict[str, str] = {}  # all names whose definition failed, and why
         self.error = ""  # the first error in the file
         self._folder, self._report = folder, report
-        self._first_attributes: dict[type, dict[str, Any]] = {}  # of each class, when it was first seen
-        self._modules_before = set(sys.modules) - {MODULE}  # groupkit, and the lecturer's file
+        self._first_attributes: dict[type, dict[str, Any]] = {}  # each class's attributes when it was first seen
+        self._modules_before = set(sys.modules) - {MODULE}  # includes groupkit and the lecturer's file
         self._flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
         spec = ModuleSpec(MODULE, Loader())  # Python 3.15 warns about a module without a loader
         self._module = sys.modules[MODULE] = module_from_spec(spec)
         self._namespace = vars(self._module)
         self._namespace.update(__file__=str(path), get_ipython=lambda: _IPython(self), display=do_nothing)
         self._student_folders = str(folder), str(Path(path).resolve().parent)
-        self._names_of_files: dict[Path, dict[str, Any]] = {}  # what each file of ``%%writefile`` has defined
+        self._names_of_files: dict[Path, dict[str, Any]] = {}  # the names defined by each ``%%writefile`` cell
         self.left_out = LeftOut(self._namespace, *self._student_folders, self._run_written)
         sys.path[:0] = self._student_folders
 
     def load(self, blocks: list[Block]) -> Self:
-        """Runs the code, without the student's own checks, experiments and pauses. Returns this object."""
+        """Runs the code, with the student's own checks, experiments and sleeps disabled. Returns ``self``."""
 
         def check(exercise: Exercise, *solution: type, seed: int = 1) -> Grade:
             self.checked.append((exercise, solution))
@@ -109,7 +110,7 @@ class LoadedFile:
         return self
 
     def _was_changed_later(self, cls: type) -> bool:
-        """Whether a later statement has completed a class: ``Mine.durable = ...``."""
+        """Whether a later statement has modified the class, as in ``Mine.durable = ...``."""
         first = self._first_attributes[cls]
         # Python itself adds names such as ``__annotations__`` and ``__slotnames__``.
         added = [name for name in vars(cls).keys() - first.keys() if name == "__init__" or not name.startswith("_")]
@@ -128,7 +129,8 @@ class LoadedFile:
         if not block.writes:
             self._run_statements(block)
             return
-        # The file of ``%%writefile`` may have the solution, so it runs. But it changes no name that the notebook has.
+        # A ``%%writefile`` cell may contain the solution, so it is run too. However, it must not rebind any name that
+        # the notebook has already defined.
         notebook = self._namespace
         self._namespace = dict(notebook)
         try:
@@ -143,7 +145,7 @@ class LoadedFile:
             notebook.setdefault(name, value)
 
     def _run_written(self, path: Path) -> None:
-        """Does what ``%run`` does for a file of ``%%writefile``: the notebook gets its names."""
+        """Emulates ``%run`` for a file created by ``%%writefile``, by copying the file's names into the notebook."""
         self._namespace.update(self._names_of_files.get(path, {}))
 
     def _run_statements(self, block: Block) -> None:
@@ -160,11 +162,11 @@ class LoadedFile:
         for statement in tree.body:
             self._flags |= _future_flags(statement)
             place = f"{block.name}, line {statement.lineno}"
-            # A ``def`` does not run its body, so the classes and names in it are not defined by this statement.
+            # A ``def`` statement does not run its body, so it does not define the classes and names inside it.
             nodes = [] if isinstance(statement, ast.FunctionDef) else list(ast.walk(statement))
             classes = {node.name: node for node in nodes if isinstance(node, ast.ClassDef)}
             has_definition = any(isinstance(node, DEFINES) for node in nodes)
-            # ``grading_process.py`` gives a "scratch" statement, such as a loop that prints, only a few seconds.
+            # ``grading_process.py`` allows only a few seconds for a "scratch" statement, such as a loop that prints.
             self._report(statement=place, scratch=not has_definition)
             failed, why_left_out = False, ""
             try:
@@ -176,7 +178,7 @@ class LoadedFile:
                     why_left_out = "await"
                 else:
                     exec(code, self._namespace)
-            except BaseException as error:  # SystemExit, too
+            except BaseException as error:  # including SystemExit
                 self._note_error(error, [*classes], nodes)
                 failed = True
                 if str(error) in (NO_EXPERIMENTS, ENDLESS_SLEEP):
@@ -192,7 +194,7 @@ class LoadedFile:
             self._collect_classes(place, classes)
 
     def _write_file(self, block: Block) -> str:
-        """Does what ``%%writefile`` does, so that later cells can import the file. Returns the text of the file."""
+        """Emulates ``%%writefile``, so that later cells can import the file. Returns the file's full text."""
         path = self._path_of(block)
         path.parent.mkdir(parents=True, exist_ok=True)
         with open(path, "a" if APPEND.search(block.writes) else "w", encoding="utf-8") as file:
@@ -205,25 +207,25 @@ class LoadedFile:
         return self._folder.joinpath(*[part for part in re.split(r"[/\\:]", name.strip(" '\"")) if part.strip(". ")])
 
     def _note_error(self, error: BaseException, classes: list[str], nodes: list[ast.AST]) -> None:
-        """Keeps an error as the reason why these classes, and the names that these syntax nodes bind, are missing."""
+        """Records an error as the reason why ``classes``, and the names that ``nodes`` would bind, are missing."""
         text = f"{type(error).__name__}: {error}{line_of(error)}"
-        if isinstance(error, NameError):  # if an earlier error has caused this one, that says more
+        if isinstance(error, NameError):  # if an earlier error caused this one, report the earlier one
             text = self.undefined.get(str(error.name), text)
             if error.name in self.left_out.doubtful and error.name not in self.undefined:
                 text += f", since {self.left_out.doubtful[error.name]}"
         self.error = self.error or text
-        for name in classes:  # an earlier class of this name is not what the student means
+        for name in classes:  # the student does not mean an earlier class with the same name
             self.broken[name] = self.undefined[name] = text
             self._namespace.pop(name, None)
         for node in nodes:
             if isinstance(node, ast.alias):
                 self.undefined[node.asname or node.name.partition(".")[0]] = text
             elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store) and not classes:
-                # An assigned variable. Statements with a class are left out: names in its body are no globals.
+                # An assignment. Statements that contain a class are excluded, because names in its body are not global.
                 self.undefined[node.id] = text
 
     def _collect_classes(self, place: str, classes: dict[str, ast.ClassDef]) -> None:
-        """Adds the student's new ``Node`` classes. ``classes`` are the definitions in the statement that has run."""
+        """Records any new ``Node`` subclasses. ``classes`` holds the class definitions in the statement just run."""
         for name, value in list(self._namespace.items()):
             if not isinstance(value, type) or not issubclass(value, Node) or value in self._first_attributes:
                 continue
@@ -231,7 +233,7 @@ class LoadedFile:
             if value.__module__ not in self._modules_before and not str(value.__module__).startswith("groupkit."):
                 body_hash = fingerprint(classes[name]) if name in classes else _fingerprint_of(value)
                 self.broken.pop(name, None)
-                if name not in classes:  # imported from what %%writefile has written
+                if name not in classes:  # imported, for example from a file created by %%writefile
                     self.defined = [old for old in self.defined if (old.name, old.fingerprint) != (name, body_hash)]
                 self.defined.append(ClassDefinition(name, value, place, body_hash))
 
@@ -249,11 +251,11 @@ def _refuse_experiment(*arguments: Any, **named: Any) -> NoReturn:
 
 @contextmanager
 def _without_pauses() -> Iterator[None]:
-    """Makes ``time.sleep`` return at once. Every 1000th call raises, to end a loop that calls it for ever."""
+    """Makes ``time.sleep`` return immediately. Every 1,000th call raises an exception, to break endless loops."""
     calls, real = itertools.count(1), time.sleep
 
     def sleep(seconds: float) -> None:
-        if time.sleep is real:  # ``from time import sleep`` keeps this function
+        if time.sleep is real:  # a reference from ``from time import sleep`` outlives the patch
             real(seconds)
         elif next(calls) % 1000 == 0:
             raise TimeoutError(ENDLESS_SLEEP)
@@ -271,7 +273,10 @@ def _future_flags(statement: ast.stmt) -> int:
 
 
 class _IPython:
-    """Stands in for IPython in a script that was exported from a notebook. It runs only cells such as ``%%time``."""
+    """A stub for ``get_ipython()``, which notebooks call after being exported as scripts.
+
+    It handles cell magics such as ``%%time``, and ignores all other calls.
+    """
 
     def __init__(self, loaded: LoadedFile) -> None:
         self._loaded = loaded

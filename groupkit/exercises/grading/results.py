@@ -1,4 +1,4 @@
-"""``FileResult``: the grade of a file, or why it has none."""
+"""``FileResult``: the grade of a submitted file, or the reason why it has none."""
 
 from __future__ import annotations
 
@@ -11,26 +11,26 @@ from groupkit.exercises.grade import Grade
 FAILED, NOT_GRADED = 1, 2  # exit statuses
 Content = Literal[
     "solution",  # an attempt that was graded
-    "other class",  # it has an attempt, but not under the name that the lecturer has stated
-    "template",  # a class for the exercise that is not written yet
-    "unclear",  # it may have a solution, but that cannot be graded
-    "unreadable",  # it cannot be read as code
-    "nothing",  # it has no class for the exercise
+    "other class",  # an attempt, but not under the class name that the lecturer specified
+    "template",  # starter code that the student has not completed
+    "unclear",  # possibly a solution, but it cannot be graded
+    "unreadable",  # something that cannot be read as code
+    "nothing",  # no class for this exercise
 ]
 
 
 class FileResult(NamedTuple):
-    """The outcome of grading one file. It is plain data, since it passes between processes as JSON."""
+    """The outcome of grading one file. It contains only plain data, because it is sent between processes as JSON."""
 
     status: int  # the exit status of the command
     printed: str  # the grade as text
     grade: dict[str, Any]  # the grade as JSON. Its "score" is None if the file was not graded
-    content: Content  # what the file has
+    content: Content  # what the file contains
     imports: Sequence[str] = ()  # the student's other files that it imports
 
 
 def as_result(grade: Grade, file: str, notes: Sequence[str] = (), content: Content = "solution") -> FileResult:
-    """Returns the result of a file that has got this grade."""
+    """Returns the ``FileResult`` for a file that received this grade."""
     parts = [{"name": part.name, "passed": part.passed, "text": part.text} for part in grade.parts]
     data = {"exercise": grade.exercise, "passed": bool(grade), "score": grade.score, "parts": parts}
     missed = [f"Not reached: {situation}" for part in grade.parts for situation in part.missed]
@@ -42,7 +42,7 @@ def as_result(grade: Grade, file: str, notes: Sequence[str] = (), content: Conte
 
 
 def ungraded(exercise: Exercise, why: str, file: str = "", content: Content = "unclear") -> FileResult:
-    """Returns the result of a file that cannot be graded. It has no score, which differs from a score of 0."""
+    """Returns the ``FileResult`` for a file that cannot be graded. Its score is None rather than 0."""
     data: dict[str, Any] = {"exercise": exercise.name, "passed": False, "score": None, "parts": [], "error": why}
     data.update(file=file, classes=[], notes=[])
     return FileResult(NOT_GRADED, f"Not graded: {why}{'' if why.endswith(('.', '?')) else '.'}", data, content)
