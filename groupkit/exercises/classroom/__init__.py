@@ -1,11 +1,12 @@
-"""Grades the submissions of a whole class, as a learning platform hands them out.
+"""Grades the submissions of a whole class, as downloaded from a learning platform such as Moodle.
 
-``_grade_class`` in ``exercises/__main__.py`` calls these files. In the order of the work:
+``_grade_class`` in ``exercises/__main__.py`` drives these modules, which are listed in the order in which they are
+used:
 
 - ``archives.py``: unpacks zip archives safely.
-- ``layouts/``: recognises the platform by the names of the files, and finds the student of each file.
-- ``submissions.py``: uses both to copy the files into a folder for each student. Start here.
-- ``class_grading.py``: grades each file with ``grading/``, and decides which file of a student counts.
+- ``layouts/``: detects the platform from the file names, and determines which student each file belongs to.
+- ``submissions.py``: uses the two above to copy each student's files into a separate folder. Start here.
+- ``class_grading.py``: grades each file with ``grading/``, and decides which of a student's files counts.
 - ``tables.py``: writes the CSV tables of grades and of files.
-- ``gradebooks.py``: makes the tables that Moodle and Canvas import.
+- ``gradebooks.py``: builds the tables to import into Moodle and Canvas.
 """

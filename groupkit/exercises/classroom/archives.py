@@ -1,4 +1,4 @@
-"""Unpacks zip archives under file names that Windows, macOS and Linux all accept."""
+"""Unpacks zip archives, using file names that are valid on Windows, macOS and Linux."""
 
 from __future__ import annotations
 
@@ -14,19 +14,19 @@ from typing import Final
 
 from groupkit.exercises.grading.file_formats import NOT_READ, NOT_UNPACKED, TOO_LARGE
 
-LARGEST: Final = 20 * 2**20  # bytes of a file in an archive. Only outputs make a solution that large
-LARGEST_PACKED: Final = 200 * 2**20  # of a notebook or an archive
+LARGEST: Final = 20 * 2**20  # the size limit for a file, in bytes. A solution is only larger if it includes output
+LARGEST_PACKED: Final = 200 * 2**20  # the size limit for a notebook or a nested archive
 IGNORED: Final = re.compile(r"^(__MACOSX|__pycache__|site-packages|\..*|~\$.*|Thumbs\.db|desktop\.ini)$", re.IGNORECASE)
 DEVICE: Final = re.compile(r"(CON|CONIN\$|CONOUT\$|PRN|AUX|NUL|(COM|LPT)[0-9¹²³]) *(\.|$)", re.IGNORECASE)
 
 
 def is_ignored(name: Sequence[str]) -> bool:
-    """Whether a file is hidden, or was made by a system."""
+    """Whether a file or one of its folders is hidden, or was created by the operating system or a tool."""
     return any(map(IGNORED.match, name))
 
 
 def is_archive(path: Path) -> bool:
-    """Whether a file is a zip archive to unpack. Office documents are zip archives too, but do not count."""
+    """Whether a file is a zip archive that should be unpacked. Office documents are zip files, but are excluded."""
     try:
         with zipfile.ZipFile(path) as opened:
             office = {"[Content_Types].xml", "mimetype"} & set(opened.namelist())
@@ -36,11 +36,11 @@ def is_archive(path: Path) -> bool:
 
 
 def list_files(folder: Path) -> dict[tuple[str, ...], Path]:
-    """Returns the files in a folder, in the form in which ``unpack`` returns them."""
+    """Returns the files in a folder and its subfolders, in the same form as ``unpack``."""
     paths = {}
     for current, folders, files in os.walk(folder, followlinks=True):
         here = Path(current)
-        # A link to a folder above this one would lead round in a circle.
+        # Do not follow links to this folder or its ancestors, which would cause an endless loop.
         folders[:] = [name for name in folders if not here.resolve().is_relative_to((here / name).resolve())]
         is_empty = not files and not folders and here != folder
         for name in [""] if is_empty else files:
@@ -49,11 +49,14 @@ def list_files(folder: Path) -> dict[tuple[str, ...], Path]:
 
 
 def unpack(archive: Path, folder: Path) -> dict[tuple[str, ...], Path]:
-    """Unpacks a zip archive. Returns the path of each file by its name in the archive, a tuple of folders and file.
+    """Unpacks a zip archive into ``folder``, and returns a mapping from each file's name in the archive to its path.
 
-    "ann/raft.py" has the name ``("ann", "raft.py")``, and the empty folder "bob/" has ``("bob", "")``. Other folders
-    are not listed. Empty folders and ignored files are not unpacked: their path is ``folder``, as a placeholder.
-    A file that is too large gets the content ``TOO_LARGE``, and a damaged one ``NOT_UNPACKED``.
+    A name is a tuple of path components: "ann/raft.py" becomes ``("ann", "raft.py")``, and the empty folder "bob/"
+    becomes ``("bob", "")``. Folders that are not empty are not listed. Empty folders and ignored files are not
+    unpacked, and map to ``folder`` as a placeholder.
+
+    The content of a file is replaced with the marker ``TOO_LARGE`` if it is too large, or ``NOT_UNPACKED`` if it is
+    damaged.
     """
     unique = UniquePaths(folder)
     paths: dict[tuple[str, ...], Path] = {}
@@ -63,7 +66,7 @@ def unpack(archive: Path, folder: Path) -> dict[tuple[str, ...], Path]:
             if not name[-1] or is_ignored(name):
                 paths[name] = folder
                 continue
-            while name in paths:  # an archive can have a name twice
+            while name in paths:  # an archive can contain the same name twice
                 name = (*name[:-1], re.sub(r"(\.\w*)?$", r" (again)\g<0>", name[-1], count=1))
             target = paths[name] = unique.new_path(name)
             if _too_large(target, member.file_size):
@@ -72,14 +75,14 @@ def unpack(archive: Path, folder: Path) -> dict[tuple[str, ...], Path]:
             try:
                 with opened.open(member) as source, open(target, "wb") as unpacked:
                     shutil.copyfileobj(source, unpacked)
-            except Exception:  # each method of compression has its own errors
+            except Exception:  # each compression method raises different exceptions
                 target.write_bytes(NOT_UNPACKED)
     not_empty = {name[:depth] for name in paths for depth in range(len(name)) if name[depth]}
     return {name: path for name, path in paths.items() if name[-1] or name[:-1] not in not_empty}
 
 
 def copy(source: Path, target: Path) -> Path:
-    """Copies a file, with the limits of ``unpack``. Returns ``target``."""
+    """Copies a file, with the same size limits as ``unpack``. Returns ``target``."""
     try:
         if _too_large(target, source.stat().st_size):
             target.write_bytes(TOO_LARGE)
@@ -95,15 +98,15 @@ def _too_large(path: Path, size: int) -> bool:
 
 
 def with_long_paths(folder: Path) -> Path:
-    """Returns the folder, written so that paths in it may have more than 260 characters on Windows."""
+    """Returns the folder's path in a form that lifts the 260-character limit for paths inside it on Windows."""
     full = folder.resolve()
     return Path(rf"\\?\{full}") if re.fullmatch(r"\w:", full.drive) else folder
 
 
 def _name_parts(member: zipfile.ZipInfo) -> list[str]:
-    """Returns the folders and the name of a file in an archive. For a folder, the name is ""."""
+    """Returns the path components of an archive member. For a folder, the last component is ""."""
     name = member.filename
-    if not member.flag_bits & 0x800:  # the name is said to be in an old encoding, but macOS writes UTF-8
+    if not member.flag_bits & 0x800:  # the flag indicates a legacy encoding, but macOS writes UTF-8 anyway
         with suppress(UnicodeError):
             name = name.encode("cp437").decode("utf-8")
     parts = re.split(r"[/\\]", name)  # PowerShell 5 writes backslashes
@@ -111,14 +114,14 @@ def _name_parts(member: zipfile.ZipInfo) -> list[str]:
 
 
 def _portable(name: str) -> str:
-    """Returns a file name without what Windows, macOS or Linux would refuse."""
+    """Returns a version of a file name that is valid on Windows, macOS and Linux."""
     name = re.sub(r'[<>:"|?*\x00-\x1f]', "_", name).encode(errors="replace")[-200:].decode(errors="ignore")
     name = name.rstrip(". ").lstrip(".")
     return f"_{name}" if not name or DEVICE.match(name) else name
 
 
 class UniquePaths:
-    """Gives each file and folder of an archive a path of its own, also where ``Ann`` and ``ann`` are one name."""
+    """Assigns a unique path to each file and folder, even on file systems that treat ``Ann`` and ``ann`` as equal."""
 
     def __init__(self, root: Path) -> None:
         self._root = root
@@ -126,7 +129,7 @@ class UniquePaths:
         self._taken: set[str] = set()
 
     def new_path(self, parts: Sequence[str]) -> Path:
-        """Returns an unused path for the file with these folders and this name. Makes its folder."""
+        """Returns an unused path for a file with these path components, and creates its parent folder."""
         path = self._root
         for name in parts[:-1]:
             if (path, name) not in self._folders:

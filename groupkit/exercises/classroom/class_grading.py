@@ -1,4 +1,4 @@
-"""Grades all submissions of a class, and decides which file of a student counts."""
+"""Grades all submissions of a class, and decides which of each student's files counts."""
 
 from __future__ import annotations
 
@@ -22,30 +22,31 @@ from groupkit.exercises.grading.file_grading import LIMIT, grade_file
 from groupkit.exercises.grading.results import FileResult, ungraded
 from groupkit.experiments.processes import cores
 
-# Seconds of wall time for one file. A busy computer must cost no points, and on POSIX processor time is limited too.
+# Seconds of wall-clock time per file. On POSIX, processor time is limited separately, so this limit can be generous
+# enough that a busy computer does not cost students points.
 LIMIT_IN_CLASS: Final = 600.0 if os.name == "posix" else LIMIT
-MOST_FILES: Final = 30  # files with classes that are graded for one student
+MOST_FILES: Final = 30  # if a student has more files with classes than this, none of them is run
 CODE_SUFFIXES: Final = (".py", ".ipynb")
 
 
 class GradingOptions(NamedTuple):
-    """The options that the lecturer has given on the command line."""
+    """The grading options from the command line."""
 
     entry: Entry  # the exercise
     seed: int = 1
-    file: str = "*"  # a pattern for the names of the files to grade
-    names: str = ""  # the classes to grade, with commas between them
+    file: str = "*"  # a glob pattern for the names of the files to grade
+    names: str = ""  # the names of the classes to grade, separated by commas
 
 
 class Mark(NamedTuple):
-    """The result of one student, and what became of each file."""
+    """One student's result, and what happened to each of the student's files."""
 
     result: FileResult
-    files: dict[str, str]  # the name of a file -> its *fate*: "graded", or the reason why it does not count
+    files: dict[str, str]  # file name -> its *fate*: "graded", or the reason why it does not count
 
 
 def grade_all(options: GradingOptions, submissions: list[Submission]) -> list[Mark]:
-    """Grades all submissions, as many at a time as there are processors. Prints a line after each of them."""
+    """Grades all submissions in parallel, one per processor core. Prints a progress line as each one finishes."""
     pool, ended = ThreadPoolExecutor(cores()), Event()
     try:
         students = {pool.submit(grade_student, options, one, ended): one.student for one in submissions}
@@ -53,14 +54,15 @@ def grade_all(options: GradingOptions, submissions: list[Submission]) -> list[Ma
             text = done.result().result.printed.splitlines()[0]
             print(f"[{count}/{len(students)}] {students[done]}: {text}", file=sys.stderr, flush=True)
     finally:
-        # Stop the gradings that still run after Ctrl-C or sys.exit, or ``shutdown`` waits for a student's endless loop.
+        # After Ctrl-C or sys.exit, stop any grading that is still in progress. Otherwise, ``shutdown`` could wait for a
+        # student's endless loop.
         ended.set()
         pool.shutdown(cancel_futures=True)
     return [done.result() for done in students]
 
 
 def grade_student(options: GradingOptions, submission: Submission, ended: Event | None = None) -> Mark:
-    """Grades each file of a student that may have a solution, and returns the result that counts."""
+    """Grades each of a student's files that may contain a solution, and returns the result that counts."""
     exercise, files = options.entry.exercise, submission.files
     results = {}
     for name in files:
@@ -79,10 +81,10 @@ def grade_student(options: GradingOptions, submission: Submission, ended: Event 
         if importer in results and name in results and _builds_on(results[importer], results[name], files[name]):
             del results[name]
             fates[name] = f"imported by {importer}"
-    if not results:  # ``aside`` has the fates of the files that were excluded before, such as "an earlier attempt"
+    if not results:  # ``aside`` holds the reasons why files were excluded earlier, such as "an earlier attempt"
         reasons = ", ".join(sorted(set(submission.aside.values()))) or "the folder is empty"
         return Mark(ungraded(exercise, f"there is no file to grade ({reasons})"), submission.aside)
-    # Among equally good results the first one counts, so prefer vote.py to vote.txt.
+    # If results are equally good, the first one counts. Sort them so that vote.py is preferred to vote.txt.
     code_first = sorted(results.values(), key=lambda result: not _is_code(result))
     counted = _result_that_counts(exercise, code_first)
     if counted.grade["score"] is not None:
@@ -93,14 +95,14 @@ def grade_student(options: GradingOptions, submission: Submission, ended: Event 
 def _without_running(
     options: GradingOptions, name: str, path: Path, other_names: Sequence[str] = ()
 ) -> FileResult | None:
-    """Returns the result of a file that cannot have a solution, or None if the file has to be run."""
+    """Returns the result for a file that can be ruled out without running it, or None if it has to be run."""
     exercise, exercise_file = options.entry.exercise, options.entry.file
     if not any(fnmatchcase(one.lower(), options.file.lower()) for one in (path.name, *other_names)):
         return ungraded(exercise, f"{name} does not match --file {options.file}", name, "nothing")
     try:
         text = "\n".join([block.text for block in read(path, name)])
     except Unreadable as error:
-        is_empty = path.stat().st_size <= 4  # bytes, as for a byte order mark or a line break
+        is_empty = path.stat().st_size <= 4  # at most a byte order mark or a line break
         return ungraded(exercise, str(error), name, "nothing" if is_empty else "unreadable")
     if exercise_file and _is_copy(path, text, exercise_file):
         return ungraded(exercise, f"{name} is a copy of the exercise", name, "nothing")
@@ -110,21 +112,21 @@ def _without_running(
 
 
 def _is_copy(path: Path, text: str, exercise_file: Path) -> bool:
-    """Whether this is the lecturer's file without a further class. A student may add a solution to that file."""
+    """Whether this is a copy of the lecturer's exercise file to which the student has not added a class."""
     if path.name != exercise_file.name or "Exercise(" not in text:
         return False
     return _class_counts(path) <= _class_counts(exercise_file)
 
 
 def _class_counts(path: Path) -> Counter[str]:
-    """Returns how often the text of a file defines each class."""
+    """Counts how many times each class name is defined in a file's text."""
     return Counter([name for block in read(path) for name in re.findall(r"class\s+(\w+)\s*\(", block.text)])
 
 
 def _builds_on(importer: FileResult, module: FileResult, path: Path) -> bool:
-    """Whether a solution imports the file ``path``, and is at least as good as that file.
+    """Whether ``importer`` is a solution that imports the file at ``path``, and scores at least as well as that file.
 
-    The second condition keeps an experiment that imports the solution from taking its place.
+    The second condition prevents an experiment that imports the real solution from being graded instead of it.
     """
     if importer.content != "solution" or path.name not in importer.imports:
         return False
@@ -132,20 +134,21 @@ def _builds_on(importer: FileResult, module: FileResult, path: Path) -> bool:
 
 
 def _result_that_counts(exercise: Exercise, results: list[FileResult]) -> FileResult:
-    """Returns the result that counts. There are points only if no other file could give a different mark.
+    """Chooses the result that counts for a student, or withholds the grade if the files are ambiguous.
 
-    ``Content`` in ``grading/results.py`` explains the values of a result's ``content``.
+    The files are ambiguous if their solutions have different scores, or if a solution without full marks is accompanied
+    by a code file that could not be graded. See ``Content`` in ``grading/results.py`` for the values of ``content``.
     """
     solutions = [result for result in results if result.content == "solution"]
     if len({result.grade["score"] for result in solutions}) > 1:
         listing = "; ".join([f"{result.grade['file']}: {_summary(result)}" for result in solutions])
         return ungraded(exercise, f"several files have a solution ({listing}). Name one with --file")
-    if not solutions:  # beside an untouched template, the work may be in a file that cannot be read
+    if not solutions:  # an unreadable file takes priority over an untouched template, as it may contain the work
         order = "unclear", "other class", "unreadable", "template", "nothing"
         return min(results, key=lambda result: order.index(result.content))
     first = solutions[0]
     doubts = [result for result in results if result.content in ("unclear", "unreadable") and _is_code(result)]
-    if doubts and not first.grade["passed"]:  # without full marks, the ungraded file may have a better solution
+    if doubts and not first.grade["passed"]:  # the ungraded file may contain a better solution
         why = f"{first.grade['file']}: {_summary(first)}, but {doubts[0].grade['error']}. Name one file with --file"
         return ungraded(exercise, why)
     return first

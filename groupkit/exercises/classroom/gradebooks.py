@@ -1,6 +1,6 @@
-"""The tables that Moodle and Canvas import, and what a lecturer has to know before importing them.
+"""Builds the grade tables to import into Moodle and Canvas, with notes for the lecturer to read before importing.
 
-Students without a grade are left out, because an empty cell could remove a grade that was given by hand.
+Students without a grade are omitted, because an empty cell could erase a grade that was entered by hand.
 """
 
 from __future__ import annotations
@@ -18,8 +18,9 @@ from groupkit.exercises.grading.file_formats import decoded
 
 Graded = Sequence[tuple[Submission, str]]  # each submission with its points, or with "" if it has no grade
 MOODLE_HEADER: Final = ["Identifier", "Full name", "Grade", "Last modified (grade)"]
-# The word "group" or "team" in several languages. If it is in a submission's name, the id may not be a student's, and
-# a table could grade the wrong person. A name without the word proves nothing, since a group may have any name.
+# The word "group" or "team" in several languages. If a submission's name contains it, the ID may not be a student's, so
+# the table could assign the grade to the wrong person. The absence of the word proves nothing, because a group can have
+# any name.
 GROUP_NAME: Final = re.compile(r"\b(groupe?|grupp?[eoa]?|groep|team|[eé]quip[eo])(?![^\W\d])", re.IGNORECASE)
 WITH_WORKSHEET: Final = "download the assignment's grading worksheet, and name it with --worksheet"
 OVERWRITE: Final = (
@@ -29,7 +30,7 @@ OVERWRITE: Final = (
 
 
 class ImportTable(NamedTuple):
-    """A table for a learning platform, and notes about it. Without ``rows``, the notes say why there is none."""
+    """A table to import into a learning platform, with notes. If ``rows`` is empty, the notes explain why."""
 
     rows: list[list[str]]
     notes: list[str]
@@ -44,7 +45,10 @@ class Participant(NamedTuple):
 
 
 def for_canvas(graded: Graded, assignment: str) -> ImportTable:
-    """Returns the table that Canvas imports. It has no row "Points Possible", which would change the maximum."""
+    """Returns the import table for Canvas.
+
+    It has no "Points Possible" row, because that would change the assignment's maximum score.
+    """
     if not all(submission.id for submission, _ in graded):
         return ImportTable([], ["The submissions are anonymous, so Canvas cannot import them: use SpeedGrader."])
     if any(GROUP_NAME.fullmatch(submission.name) for submission, _ in graded):
@@ -55,10 +59,10 @@ def for_canvas(graded: Graded, assignment: str) -> ImportTable:
 
 
 def for_moodle(graded: Graded, worksheet: Sequence[Participant] | None) -> ImportTable:
-    """Returns the table that Moodle imports.
+    """Returns the import table for Moodle.
 
-    The number in a file's name is that of a participant or of a group. Only the worksheet says which. Without it, there
-    is no table if a name may be that of a group.
+    The number in a file name identifies either a participant or a group, and only the grading worksheet shows which.
+    Without a worksheet, no table is produced if any submission appears to come from a group.
     """
     if worksheet is not None:
         return _by_worksheet(graded, worksheet)
@@ -73,7 +77,7 @@ def for_moodle(graded: Graded, worksheet: Sequence[Participant] | None) -> Impor
 
 
 def _by_worksheet(graded: Graded, worksheet: Sequence[Participant]) -> ImportTable:
-    """Returns Moodle's table with a row for each participant who belongs to a graded submission."""
+    """Returns the Moodle table, with a row for each participant in the worksheet who has a graded submission."""
     authors_of_each = [[row for row in worksheet if _has_handed_in(row, submission)] for submission, _ in graded]
     rows, notes = [], []
     for (submission, points), authors in zip(graded, authors_of_each):
@@ -90,23 +94,26 @@ def _by_worksheet(graded: Graded, worksheet: Sequence[Participant]) -> ImportTab
 
 
 def _has_handed_in(participant: Participant, submission: Submission) -> bool:
-    """Whether this is the submission of the participant, or of the participant's group."""
+    """Whether the submission was made by this participant, or by the participant's group."""
     name = _as_in_file_names(submission.name)
     if participant.group and name == _as_in_file_names(participant.group):
         return True
-    # Older versions of Moodle make a folder for each member, whose name begins with the group.
+    # Older versions of Moodle create a folder for each member, whose name starts with the name of the group.
     prefix = f"{participant.group}-" if participant.group else ""
     names = [_as_in_file_names(prefix + person) for person in (participant.name, "Participant")]
     return participant.id == submission.id and name in names
 
 
 def _as_in_file_names(name: str) -> str:
-    """Returns a name without the signs that Moodle removes from the name of a file."""
+    """Normalises a name by removing the characters that Moodle strips from file names."""
     return " ".join(re.sub(r"amp;|[&<>\"`|':\\/]", "", unicodedata.normalize("NFC", name)).replace("_", " ").split())
 
 
 def read_worksheet(path: Path) -> list[Participant]:
-    """Reads Moodle's grading worksheet, also after a spreadsheet has saved it. Raises ``ValueError`` if it is none."""
+    """Reads Moodle's grading worksheet, even if it has been saved again by a spreadsheet program.
+
+    Raises ``ValueError`` if the file is not such a worksheet.
+    """
     text = decoded(path.read_bytes())
     for delimiter in ",;\t":
         reader = csv.reader(io.StringIO(text), delimiter=delimiter, skipinitialspace=True)

@@ -1,4 +1,4 @@
-"""Sorts the files of a folder or zip archive into a folder for each student, under the names that they gave them."""
+"""Sorts the files in a folder or zip archive into one folder per student, restoring their original names."""
 
 from __future__ import annotations
 
@@ -21,20 +21,20 @@ from groupkit.exercises.classroom.archives import (
 )
 from groupkit.exercises.classroom.layouts import Name, Owner, UnclearLayout, owners
 
-DEEPEST: Final = 3  # archives in archives
+DEEPEST: Final = 3  # how many levels of nested archives are unpacked
 UUID: Final = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 OF_THE_SYSTEM: Final = "a hidden file, or one of the system"
 
 
 @dataclass
 class Submission:
-    """The files that one student has handed in."""
+    """The files that one student has submitted."""
 
     student: str  # the name, followed by the id if several students have this name
-    id: str  # on the learning platform, or ""
-    files: dict[str, Path] = field(default_factory=dict)  # the copy of each file, by its name in the archive
-    aside: dict[str, str] = field(default_factory=dict)  # the files that are not graded, with the reason
-    other_names: dict[str, list[str]] = field(default_factory=dict)  # that the student may have given to a file
+    id: str  # the student's ID on the learning platform, or ""
+    files: dict[str, Path] = field(default_factory=dict)  # name in the download -> path of the copy
+    aside: dict[str, str] = field(default_factory=dict)  # the files that are not graded: name -> reason
+    other_names: dict[str, list[str]] = field(default_factory=dict)  # the possible original names of each file
 
     @property
     def name(self) -> str:
@@ -43,7 +43,7 @@ class Submission:
 
 
 class Course(NamedTuple):
-    """The submissions of all students. ``others`` has the files of no student, with the reason."""
+    """The submissions of all students. ``others`` maps each file that belongs to no submission to the reason."""
 
     layout: str
     submissions: list[Submission]
@@ -61,7 +61,7 @@ def find(source: Path, folder: Path, exercise: str, layout: str = "", assignment
     if not files:
         raise UnclearLayout(f"there are no files in {str(source)!r}")
     folders = {name[:depth] for name in files for depth in range(len(name) + 1)}
-    for name in everything.keys() - files.keys():  # a student whose folder has only hidden files gets a row, too
+    for name in everything.keys() - files.keys():  # a student whose folder contains only hidden files still gets a row
         parent = next(name[:depth] for depth in range(len(name)) if is_ignored(name[depth : depth + 1]))
         if parent and parent not in folders:
             folders.update([parent[:depth] for depth in range(len(parent) + 1)])
@@ -100,10 +100,13 @@ def _copy_by_student(files: dict[Name, Path], owner_of: dict[Name, Owner], folde
 
 
 def _add_file(submission: Submission, paths: UniquePaths, shown: str, name: Name, source: Path, depth: int = 1) -> None:
-    """Copies a file into the student's folder as ``name``, or unpacks it there. Tables call it ``shown``."""
+    """Copies a file into the student's folder as ``name``, or unpacks it there if it is an archive.
+
+    ``shown`` is the name under which the file appears in the tables.
+    """
     members: dict[Name, Path] = {}
     if depth <= DEEPEST and is_archive(source):
-        with suppress(zipfile.BadZipFile, OSError, RuntimeError, NotImplementedError):  # damaged
+        with suppress(zipfile.BadZipFile, OSError, RuntimeError, NotImplementedError):  # the archive is damaged
             unpacked = unpack(source, paths.new_path(["unpacked"]))
             members = {member: path for member, path in unpacked.items() if member[-1]}
     for member, path in sorted(members.items()):
@@ -118,9 +121,9 @@ def _add_file(submission: Submission, paths: UniquePaths, shown: str, name: Name
 
 
 def _restore_module_names(submission: Submission) -> None:
-    """Gives ``helper-1.py`` the name ``helper.py``, too, so that it can be found: Canvas numbers a second upload.
+    """Undoes the numbering that Canvas adds to repeated uploads, by copying ``helper-1.py`` to ``helper.py``.
 
-    The number may also be the student's, as in ``lab-2.ipynb``, so the file is kept under each name.
+    The number may also have been chosen by the student, as in ``lab-2.ipynb``, so the file is kept under both names.
     """
     originals = {shown: _without_numbers(path) for shown, path in submission.files.items()}
     counts = Counter([original for paths in originals.values() for original in paths])
@@ -132,7 +135,10 @@ def _restore_module_names(submission: Submission) -> None:
 
 
 def _without_numbers(path: Path) -> list[Path]:
-    """Returns ``lab-2.py`` and ``lab.py`` for ``lab-2-1.py``. After seven uploads, Canvas adds a UUID instead."""
+    """Returns the possible original paths of a file, such as ``lab-2.py`` and ``lab.py`` for ``lab-2-1.py``.
+
+    After seven uploads, Canvas appends a UUID instead of a number.
+    """
     paths = []
     while numbered := re.fullmatch(f"(.+)-{UUID}", path.stem) or re.fullmatch(r"(.+)-\d+", path.stem):
         path = path.with_stem(numbered[1])

@@ -1,4 +1,4 @@
-"""The CSV tables of a class: the grades, and what became of each file."""
+"""Builds and writes the two CSV tables for a class: the students' grades, and what happened to each file."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ ERRORS = "backslashreplace"  # for file names that are not valid Unicode
 
 
 def grades(course: Course, marks: list[Mark], points: float) -> Rows:
-    """Returns the table with a row for each student. Without a grade, the points are empty."""
+    """Returns the table of grades, with one row per student. The points are empty if the student has no grade."""
     rows = [["student", "points", "first mistake", "taken from the textbook", "file", "class", "id", "notes"]]
     for submission, (result, _) in zip(course.submissions, marks):
         taken, classes = (", ".join(result.grade.get(key, ())) for key in ("taken", "classes"))
@@ -31,7 +31,7 @@ def grades(course: Course, marks: list[Mark], points: float) -> Rows:
 
 
 def files(course: Course, marks: list[Mark]) -> Rows:
-    """Returns the table with a row for each file, which says whether it was graded, or why not."""
+    """Returns the table of files, with one row per file that says whether it was graded, or why not."""
     rows = [[file, "", fate] for file, fate in course.others.items()]
     for submission, mark in zip(course.submissions, marks):
         rows += [[file, submission.student, fate.removeprefix(f"{file} ")] for file, fate in mark.files.items()]
@@ -45,7 +45,7 @@ def points_of(result: FileResult, points: float) -> str:
 
 
 def first_mistake(result: FileResult) -> str:
-    """Returns the first part that failed and why, or why nothing was graded."""
+    """Returns the name and feedback of the first part that failed, or the reason why there is no grade."""
     if "error" in result.grade:
         return str(result.grade["error"])
     failed = next((part for part in result.grade["parts"] if not part["passed"]), None)
@@ -53,9 +53,10 @@ def first_mistake(result: FileResult) -> str:
 
 
 def save_table(path: Path, rows: Rows, encoding: str = "utf-8-sig") -> Path:
-    """Writes a table, and returns its file. If ``path`` cannot be written, it is a new file: Excel locks what it shows.
+    """Writes a table, and returns the path of the file that was written.
 
-    Raises ``OSError`` if no file can be written.
+    If ``path`` cannot be written, for example because it is open in Excel, the table is written to a numbered file next
+    to it or, failing that, to a temporary folder. Raises ``OSError`` if that fails too.
     """
     try:
         _write(path, rows, encoding)
@@ -67,7 +68,7 @@ def save_table(path: Path, rows: Rows, encoding: str = "utf-8-sig") -> Path:
     other = next(candidate for candidate in numbered if not os.path.lexists(candidate))
     try:
         _write(other, rows, encoding)
-    except OSError:  # the whole folder cannot be written
+    except OSError:  # the folder itself is not writable
         other = Path(tempfile.mkdtemp(prefix="groupkit-"), path.name)
         try:
             _write(other, rows, encoding)
@@ -84,6 +85,6 @@ def _write(path: Path, rows: Rows, encoding: str) -> None:
 
 
 def as_text(value: str) -> str:
-    """Returns a cell on one line, and with an apostrophe before it if a spreadsheet would compute it, as ``=1+1``."""
+    """Returns a cell's value on one line, escaped with an apostrophe if a spreadsheet would treat it as a formula."""
     value = " ".join(value.split())
     return f"'{value}" if value.startswith(("=", "+", "-", "@")) else value

@@ -1,14 +1,17 @@
-"""Recognises how a learning platform has named the files of a class, and so which student each file belongs to.
+"""Detects how a learning platform has named the submitted files, to determine which student each file belongs to.
 
-Such a naming scheme is a *layout*. ``owners`` tries them in this order, unless the lecturer has stated one:
+Such a naming scheme is called a *layout*. Unless the lecturer specifies one, ``owners`` tries the layouts in this
+order:
 
-1. ``platforms.py``: Moodle, Blackboard, ILIAS and Canvas put the student into the name of a file or folder.
-   ``blackboard.py`` reads Blackboard's attempts and receipts.
-2. ``nbgrader.py``: the names have the form ``STUDENT/ASSIGNMENT/FILE``.
-3. ``plain.py``: otherwise each folder, or each file, has the name of a student.
+1. ``platforms.py``: Moodle, Blackboard, ILIAS and Canvas identify the student in the name of a file or folder.
+   ``blackboard.py`` handles Blackboard's attempts and receipts.
+2. ``nbgrader.py``: paths have the form ``STUDENT/ASSIGNMENT/FILE``.
+3. ``plain.py``: otherwise, each folder or each file is named after a student.
 
-A wrong guess would give points to the wrong student, so each doubt about a guess raises ``UnclearLayout``. A stated
-layout is not doubted. ``common.py`` has the types, and skips the folders that only wrap everything else.
+A wrong guess would award points to the wrong student, so ``UnclearLayout`` is raised whenever a guess looks doubtful.
+These plausibility checks are skipped if the lecturer specifies the layout.
+
+``common.py`` contains the shared types, and detects *wrapper* folders, which merely enclose all the other files.
 """
 
 from __future__ import annotations
@@ -23,7 +26,7 @@ from groupkit.exercises.classroom.layouts.platforms import PLATFORMS
 
 __all__ = ["LAYOUTS", "Name", "Owner", "UnclearLayout", "owners"]
 
-# The values of --layout, and what messages call them.
+# The values of --layout, and their descriptions in messages.
 LAYOUTS: Final = {
     **{layout: platform.title for layout, platform in PLATFORMS.items()},
     "nbgrader": "nbgrader",
@@ -35,10 +38,11 @@ LAYOUTS: Final = {
 def owners(
     files: Mapping[Name, Path], exercise: str, layout: str = "", assignment: str = ""
 ) -> tuple[str, dict[Name, Owner]]:
-    """Returns the layout, and the owner of each file that has one.
+    """Returns the layout, and the owner of each file that belongs to a student.
 
-    ``files`` maps the name of each file in the download to its place on the disk. ``exercise`` is the name of what is
-    graded, such as "vote". ``layout`` and ``assignment`` are what the lecturer has stated, or "".
+    ``files`` maps the name of each file in the download to its path on disk. ``exercise`` is the name of the exercise,
+    such as "vote". ``layout`` and ``assignment`` are the lecturer's command-line options, or "" if they were not
+    passed.
     """
     if layout:
         owner_of = _stated_owners(files, layout, assignment)
@@ -68,7 +72,7 @@ def _stated_owners(files: Mapping[Name, Path], layout: str, assignment: str) -> 
 
 
 def _guess(files: Mapping[Name, Path], exercise: str, assignment: str) -> tuple[str, dict[Name, Owner]]:
-    """Returns the first layout that fits, and its owners. Raises ``Doubt`` if it may fit only by chance."""
+    """Returns the first layout that matches, and the files' owners. Raises ``Doubt`` if the match may be accidental."""
     for layout, platform in PLATFORMS.items():
         if platform.fits(files):
             return layout, platform.guessed_owners(files, assignment)

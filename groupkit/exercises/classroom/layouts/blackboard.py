@@ -1,12 +1,12 @@
-"""Blackboard's layout, which has all attempts of each student. Only the latest one is graded.
+"""Blackboard's layout, in which the download contains all of each student's attempts. Only the latest is graded.
 
-An attempt consists of the student's files and a *receipt*::
+An attempt consists of the student's files and a *receipt*, which is a text file written by Blackboard::
 
     Lab 1_a_lee_attempt_2026-01-31-12-00-00_vote.py
     Lab 1_a_lee_attempt_2026-01-31-12-00-00.txt
 
-Each name begins with a *prefix*, ``ASSIGNMENT_USER``. Both parts may have underscores, so only the receipt shows for
-certain where the user begins.
+Each name starts with a *prefix* of the form ``ASSIGNMENT_USER``. Both the assignment and the user name may contain
+underscores, so only the receipt shows for certain where the user name starts.
 """
 
 from __future__ import annotations
@@ -27,15 +27,15 @@ RECEIPT: Final = re.compile(r".*?: *(?P<student>.+) \((?P<user>.+)\)")  # its fi
 
 
 class Upload(NamedTuple):
-    """The parts of the name of one file."""
+    """The components of one file's name."""
 
     prefix: str  # "Lab 1_a_lee"
-    time: str  # "2026-01-31-12-00-00"; such times can be compared as text
+    time: str  # "2026-01-31-12-00-00"; this format sorts correctly as a string
     file: str  # "vote.py", or "" for a receipt
 
     @property
     def is_receipt(self) -> bool:
-        """Whether Blackboard has written the file, and not the student."""
+        """Whether the file was written by Blackboard rather than by the student."""
         return not self.file
 
 
@@ -46,7 +46,7 @@ class _Receipt(NamedTuple):
 
 
 def owners(uploads: Mapping[Name, Upload], files: Mapping[Name, Path], stated_assignment: str) -> dict[Name, Owner]:
-    """Returns the owners of Blackboard's files. ``files`` has their places on the disk."""
+    """Returns the owner of each file in ``uploads``. ``files`` maps their names to their paths on disk."""
     if not uploads:
         return {}
 
@@ -77,7 +77,7 @@ def owners(uploads: Mapping[Name, Upload], files: Mapping[Name, Path], stated_as
 
 
 def _read_receipts(uploads: Mapping[Name, Upload], files: Mapping[Name, Path]) -> list[_Receipt]:
-    """Returns the receipts whose user fits the name of their file."""
+    """Reads the receipts, and returns those whose user name matches the receipt's file name."""
     receipts = []
     for name, upload in uploads.items():
         if not upload.is_receipt:
@@ -95,7 +95,7 @@ def _latest_times(uploads: Iterable[Upload]) -> dict[str, str]:
 
 
 def _assignment_in(prefix: str, user: str | None, stated: str) -> str:
-    """Returns the assignment with which a prefix begins. ``user`` is from its receipt, or None without one."""
+    """Extracts the assignment from a prefix. ``user`` is the user name from the receipt, or None if there is none."""
     if user:
         return prefix.removesuffix(f"_{user}")
     if stated and prefix.startswith(f"{stated}_"):

@@ -1,4 +1,4 @@
-"""What all layouts share: the name of a file, its owner, and the error for an unclear layout."""
+"""Types and helpers that all layouts share. A *layout* is a scheme for naming the submitted files."""
 
 from __future__ import annotations
 
@@ -8,35 +8,35 @@ from typing import Final, NamedTuple
 
 from groupkit.internal.bases import GroupkitError
 
-# The folders and the name of a file, such as ("ann", "vote.py"). An empty folder is ("ann", "").
+# The path components of a file, such as ("ann", "vote.py"). An empty folder is represented as ("ann", "").
 Name = tuple[str, ...]
 
-# Files that a platform adds to the submissions.
+# Files that a platform adds to the download, such as grades.csv or index.html. They are called *class lists* here.
 CLASS_LIST: Final = re.compile(r".*\.(xlsx?|ods|csv|tsv)|index\.html?|readme(\.\w+)?", re.IGNORECASE)
 STUDENT_WORK: Final = re.compile(r".*\.(py|ipynb|zip)", re.IGNORECASE)
 ASSIGNMENT_NAME: Final = re.compile(r"(ps|hw|homework|assignment|lab|week|sheet|exercise)[ _-]*\d{1,2}", re.IGNORECASE)
-MAX_LISTED_NAMES: Final = 5  # in a message
+MAX_LISTED_NAMES: Final = 5  # the maximum number of names to list in a message
 
 
 class UnclearLayout(ValueError, GroupkitError):
-    """It is not clear which files belong to which student. The text names the option that states it."""
+    """It is unclear which files belong to which student. The message explains how the lecturer can resolve this."""
 
 
 class Doubt(GroupkitError):
-    """Why a layout may not fit. The package's ``owners`` turns it into an ``UnclearLayout`` that lists all layouts."""
+    """A guess may be wrong. ``layouts.owners`` converts this to an ``UnclearLayout`` that lists all layouts."""
 
 
 class Owner(NamedTuple):
     """The student to whom a file belongs."""
 
     student: str
-    id: str  # of the student on the platform, or ""
-    file: Name  # the file as the student has named it
+    id: str  # the student's ID on the platform, or ""
+    file: Name  # the file's original name, as chosen by the student
     aside: str = ""  # why the file is not graded, or ""
 
 
 def first_few(names: Iterable[str]) -> str:
-    """Returns some of the names for a message, sorted and quoted."""
+    """Formats the first few names for a message, sorted and quoted."""
     distinct = sorted(set(names))
     text = ", ".join(map(repr, distinct[:MAX_LISTED_NAMES]))
     if len(distinct) > MAX_LISTED_NAMES:
@@ -45,7 +45,10 @@ def first_few(names: Iterable[str]) -> str:
 
 
 def one_assignment(names: set[str], stated: str) -> str:
-    """Returns the assignment to grade: the stated one, or else the only one. Otherwise raises ``UnclearLayout``."""
+    """Returns the assignment to grade, which is ``stated``, or the only one in ``names`` if none was stated.
+
+    Raises ``UnclearLayout`` if ``stated`` is not in ``names``, or if the choice is ambiguous.
+    """
     if stated in names:
         return stated
     if not stated and len(names) == 1:
@@ -57,25 +60,25 @@ def one_assignment(names: set[str], stated: str) -> str:
 
 
 def is_student_work(name: Name) -> bool:
-    """Whether a file may hold a solution."""
+    """Whether a file may contain a solution, judging by its extension."""
     return bool(STUDENT_WORK.fullmatch(name[-1]))
 
 
 def is_empty_folder(name: Name) -> bool:
-    """Whether a name stands for a folder without files."""
+    """Whether a name represents an empty folder."""
     return name[-1] == ""
 
 
 def without_class_lists(files: Iterable[Name]) -> list[Name]:
-    """Returns the names without files such as grades.csv, which say nothing about the layout."""
+    """Filters out files such as grades.csv, which say nothing about the layout."""
     return [name for name in files if not CLASS_LIST.fullmatch(name[-1])]
 
 
 def wrapper_depth(files: Iterable[Name], keep: int = 1) -> int:
-    """Returns how many nested folders hold all files, apart from class lists.
+    """Returns the number of *wrappers*: the nested folders that enclose all files, ignoring class lists.
 
-    For download/all/ann.py and download/all/bob.py that is 2. The last ``keep`` parts of a name never count, so that
-    the folder of the only student is not taken for a wrapper.
+    For download/all/ann.py and download/all/bob.py, the result is 2. The last ``keep`` components of a name are never
+    counted, so that a student's folder is not mistaken for a wrapper when there is only one student.
     """
     names = without_class_lists(files)
     deepest = min(map(len, names), default=0) - keep

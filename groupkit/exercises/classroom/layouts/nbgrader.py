@@ -1,6 +1,6 @@
 """nbgrader's layout, ``submitted/STUDENT/ASSIGNMENT/FILE``.
 
-The lecturer may give the folder of the whole course, ``submitted`` itself, or a copy with another name.
+The lecturer may pass the folder of the whole course, the ``submitted`` folder, or a renamed copy of that folder.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ from groupkit.exercises.classroom.layouts.common import (
     wrapper_depth,
 )
 
-PARTS: Final = 3  # of STUDENT/ASSIGNMENT/FILE
+PARTS: Final = 3  # the number of components in STUDENT/ASSIGNMENT/FILE
 
 
 class _Path(NamedTuple):
-    """The end of a name, from the folder of the student on."""
+    """The components of a file's name, starting at the student's folder."""
 
     student: str
-    assignment: str  # or the name of a file that stands directly in the student's folder
-    file: Name  # the rest; empty for such a file
+    assignment: str  # the assignment's folder, or the file's name if it is directly in the student's folder
+    file: Name  # the remaining components; empty if the file is directly in the student's folder
 
 
 def fits(files: Collection[Name]) -> bool:
@@ -42,7 +42,7 @@ def fits(files: Collection[Name]) -> bool:
 
 
 def owners(files: Collection[Name], stated_assignment: str = "") -> dict[Name, Owner]:
-    """Returns the owners of the files in the students' folders; none if there is no assignment in them."""
+    """Returns the owners of the files in the students' folders. The result is empty if no assignment is found."""
     paths = _paths_from_student(files)
     assignments = {path.assignment for path in paths.values() if path.file}
     if not assignments:
@@ -57,9 +57,9 @@ def owners(files: Collection[Name], stated_assignment: str = "") -> dict[Name, O
 
 
 def guessed_owners(files: Collection[Name]) -> dict[Name, Owner]:
-    """Does ``owners``, but raises ``Doubt`` if the assignment seems to be a student's own folder, as in ``bob/data``.
+    """Like ``owners``, but raises ``Doubt`` if the assignment seems to be a student's own folder, like ``bob/data``.
 
-    That is so if most students have work outside it, and it has no name such as "hw1".
+    This is assumed if most students have work outside the folder, and its name does not look like "hw1".
     """
     owner_of = owners(files)
     work = {name: owner for name, owner in owner_of.items() if is_student_work(name)}
@@ -76,16 +76,16 @@ def guessed_owners(files: Collection[Name]) -> dict[Name, Owner]:
 
 
 def _is_from_nbgrader(name: Name, wrappers: int) -> bool:
-    """Whether a name has a part that nbgrader writes, as in submitted/ann/ps1/timestamp.txt."""
+    """Whether a name contains a component that nbgrader creates, as in submitted/ann/ps1/timestamp.txt."""
     if name[-1] == "timestamp.txt":
         return True
-    # "submitted" must be one of the wrapping folders, or directly inside them. A deeper one is a student's own.
+    # "submitted" must be one of the wrapper folders, or directly inside them. A deeper one was created by a student.
     above_student = name[:-PARTS]
     return "submitted" in above_student[: wrappers + 1]
 
 
 def _subfolders_are_assignments(names: list[Name]) -> bool:
-    """Whether the folders inside those of the students seem to be assignments. The names begin with the student."""
+    """Whether the students' subfolders appear to be assignments. Each name must start at the student's folder."""
     paths = [_as_path(name) for name in names if len(name) > 1]
     subfolders = {(path.student, path.assignment) for path in paths if path.file}
     named_like_assignments = {folder for _, folder in subfolders if ASSIGNMENT_NAME.fullmatch(folder)}
@@ -99,13 +99,13 @@ def _subfolders_are_assignments(names: list[Name]) -> bool:
 
 
 def _paths_from_student(files: Collection[Name]) -> dict[Name, _Path]:
-    """Returns, for each file in a student's folder, the end of its name that begins with that folder."""
+    """Returns the ``_Path`` of each file that is inside a student's folder."""
     wrappers = wrapper_depth(files, keep=PARTS)
     paths = {name: name[wrappers:] for name in files}
 
-    # A path can be empty here: grades.csv may stand outside the wrapping folders.
+    # A path can be empty here, because a file such as grades.csv may be outside the wrapper folders.
     submitted = {name: path[1:] for name, path in paths.items() if path and path[0] == "submitted"}
-    if submitted:  # The folder of the whole course was given.
+    if submitted:  # The lecturer passed the folder of the whole course.
         paths = submitted
     return {name: _as_path(path) for name, path in paths.items() if len(path) > 1}
 

@@ -1,6 +1,6 @@
-"""The layouts without a platform: "folders" (ann/vote.py) and "files" (ann.py).
+"""The layouts that belong to no platform: "folders" (ann/vote.py) and "files" (ann.py).
 
-If the layout is guessed, both may be mixed: some students have a folder, and others a single file.
+When the layout is guessed, the two may be mixed, so that some students have a folder and others a single file.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from groupkit.exercises.classroom.layouts.common import (
     wrapper_depth,
 )
 
-# Words that name a file by its content, and not by its student.
+# Words that describe a file's content, and so are unlikely to be a student's name.
 FILE_WORDS: Final = frozenset({
     "answer", "assignment", "code", "config", "data", "exercise", "final", "helper", "homework", "main", "mine", "my",
     "note", "notebook", "old", "report", "solution", "submission", "task", "test", "untitled", "util",
@@ -29,7 +29,7 @@ FILE_WORDS: Final = frozenset({
 
 
 def owners_by_file(files: Collection[Name]) -> dict[Name, Owner]:
-    """Returns the owners if each file has the name of its student. Files in further folders have none."""
+    """Returns the owners, assuming that each file is named after a student. Files in subfolders have no owner."""
     wrappers = wrapper_depth(files)
     owner_of = {}
     for name in without_class_lists(files):
@@ -40,12 +40,12 @@ def owners_by_file(files: Collection[Name]) -> dict[Name, Owner]:
 
 
 def owners_by_folder(files: Collection[Name]) -> dict[Name, Owner]:
-    """Returns the owners if each folder has the name of its student. Files beside these folders have none."""
-    return _owners_of_folders(files, wrapper_depth(files, keep=2))  # STUDENT/FILE remains
+    """Returns the owners, assuming that each folder is named after a student. Files outside these have no owner."""
+    return _owners_of_folders(files, wrapper_depth(files, keep=2))  # keep STUDENT/FILE
 
 
 def guess(files: Collection[Name], exercise: str) -> tuple[str, dict[Name, Owner]]:
-    """Returns the layout and the owners. Raises ``Doubt`` if the names do not seem to be those of students."""
+    """Returns the layout and the owners. Raises ``Doubt`` if the names do not look like students' names."""
     wrappers = wrapper_depth(files)
     loose = owners_by_file(files)
     in_folders = _owners_of_folders(files, wrappers)
@@ -56,7 +56,7 @@ def guess(files: Collection[Name], exercise: str) -> tuple[str, dict[Name, Owner
         _check_no_class_folder(in_folders)
     _check_no_assignment(students, exercise)
 
-    # The folder around all files may be that of the only student: ann/solution.py, ann/helper.py.
+    # The folder that encloses all files may belong to the only student, as in ann/solution.py and ann/helper.py.
     unlikely = [student for student in students if _names_content(student, exercise)]
     if wrappers > 0 and unlikely:
         if len(students) == 1:
@@ -70,7 +70,7 @@ def guess(files: Collection[Name], exercise: str) -> tuple[str, dict[Name, Owner
 
 
 def _owners_of_folders(files: Collection[Name], wrappers: int) -> dict[Name, Owner]:
-    """Returns the owners if the folders of the students stand inside so many wrapping folders."""
+    """Returns the owners, assuming that the students' folders are nested inside ``wrappers`` enclosing folders."""
     owner_of = {}
     for name in files:
         path = name[wrappers:]
@@ -80,7 +80,10 @@ def _owners_of_folders(files: Collection[Name], wrappers: int) -> dict[Name, Own
 
 
 def _check_no_class_folder(in_folders: Mapping[Name, Owner]) -> None:
-    """Refuses a single folder with several files beside loose ones: sample.py, class/ann.py and class/bob.py."""
+    """Raises ``Doubt`` if there is only one folder and it holds several files, so it may contain the whole class.
+
+    This is checked only if there are also files outside the folder, as in sample.py, class/ann.py and class/bob.py.
+    """
     folders = {owner.student for owner in in_folders.values()}
     if len(folders) == 1 and len(in_folders) > 1:
         folder = first_few(folders)
@@ -88,13 +91,13 @@ def _check_no_class_folder(in_folders: Mapping[Name, Owner]) -> None:
 
 
 def _check_no_assignment(students: Iterable[str], exercise: str) -> None:
-    """Refuses students with the name of the exercise, or with one such as "hw1"."""
+    """Raises ``Doubt`` if a student would have the name of the exercise, or an assignment name such as "hw1"."""
     unlikely = [student for student in students if student == exercise or ASSIGNMENT_NAME.fullmatch(student)]
     if unlikely:
         raise Doubt(f"{first_few(unlikely)} would be the name of a student")
 
 
 def _names_content(name: str, exercise: str) -> bool:
-    """Whether a name such as "my_solution" says only what is in a file."""
+    """Whether a name only describes a file's content, as "my_solution" does."""
     words = re.split(r"[ _-]+", name.lower().replace(exercise.lower(), "exercise"))
     return all(word.removesuffix("s") in FILE_WORDS for word in words)

@@ -1,7 +1,8 @@
-"""The layouts of Moodle, Blackboard, ILIAS and Canvas, which put the student into the name of a file or folder.
+"""The layouts of Moodle, Blackboard, ILIAS and Canvas, which identify the student in the name of a file or folder.
 
-The folders above that name stand for the assignment, and all that follows it is the student's own. All about one
-platform is in its subclass of ``Platform``. A new platform needs such a class, and a place in ``PLATFORMS``.
+The folders above that file or folder identify the assignment, and everything after it was named by the student. Each
+platform is described by a subclass of ``Platform``. To support another platform, write such a subclass and add it to
+``PLATFORMS``.
 """
 
 from __future__ import annotations
@@ -25,28 +26,28 @@ from groupkit.exercises.classroom.layouts.common import (
 
 
 class _Part(NamedTuple):
-    """The folder or file in a ``Name`` that a platform has named."""
+    """The component of a file's path that was named by the platform, together with the components around it."""
 
-    above: Name  # the folders around it
-    match: re.Match[str]  # of the platform's ``PATTERN``; only that platform reads its groups
-    below: Name  # the rest of the name; empty if the part is the file
+    above: Name  # the enclosing folders
+    match: re.Match[str]  # the match of the platform's ``PATTERN``; only that platform reads its groups
+    below: Name  # the remaining components; empty if this component is the file itself
 
     @property
     def assignment(self) -> str:
-        """The folders above the student's, apart from that of a team."""
+        """The path of the enclosing folders, without a trailing team folder such as "Team 3"."""
         return re.sub(r"/?Team[ _]\d+$", "", "/".join(self.above))
 
     def owner(self, *, student: str, id: str = "", file: str = "") -> Owner:
-        """Returns the owner of the whole name. ``file`` is the end of this part, if the student has named that."""
+        """Returns the file's ``Owner``. ``file`` is the original file name, if this component ends with it."""
         return Owner(student, id, file=tuple(piece for piece in (file, *self.below) if piece))
 
 
 class Platform(ABC):
-    """How one learning platform names the files of a class. It has no state."""
+    """Describes how one learning platform names the submitted files. Instances have no state."""
 
-    title: str  # what messages call it
-    fits_by_chance: bool  # its pattern also matches names that people choose
-    PATTERN: re.Pattern[str]  # the whole name of a folder or file into which it has put the student
+    title: str  # the platform's name in messages
+    fits_by_chance: bool  # whether ``PATTERN`` can also match names that people choose themselves
+    PATTERN: re.Pattern[str]  # matches the whole name of the file or folder that identifies the student
 
     @abstractmethod
     def owners(self, files: Mapping[Name, Path], stated_assignment: str) -> dict[Name, Owner]:
@@ -54,7 +55,10 @@ class Platform(ABC):
 
     @abstractmethod
     def _may_have_named(self, below: Name) -> bool:
-        """Whether it puts the student into a part of a name that has these parts below it. A file has none."""
+        """Whether the platform could have named a path component that is followed by the components ``below``.
+
+        ``below`` is empty if the component is the file itself.
+        """
 
     def fits(self, files: Collection[Name]) -> bool:
         """Whether the platform seems to have named one of the files."""
@@ -65,7 +69,7 @@ class Platform(ABC):
         return any(self._is_usual_place(part, wrappers) for part in parts)
 
     def guessed_owners(self, files: Mapping[Name, Path], stated_assignment: str) -> dict[Name, Owner]:
-        """Does ``owners`` for a platform that the lecturer has not stated. Raises ``Doubt`` if it may be wrong."""
+        """Like ``owners``, but for a platform that was guessed. Raises ``Doubt`` if the guess may be wrong."""
         named = self._named_parts(files)
         strays = ["/".join(name) for name in files if is_student_work(name) and name not in named]
         if strays:
@@ -77,11 +81,14 @@ class Platform(ABC):
         return owner_of
 
     def _is_usual_place(self, part: _Part, wrappers: int) -> bool:
-        """Whether a part stands where the platform puts it. ``wrappers`` is the number of folders around all files."""
+        """Whether a component is at the depth where the platform puts it.
+
+        ``wrappers`` is the number of folders that enclose all files.
+        """
         return len(part.above) == wrappers
 
     def _named_parts(self, files: Iterable[Name]) -> dict[Name, _Part]:
-        """Returns the outermost part that the platform has named, for each file that has one."""
+        """Returns the outermost path component that the platform has named, for each file that has one."""
         parts = {}
         for name in files:
             for depth, text in enumerate(name):
@@ -95,12 +102,12 @@ class Platform(ABC):
         return parts
 
     def _check_students(self, owner_of: Mapping[Name, Owner]) -> None:
-        """Raises ``Doubt`` if the names and ids do not seem to be those of students."""
+        """Raises ``Doubt`` if the names and IDs do not look like those of real students."""
         students = {(owner.student, owner.id) for owner in owner_of.values() if owner.id}
         ids = {id for _, id in students}
         names = {name for name, _ in students}
 
-        # Read as Canvas's names, ann_1_2_vote.py and bob_1_2_vote.py would be two students with the id 1.
+        # Interpreted as Canvas names, ann_1_2_vote.py and bob_1_2_vote.py would be two students who share the ID 1.
         shared_id = len(ids) < len(students)
         # With lab_1_2_ann.py and lab_1_2_bob.py, all files would belong to a student "lab". A single student is
         # plausible only with a single id of at least three digits.
@@ -113,16 +120,17 @@ class Platform(ABC):
 
 
 class _OneAttempt(Platform):
-    """A platform whose download has one attempt of each student, so that each name alone shows its owner."""
+    """A platform whose download contains one attempt per student, so a file's name is enough to find its owner."""
 
     @abstractmethod
     def _owner(self, part: _Part) -> Owner:
-        """Reads the groups of ``PATTERN``."""
+        """Builds the ``Owner`` from the groups that ``PATTERN`` has matched."""
 
     def owners(self, files: Mapping[Name, Path], stated_assignment: str) -> dict[Name, Owner]:
         parts = self._named_parts(files)
 
-        # A single assignment is graded whatever was stated: its download need not have a folder with its name.
+        # If there is only one assignment, grade it whatever the lecturer specified, because the download does not
+        # necessarily contain a folder with the assignment's name.
         graded = {part.assignment for part in parts.values()}
         if len(graded) > 1:
             graded = {one_assignment(graded, stated_assignment)}
@@ -135,7 +143,7 @@ class _OneAttempt(Platform):
 
 
 class _Moodle(_OneAttempt):
-    """``Ann Lee_4711_assignsubmission_file_``, as a folder or before the name of a file."""
+    """Moodle uses ``Ann Lee_4711_assignsubmission_file_``, either as a folder name or as a prefix of a file name."""
 
     title = "Moodle"
     fits_by_chance = False
@@ -149,15 +157,15 @@ class _Moodle(_OneAttempt):
 
 
 class _Ilias(_OneAttempt):
-    """A folder ``Lee_Ann_alee_4711``: the name, the login and the id."""
+    """ILIAS uses folders such as ``Lee_Ann_alee_4711``, made up of the student's name, login and ID."""
 
     title = "ILIAS"
     fits_by_chance = True
     PATTERN = re.compile(r"(?P<student>[^_]+_.+)_[^_]+_(?P<id>\d+)")
-    CLASS_FOLDERS = frozenset({"Abgaben", "Submissions"})  # such a folder holds those of the students
+    CLASS_FOLDERS = frozenset({"Abgaben", "Submissions"})  # the folder that contains the students' folders
 
     def _may_have_named(self, below: Name) -> bool:
-        # The folder around that of the class has the title of the assignment.
+        # The parent of the class folder is named after the assignment, so it must not be mistaken for a student.
         return bool(below) and below[0] not in self.CLASS_FOLDERS
 
     def _is_usual_place(self, part: _Part, wrappers: int) -> bool:
@@ -169,7 +177,7 @@ class _Ilias(_OneAttempt):
 
 
 class _Canvas(_OneAttempt):
-    """A file ``leeann_4711_815_vote.py``."""
+    """Canvas uses file names such as ``leeann_4711_815_vote.py``."""
 
     title = "Canvas"
     fits_by_chance = True
@@ -198,7 +206,10 @@ class _Canvas(_OneAttempt):
 
 
 class _Blackboard(Platform):
-    """A file ``Lab 1_a_lee_attempt_2026-01-31-12-00-00_vote.py``. ``blackboard.py`` chooses among the attempts."""
+    """Blackboard uses file names such as ``Lab 1_a_lee_attempt_2026-01-31-12-00-00_vote.py``.
+
+    ``blackboard.py`` chooses between a student's attempts.
+    """
 
     title = "Blackboard"
     fits_by_chance = False
@@ -223,5 +234,5 @@ class _Blackboard(Platform):
         return blackboard.owners(uploads, files, stated_assignment)
 
 
-# By their values of --layout. A guess tries them in this order.
+# Keyed by the value of --layout. When the layout is guessed, the platforms are tried in this order.
 PLATFORMS: Final = {"moodle": _Moodle(), "blackboard": _Blackboard(), "ilias": _Ilias(), "canvas": _Canvas()}
