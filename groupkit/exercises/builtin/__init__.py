@@ -1,12 +1,13 @@
-"""groupkit's own exercises: their tasks, and the runs that check a solution.
+"""The built-in exercises: their tasks, and the *runs* (test functions) that check a solution.
 
-- ``raft/``, ``paxos/`` and ``two_phase_commit/``: one folder for each protocol. Start with the last, the shortest.
-- ``directed.py``: steps for *written* runs, which arrange one order of events by hand.
-- ``turns.py``: the base of the *generated* runs of Raft and Paxos, which try many orders.
+- ``raft/``, ``paxos/`` and ``two_phase_commit/``: one package per protocol. Start with the last, which is the shortest.
+- ``directed.py``: helpers for *written* runs, each of which scripts a particular order of events.
+- ``turns.py``: the base class for the *generated* runs of Raft and Paxos, which try many orders of events.
 
-Each protocol has the tasks and the list of their runs (``exercise.py`` or ``exercises.py``), the steps of which runs
-are made (``steps.py``), and the runs. The name and the docstring of a run appear in grades, so students read them.
+Each package contains the tasks with their lists of runs (``exercise.py`` or ``exercises.py``), the runs themselves, and
+the helper methods, called *steps*, that the runs are built from (``steps.py``). The name and docstring of a run can
+appear in grades, so students read them.
 
-A run may not depend on the names of a solution's messages, or on its timers. After a change, run
-``python -m tests.exercises.mutation`` (see CONTRIBUTING.md).
+A run must not depend on how a solution names its messages, or on its timers. After making a change, run ``python -m
+tests.exercises.mutation`` (see CONTRIBUTING.md).
 """

@@ -1,13 +1,16 @@
-"""``Turns``: the base of generated runs, in which one peer acts at a time and messages arrive only on demand.
+"""``Turns``: the base class for generated runs, in which one peer acts at a time and messages are delivered on demand.
 
-A *run* is a test of a student's protocol in a simulated cluster. The ``generated_runs.py`` of Raft and of Paxos
-subclass ``Turns``, and choose for each *turn* which peer acts and which peers its messages reach.
+A *run* is a test of a student's protocol in a simulated cluster. The ``generated_runs.py`` modules for Raft and Paxos
+subclass ``Turns``. For each *turn*, they choose which peer acts, and which peers its messages reach.
 
-Such a run counts messages and not seconds, so it comes into the same situations whatever timers a solution has. All
-clocks are stopped, and all links are so slow that no message arrives by itself. A message is in one of two pools:
+Progress is measured in messages rather than seconds, so a run reaches the same situations whatever timers a solution
+uses. All clocks are stopped, and all links are so slow that no message arrives by itself. Undelivered messages are kept
+in two pools:
 
-- It is *new* when it has been sent. The run takes the new messages of a peer, and delivers those to some receivers.
-- The rest become *old*, and so do copies of some delivered ones. An old message may arrive in any later turn.
+- A message is *new* when it is sent. The run takes a peer's new messages, and delivers those addressed to certain
+  receivers.
+- The remaining messages become *old*, as do copies of some delivered messages. An old message may arrive in any later
+  turn.
 """
 
 from __future__ import annotations
@@ -22,12 +25,12 @@ from groupkit.cluster.network import protocol_of, run_of
 from groupkit.exercises.builtin.directed import Directed
 from groupkit.sim.links import deliver_now, duplicate_message
 
-STEP: Final = 0.2  # seconds for each delivery: about as long as a timer, so that a diagram shows both
-NEVER: Final = 100_000.0  # seconds that a message takes unless it is delivered
+STEP: Final = 0.2  # seconds per delivery; similar in length to a timer, so that both are visible in a diagram
+NEVER: Final = 100_000.0  # the latency of all links in seconds, so that messages arrive only when delivered explicitly
 
 
 class Sent(NamedTuple):
-    """A message on its way, as a row of the simulation's record of sent messages."""
+    """A message in flight, as a row from the simulation's record of sent messages."""
 
     number: int
     time: float
@@ -38,24 +41,28 @@ class Sent(NamedTuple):
 
 
 class Turns:
-    """Plays turns in a new cluster. ``late`` is the probability that old messages arrive after all."""
+    """Starts a new cluster, and provides the operations that turns are built from.
 
-    twice = False  # whether each message that arrives leaves an old copy
+    ``late`` is the probability that a delivered message leaves a copy in the old pool, and also the probability that a
+    peer receives old messages in ``deliver_old``.
+    """
+
+    twice = False  # if true, every delivered message leaves a copy in the old pool
 
     def __init__(self, run: Directed, peers: int, random: Random, late: float) -> None:
         self.run, self.random, self.late = run, random, late
         self.cluster = run.start(peers, seed=random.randrange(10**6))
         self.names = run.up()
-        self.needed = peers // 2  # other peers for a majority
+        self.needed = peers // 2  # how many other peers a peer needs to form a majority
         self._world = run_of(self.cluster).world
-        self._last_number = self._world.serial  # of the last message that was put into a pool
+        self._last_number = self._world.serial  # the number of the last message that was added to a pool
         self._new: list[Sent] = []
         self._old: list[Sent] = []
         self.cluster.set_latency(NEVER)
         run.only_clock()  # without arguments, it stops the clocks of all peers
 
     def node(self, peer: str) -> Any:
-        """Returns the live node of a peer, without the cost of copying it."""
+        """Returns a peer's live node. Unlike ``peer.node``, this avoids the cost of a copy."""
         return protocol_of(self.cluster).host(peer).node
 
     def chance(self, probability: float) -> bool:
@@ -67,25 +74,25 @@ class Turns:
         return self.random.sample([name for name in self.names if name != peer], len(self.names) - 1)
 
     def new_messages(self, *senders: str) -> list[Sent]:
-        """Adds all messages sent since the last call to the new pool. Returns the new messages of these peers."""
+        """Adds any messages sent since the last call to the new pool, and returns the new messages from ``senders``."""
         rows = self._world.recorders[0].sent
         self._new += [Sent(*row) for row in rows[bisect_right(rows, self._last_number, key=itemgetter(0)) :]]
         self._last_number = self._world.serial
         return [sent for sent in self._new if sent.src in senders]
 
     def take_new(self, *senders: str) -> list[Sent]:
-        """Returns the new messages of these peers, and removes them from the pool."""
+        """Removes the new messages from ``senders`` from the pool, and returns them."""
         taken = self.new_messages(*senders)
         self._new = [sent for sent in self._new if sent.src not in senders]
         return taken
 
     def keep_first(self, sender: str) -> None:
-        """Drops the new messages of this peer, except the first one to each receiver."""
+        """Discards the new messages from ``sender``, except for the first one to each receiver."""
         first = {sent.dst: sent for sent in reversed(self.take_new(sender))}
         self._new += first.values()
 
     async def sends(self, peer: str, within: float) -> bool:
-        """Returns whether the peer has a new message. If it has none, its clock first runs for up to ``within``."""
+        """Returns whether the peer has sent a new message, running its clock for up to ``within`` seconds if needed."""
         if not self.new_messages(peer):
             self.run.start_clocks(peer)
             await self.run.until(lambda nodes: bool(self.new_messages(peer)), within)
@@ -93,12 +100,12 @@ class Turns:
         return bool(self.new_messages(peer))
 
     async def deliver(self, messages: Sequence[Sent], receivers: Sequence[str]) -> None:
-        """Delivers those ``messages`` that go to these receivers. The others become old, and so do some copies."""
+        """Delivers the ``messages`` that are addressed to ``receivers``, and moves the others to the old pool."""
         self._old += [sent for sent in messages if sent.dst not in receivers]
         await self._arrive([sent for name in receivers for sent in messages if sent.dst == name])
 
     async def deliver_old(self, *receivers: str) -> None:
-        """Delivers, by chance, up to three old messages to each of these peers, in any order."""
+        """For each receiver, with probability ``late``, delivers up to three of its old messages in a random order."""
         arriving: list[Sent] = []
         for name in receivers:
             if self.chance(self.late):
@@ -113,20 +120,23 @@ class Turns:
         await self._arrive([self._copy(sent) for sent in repeated])
 
     async def exchange(self, peer: str, receivers: Sequence[str], answered: bool = True) -> None:
-        """Delivers the new messages of the peer to the receivers, then some old messages, then the answers."""
+        """Delivers the peer's new messages to ``receivers``, then possibly some old messages, and then the replies.
+
+        If ``answered`` is false, the replies are moved to the old pool instead.
+        """
         await self.deliver(self.take_new(peer), receivers)
         await self.deliver_old(peer, *receivers)
         await self.deliver(self.take_new(*receivers), [peer] if answered else [])
 
     def _copy(self, original: Sent) -> Sent:
         """Duplicates a message in the simulation, and returns the copy, which is in neither pool."""
-        self.new_messages()  # fills the pool up to now, so that only the copy is skipped below
+        self.new_messages()  # brings the new pool up to date, so that only the copy is skipped below
         duplicate_message(self._world, original.number, 0.0)
         self._last_number = self._world.serial  # a copy does not count as new
         return original._replace(number=self._last_number)
 
     async def _arrive(self, messages: Sequence[Sent]) -> None:
-        """Delivers the messages after ``STEP`` seconds, and waits for that. Some leave a copy in the old pool."""
+        """Delivers the messages after ``STEP`` seconds, and waits until then. Some may leave a copy in the old pool."""
         world = self._world
         for sent in messages:
             if self.chance(self.late) or self.twice:

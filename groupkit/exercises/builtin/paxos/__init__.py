@@ -1,8 +1,8 @@
-"""The exercises on Paxos.
+"""The Paxos exercises, ``paxos`` and ``acceptor``.
 
-- ``exercise.py``: the task, and the runs of each part. Start here.
+- ``exercise.py``: the task of ``paxos``, and the runs (test functions) in each of its parts. Start here.
 - ``acceptor.py``: the smaller exercise ``acceptor``, with its specification.
-- ``written_runs.py``: runs that ask for progress, or arrange one rare order of events.
-- ``generated_runs.py``: runs in which peers propose in turn, in many orders.
-- ``steps.py``: the steps of which the runs are made, and the property that they check.
+- ``written_runs.py``: scripted runs that check for progress, or set up one rare order of events.
+- ``generated_runs.py``: runs in which peers take turns to propose, in many different orders.
+- ``steps.py``: the helper methods that the runs are built from, and the invariant that they check.
 """

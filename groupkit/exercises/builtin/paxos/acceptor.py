@@ -1,7 +1,7 @@
-"""The exercise ``acceptor``: the rules of a Paxos acceptor, tried on all short sequences of messages and crashes.
+"""The exercise ``acceptor``, which tests a Paxos acceptor on all short sequences of messages and crashes.
 
-Only the answers are judged, so a solution may keep its state in any form. Small values hide mistakes, so the sequences
-are tried again with each of ``INPUTS``.
+Only the acceptor's replies are checked, so a solution may store its state in any form. Some bugs do not show with small
+values, so the sequences are repeated with each entry of ``INPUTS``.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from groupkit.nodes.node import Node
 
 
 class Event(NamedTuple):
-    """A message to the acceptor, or its crash and restart."""
+    """A message to the acceptor, or a crash followed by a restart."""
 
     kind: str
     ballot: int = 0
@@ -31,22 +31,22 @@ class Event(NamedTuple):
 
 
 class AcceptorInputs(NamedTuple):
-    """The ballots, values and proposers of which sequences are made."""
+    """The ballots, values and proposers that are used to build sequences of events."""
 
-    hint: str = ""  # is appended to the text of a mistake that the earlier ``INPUTS`` have not shown
+    hint: str = ""  # appended to the feedback for a bug that the earlier ``INPUTS`` did not reveal
     ballots: tuple[int, ...] = (1, 2, 3)
     values: tuple[Any, ...] = ("x", "y")
-    proposers: str = "bcd"  # of each ballot
-    longest: int = 4  # events: enough to accept two values, to crash, and to be asked about them
+    proposers: str = "bcd"  # one letter per ballot: the peer that proposes it
+    longest: int = 4  # the maximum number of events; 4 is enough for two accepts, a crash and a prepare
 
     def messages(self) -> list[Event]:
-        """Returns all messages that an acceptor can get."""
+        """Returns all messages that the acceptor can receive with these inputs."""
         sent = list(zip(self.ballots, self.proposers))
         prepares = [Event("prepare", ballot, sender=sender) for ballot, sender in sent]
         return prepares + [Event("accept", ballot, value, sender) for ballot, sender in sent for value in self.values]
 
 
-# The simplest first, since the first wrong case is the one that the student reads.
+# The simplest inputs come first, because the student is shown the first failing case.
 INPUTS: Final = (
     AcceptorInputs(longest=5),
     AcceptorInputs("0 is a value like any other, though `if value:` takes it for false.", values=(0, 1)),
@@ -64,15 +64,15 @@ INPUTS: Final = (
 
 
 class Past(NamedTuple):
-    """What the proposers have sent to the acceptor, and what they have seen of it."""
+    """A summary of the messages sent to the acceptor so far, and of its replies."""
 
-    heard: int = 0  # the highest ballot of a message
-    promised: int = 0  # the highest ballot that it has answered with "promise"
-    accepted: int = 0  # the highest ballot that it has answered with "accepted"
-    offers: frozenset[tuple[int, Any]] = frozenset()  # the ballot and the value of each message "accept"
+    heard: int = 0  # the highest ballot in any message
+    promised: int = 0  # the highest ballot to which it has replied "promise"
+    accepted: int = 0  # the highest ballot to which it has replied "accepted"
+    offers: frozenset[tuple[int, Any]] = frozenset()  # the (ballot, value) of each "accept" message
 
     def after(self, event: Event, answers: dict[str, Any]) -> Past:
-        """Returns the past after one more event."""
+        """Returns the summary, updated with one more event and the acceptor's replies to it."""
         past = self._replace(heard=max(self.heard, event.ballot))
         if event.kind == "accept":
             past = past._replace(offers=self.offers | {(event.ballot, event.value)})
@@ -84,7 +84,7 @@ class Past(NamedTuple):
 
 
 def _mistake(past: Past, events: tuple[Event, ...], answers: dict[str, Any]) -> str:
-    """The specification. Returns what is wrong with these answers to the last event, or "" if they are right."""
+    """The acceptor's specification: returns what is wrong with the replies to the last event, or "" if nothing is."""
     *before, event = events
     right_kind, other_kind = ("promise", "accepted") if event.kind == "prepare" else ("accepted", "promise")
     answer = answers.get(right_kind)
@@ -100,8 +100,8 @@ def _mistake(past: Past, events: tuple[Event, ...], answers: dict[str, Any]) -> 
     elif event.kind == "accept":
         if answer is not None and event.ballot < past.promised:
             return f"you accepted, though you had promised ballot {past.promised}"
-        # Silence is safe, so an answer is required only if the ballot is promised and no higher one has arrived.
-        # A second copy of the message needs no second answer.
+        # Not replying is always safe, so a reply is required only if this ballot was promised and no higher one has
+        # arrived. A duplicate of the message does not need another reply.
         is_new = (event.ballot, event.value) not in past.offers
         if answer is None and is_new and event.ballot == past.promised == past.heard:
             return "you did not accept the ballot that you had promised, so its proposer cannot finish"
@@ -109,12 +109,12 @@ def _mistake(past: Past, events: tuple[Event, ...], answers: dict[str, Any]) -> 
 
 
 def _wrong_report(past: Past, before: list[Event], promise: dict[str, Any]) -> str:
-    """Returns what is wrong with the field ``accepted`` of a promise, or "" if it is right."""
+    """Returns what is wrong with the ``accepted`` field of a promise, or "" if it is correct."""
     if "accepted" not in promise:
         return "your promise lacks the field accepted"
     reported = promise["accepted"]
-    # An acceptor may store an offer without answering "accepted". So after it has answered ballot 2, it may report the
-    # offer of ballot 2 or of ballot 3, but not that of ballot 1.
+    # An acceptor may store a proposal without replying "accepted". So if it has replied to ballot 2, it may report the
+    # proposal from ballot 2 or ballot 3, but not the one from ballot 1.
     allowed = sorted([(ballot, value) for ballot, value in past.offers if ballot >= past.accepted])
     if isinstance(reported, tuple | list) and tuple(reported) in allowed:
         return ""
@@ -128,9 +128,9 @@ def _wrong_report(past: Past, before: list[Event], promise: dict[str, Any]) -> s
 
 
 def _cause(past: Past, event: Event) -> str:
-    """Returns where to look for the cause of a wrong report, given the event before it.
+    """Returns a hint about what caused a wrong ``accepted`` field. ``event`` is the event before the prepare request.
 
-    The sequence is the shortest wrong one, so the report would be right without this event.
+    This is the shortest failing sequence, so the field would have been correct without that event.
     """
     if event.kind == "crash":
         return "It was right before the crash, so look at durable and on_start"
@@ -145,7 +145,7 @@ def _cause(past: Past, event: Event) -> str:
 
 
 def _play(solution: type[Node], events: tuple[Event, ...]) -> tuple[str, dict[str, Any]]:
-    """Plays the events with a new acceptor. Returns its state as text, and its answers to the last event."""
+    """Runs the events on a new acceptor. Returns its final state as a string, and its replies to the last event."""
     bench = Bench(solution, "a", "abcd")
     answers: dict[str, Any] = {}
     for kind, ballot, value, proposer in events:
@@ -160,16 +160,16 @@ def _play(solution: type[Node], events: tuple[Event, ...]) -> tuple[str, dict[st
 
 
 def _shortest_mistake(solution: type[Node], inputs: AcceptorInputs, crashes: bool) -> str:
-    """Returns the shortest sequence of events that the solution answers wrongly, or "" if there is none."""
+    """Describes the shortest sequence of events that the solution handles incorrectly, or returns "" if none exists."""
     possible = [*inputs.messages(), Event("crash")] if crashes else inputs.messages()
     queue: list[tuple[tuple[Event, ...], Past]] = [((), Past())]
     seen = set()
-    for before, past in queue:  # grows while it is read
+    for before, past in queue:  # breadth-first search: the queue grows during iteration
         for event in possible:
             if event.kind == "accept" and any(
                 ballot == event.ballot and value != event.value for ballot, value in past.offers
             ):
-                continue  # a ballot has one value
+                continue  # only one value is proposed in each ballot
             events = (*before, event)
             try:
                 state, answers = _play(solution, events)
@@ -187,10 +187,10 @@ def _shortest_mistake(solution: type[Node], inputs: AcceptorInputs, crashes: boo
 
 
 def sequences(solution: type[Node]) -> Iterator[Case]:
-    """Tries each short sequence of messages, with crashes and without them, with each of the inputs."""
+    """Yields failing cases from all short message sequences, with and without crashes, for each of ``INPUTS``."""
     for inputs in INPUTS:
         with_crashes = _shortest_mistake(solution, inputs, crashes=True)
-        if not with_crashes:  # that search includes the sequences without a crash
+        if not with_crashes:  # that search also covers the sequences without crashes
             continue
         without_crashes = _shortest_mistake(solution, inputs, crashes=False)
         if with_crashes == without_crashes:

@@ -1,17 +1,19 @@
-"""Generated tests of a student's Paxos: who proposes, whom each phase reaches, who restarts, which messages are late.
+"""Generated tests of a student's Paxos, which vary who proposes, which messages arrive when, and who restarts.
 
-The public functions are the *runs* (test functions) of the exercise. A run fails if two values are chosen, which an
-invariant checks after each event, or if a client gets a wrong answer. The student then reads the run's docstring.
+The public functions are *runs* (test functions) of the exercise. A run fails if a client gets a wrong response, or if
+two values are chosen, which an invariant checks after each event. The student is then shown the run's docstring.
 
-The base class ``Turns`` stops all clocks, and holds each message until it is delivered explicitly. A message is *new*
-at first. If it is passed over, as by ``deliver(messages, [])``, it becomes *old*, and may arrive in a later turn.
+The base class, ``Turns``, stops all clocks and holds each message until it is delivered explicitly. A message starts
+out as *new*. If it is passed over, for example by ``deliver(messages, [])``, it becomes *old*, and may arrive in a
+later turn.
 
-Two values can only be chosen in one way: some proposals stay incomplete, one is completed, some more stay incomplete,
-and another one is completed. All runs have this form. Some list their turns (``_play_each``), and the others draw them
-at random (``_play_random``).
+Whenever two values are chosen, the pattern is the same: some proposals remain incomplete, one completes, some more
+remain incomplete, and another one completes. The runs follow this pattern. Some list their turns explicitly
+(``_play_each``), and others choose them at random (``_play_random``).
 
-Peers have names of one letter, so a string such as ``b + c`` is a list of peers. For example, ``Turn(a, b + c, b)``
-means that a proposes, its prepare messages (phase 1) reach b and c, and its accept messages (phase 2) reach only b.
+Peers have one-letter names, so a string such as ``b + c`` serves as a list of peers. For example, ``Turn(a, b + c, b)``
+means that peer a proposes, its prepare messages (phase 1) reach b and c, and its accept messages (phase 2) reach only
+b.
 """
 
 from __future__ import annotations
@@ -27,19 +29,19 @@ from groupkit.exercises.builtin.turns import STEP, Turns
 from groupkit.exercises.trial import TIME_LIMIT, Mistake, NotReached
 
 GOAL: Final = "a proposer and a bare majority choose a value"
-ATTEMPTS: Final = 8  # of a proposer in one turn, until its number is high enough
+ATTEMPTS: Final = 8  # how many attempts a proposer gets in one turn to find a high enough proposal number
 
 
 class Turn(NamedTuple):
-    """One proposal of one peer, and how far its messages get."""
+    """One proposal by one peer, and which peers its messages reach."""
 
     peer: str
     phase_1: Sequence[str]  # the peers that phase 1 reaches
-    phase_2: Sequence[str] | None  # the peers that phase 2 reaches. None: the promises are slow, so it does not begin
-    rival: str = ""  # a peer whose phase 1 reaches this one before the promises do
-    slow: str = ""  # a peer whose old messages reach this one before the promises do
-    answered: bool = True  # whether the answers to phase 2 arrive
-    earlier: str = ""  # a peer whose old messages reach this one first. Then another client asks
+    phase_2: Sequence[str] | None  # the peers that phase 2 reaches, or None to hold back the promises and skip phase 2
+    rival: str = ""  # a peer whose prepare message reaches the proposer before the promises do
+    slow: str = ""  # a peer whose old messages reach the proposer before the promises do
+    answered: bool = True  # whether the replies to phase 2 arrive
+    earlier: str = ""  # a peer whose old messages reach the proposer first, followed by a new client request
 
     def __str__(self) -> str:
         text = f"phase 1 of {self.peer} reaches {' and '.join(self.phase_1) or 'no other peer'}"
@@ -61,12 +63,12 @@ class Restart(NamedTuple):
 
 
 class OldAnswers(NamedTuple):
-    """A step between two turns: a proposer restarts, and gets the answers to its earlier proposals, some again."""
+    """A step between two turns: a proposer restarts, and receives replies to its earlier proposals, some repeated."""
 
     peer: str
-    reaches: Sequence[str]  # the peers that get what it sends then
-    asked: bool = False  # whether a client asks it before the answers arrive
-    echo: str = ""  # a peer that first gets the proposer's old messages again. All answers then arrive twice
+    reaches: Sequence[str]  # the peers that receive the messages that it sends next
+    asked: bool = False  # whether it receives a client request before the replies arrive
+    echo: str = ""  # a peer that first receives the proposer's old messages again. All replies then arrive twice
 
     def __str__(self) -> str:
         request = " another request and" if self.asked else ""
@@ -75,14 +77,14 @@ class OldAnswers(NamedTuple):
 
 
 class OldMessages(NamedTuple):
-    """A step between two turns: all messages that are left of a proposer's earlier proposals reach one peer."""
+    """A step between two turns: the old messages from ``peer`` to ``reaches`` are delivered."""
 
     peer: str
     reaches: str
 
 
 class Retries(NamedTuple):
-    """A step before the turns: each peer begins so many proposals that reach no other peer. This raises its number."""
+    """A step before the turns that raises the proposal numbers: each peer makes this many proposals, which are lost."""
 
     proposals: int
 
@@ -91,10 +93,10 @@ Step = Turn | Restart | OldAnswers | OldMessages | Retries
 
 
 class Proposals(Turns):
-    """Plays turns of Paxos in a new cluster.
+    """Plays Paxos turns in a new cluster.
 
-    ``restarts`` is the probability that a peer restarts after a turn. With ``crowded``, clients also ask peers at which
-    another client still waits.
+    ``restarts`` is the probability that each peer restarts after a step. If ``crowded`` is true, clients also send
+    requests to peers at which another client is still waiting.
     """
 
     run: Peers
@@ -106,22 +108,23 @@ class Proposals(Turns):
         self.restarts, self.crowded = restarts, crowded
         self.values = [f"value {number}" for number in random.sample(range(10, 100), 20)]
         self.steps: list[str] = []
-        self.asked: set[str] = set()  # peers at which a client waits
+        self.asked: set[str] = set()  # the peers at which a client is waiting
 
     def random_turns(self) -> Iterator[Turn]:
-        """Yields random turns. Each is drawn after the one before it was played.
+        """Yields random turns. Each turn is chosen only after the previous one has been played.
 
-        ``needed`` other peers make a majority with the proposer. Phase 2 of a complete turn reaches so many, and that
-        of an incomplete turn one fewer. A turn with a rival needs five peers: the proposer may have promised the rival,
-        and then cannot accept its own value. So the three remaining peers are its majority.
+        The proposer and ``needed`` other peers form a majority. In a complete turn, phase 2 reaches ``needed`` peers;
+        in an incomplete turn, it reaches one fewer. A turn with a rival requires five peers. The proposer may have made
+        a promise to the rival, and then cannot accept its own value, so the three remaining peers must form the
+        majority.
         """
-        last_value_in = dict.fromkeys(self.names, -1)  # the last turn in which each peer got a value
+        last_value_in = dict.fromkeys(self.names, -1)  # the last turn in which each peer received a value
         before, between = self.random.choice((1, 1, 2, 3)), self.random.choice((0, 0, 1, 2))
         completions = [False] * before + [True] + [False] * between + [True]
         for number, complete in enumerate(completions):
             peer = self.random.choice([name for name in self.names if self.node(name).chosen is None] or self.names)
-            phase_1 = self.others(peer)  # it reaches the first ones of these
-            if self.chance(0.7):  # a rival value can only arise where the latest one is not known
+            phase_1 = self.others(peer)  # phase 1 reaches the peers at the start of this list
+            if self.chance(0.7):  # a competing value needs promises from peers that lack the latest value
                 phase_1.sort(key=last_value_in.__getitem__)
             if not complete and self.chance(0.25):
                 yield Turn(peer, phase_1[: self.needed], None)
@@ -135,8 +138,8 @@ class Proposals(Turns):
             yield Turn(peer, phase_1[: self.needed], phase_2)
 
     async def play(self, steps: Iterable[Step]) -> bool:
-        """Plays the steps, and returns whether a value was chosen. After a violation, the ``Mistake`` lists them."""
-        # The messages that are left after each step, such as "x is chosen". They would end all further proposals, so
+        """Plays the steps, and returns whether a value was chosen. A violation raises a ``Mistake`` that lists them."""
+        # The messages left over after each step, such as "x is chosen". They would prevent any further proposals, so
         # they are delivered last.
         announcements = []
         try:
@@ -168,7 +171,7 @@ class Proposals(Turns):
         return Mistake(f"{text}, after these turns: {'; '.join(self.steps)}")
 
     async def _ask_late(self) -> None:
-        """Lets a client ask each peer that knows the chosen value, whatever it has proposed or accepted itself."""
+        """Checks that no peer that knows the chosen value gives a new client a different value."""
         knowing = [name for name in self.names if self.node(name).chosen is not None]
         answers = {name: self.run.propose(name, "late value") for name in knowing}
         await self.run.wait(STEP)
@@ -186,11 +189,11 @@ class Proposals(Turns):
                 self.take_new(peer)  # they are lost
 
     async def _play_turn(self, turn: Turn) -> None:
-        """Delivers the peer's phase 1 again and again, until it sends phase 2. Then delivers that once.
+        """Repeatedly delivers the peer's phase 1 messages until it starts phase 2, and then delivers phase 2 once.
 
-        Each attempt handles one batch of messages. For example: prepare (refused), prepare with a higher number
-        (promised), accept. ``sends`` runs the peer's clock until it has a new message, and returns False if none comes.
-        ``repeat_old`` does nothing if the sender is "".
+        Each attempt handles one batch of messages, for example a prepare that is refused, then a prepare with a higher
+        number that is promised, and then an accept. ``sends`` runs the peer's clock until it sends a new message, and
+        returns False if it sends none. ``repeat_old`` does nothing if the sender is "".
         """
         peer = turn.peer
         self.steps.append(str(turn))
@@ -200,8 +203,8 @@ class Proposals(Turns):
         for attempt in range(2 if turn.phase_2 is None else ATTEMPTS):
             if self.node(peer).chosen is not None or not await self.sends(peer, TIME_LIMIT):
                 return
-            # In attempt 0, a message of phase 2 only repeats an earlier proposal. It is delivered like phase 1, so
-            # that its refusal makes the peer begin a new proposal.
+            # In attempt 0, a phase 2 message can only be a retry of an earlier proposal. It is delivered like a phase 1
+            # message, so that the refusal makes the peer start a new proposal.
             if any(self.run.is_phase_2(sent.message) for sent in self.new_messages(peer)) and attempt:
                 await self._play_phase_2(peer, turn.phase_2 or [], turn.answered)
                 return
@@ -211,8 +214,8 @@ class Proposals(Turns):
             await self.exchange(peer, turn.phase_1, answered=turn.phase_2 is not None)
 
     async def _play_phase_2(self, peer: str, phase_2: Sequence[str], answered: bool) -> None:
-        # In some solutions each acceptor informs all peers. The proposer's own "accepted" would then end the run
-        # early. So with every second seed, only its first message to each peer is kept.
+        # In some solutions, each acceptor notifies all peers, so the proposer's own "accepted" message would end the
+        # run early. With odd seeds, only the proposer's first message to each peer is therefore kept.
         if self.run.seed % 2:
             self.keep_first(peer)
         if self.crowded and self.chance(0.15):
@@ -225,19 +228,19 @@ class Proposals(Turns):
         self.steps.append(str(step))
         if step.asked:
             self._ask(peer)
-        # Hold back the peer's new phase 1: after it, the others would refuse a proposal with an old number.
+        # Hold back the peer's new phase 1, because it would make the others refuse a proposal with an old number.
         await self.deliver(self.take_new(peer), [])
         if step.echo:
             await self.repeat_old(peer, step.echo)
             await self.deliver(self.take_new(step.echo), [])
             await self.repeat_old(self.others(peer), peer)
         await self.repeat_old(self.others(peer), peer)
-        for _ in range(2):  # it may first announce something, and send a value after a timer
+        for _ in range(2):  # the peer may send an announcement first, and a value only after a timer
             await self.sends(peer, TIME_LIMIT)
             await self.exchange(peer, step.reaches)
 
     async def _disturb(self, peer: str, rival: str) -> None:
-        """Lets phase 1 of the rival reach the peer."""
+        """Delivers the rival's phase 1 message to the peer."""
         if rival not in self.asked:
             self._ask(rival)
         await self.sends(rival, TIME_LIMIT)
@@ -254,7 +257,7 @@ class Proposals(Turns):
 
 
 async def _play_each(run: Peers, peers: int, plans: Iterable[Sequence[Step]], twice: bool = False) -> None:
-    """Plays each list of turns in a new cluster. Raises ``NotReached`` if no value is chosen in any of them."""
+    """Plays each plan (a list of steps) in a new cluster. Raises ``NotReached`` if none of them chooses a value."""
     random, chosen = Random(run.seed), []
     for turns in plans:
         proposals = Proposals(run, peers, random, late=0.0)
@@ -268,7 +271,7 @@ async def four_turns(run: Peers) -> None:
     """Three peers. One has accepted its own value, and the two others choose another one. Then all further proposals
     must have this value: it is that of the accepted proposal with the highest number."""
     a, b, c = "cba" if run.seed % 2 else "abc"
-    pairs = [(a, b), (a, c), (c, a), (c, b)]  # b knows the chosen value, so it proposes no more
+    pairs = [(a, b), (a, c), (c, a), (c, b)]  # b knows the chosen value, so it makes no more proposals
     third = [Turn(peer, other, phase_2) for peer, other in pairs for phase_2 in (None, "")]
     fourth = [Turn(peer, other, other) for peer, other in pairs]
     await _play_each(run, 3, product([Turn(a, b, "")], [Turn(b, c, c)], third, fourth))
@@ -320,7 +323,7 @@ async def old_refusals(run: Peers) -> None:
 
 
 def _overtaken(a: str, b: str, c: str) -> list[list[Step]]:
-    """Returns plans in which the first proposal of a reaches b after a later one of a, with one of c in between."""
+    """Returns plans in which a's first proposal reaches b after a later one from a, with one from c in between."""
     return [
         [Turn(a, b, ""), Turn(c, b, b), Turn(a, b, None), OldMessages(a, b), Turn(a, b, b)],
         [Turn(a, b, ""), Turn(c, b, ""), Turn(a, b, b), OldMessages(a, b), Turn(c, b, b)],
@@ -362,9 +365,9 @@ async def only_old_answers(run: Peers) -> None:
     """A proposer restarts. Before it begins another proposal, the answers to its earlier ones arrive, some of them
     again. It must not send a second value with an old number, nor add up the answers to different numbers."""
     a, b, c, d, e = "edcba" if run.seed % 2 else "abcde"
-    # a cannot accept its own proposal, so it has no trace of it on the disk, unless it has saved the number.
+    # Peer a cannot accept its own proposal, so its disk has no record of it unless it saved the proposal number.
     disturbed = [Turn(e, "", None), Turn(a, b + c + d, b, rival=e, answered=False)]
-    # Three proposals of a, each accepted by another peer. None has a majority.
+    # Peer a makes three proposals, each accepted by a different peer. None is accepted by a majority.
     scattered = [Turn(a, b + c, b, answered=False), Turn(e, c + d, ""), Turn(a, c + d, c, answered=False)]
     scattered += [Turn(e, b + d, ""), Turn(a, c + d, d, answered=False)]
     plans: list[list[Step]] = [
@@ -374,7 +377,7 @@ async def only_old_answers(run: Peers) -> None:
     await _play_each(run, 5, plans, twice=True)
 
     a, b, c = "cba" if run.seed % 2 else "abc"
-    first = [Turn(c, b, None), Turn(c, b, "")]  # in the second one, only the late promise of c reports a value
+    first = [Turn(c, b, None), Turn(c, b, "")]  # in the second case, only c's late promise reports a value
     second = [Turn(a, b + c, b, answered=answered) for answered in (False, True)]
     old = [OldAnswers(a, b + c, asked) for asked in (False, True)] + [
         OldAnswers(a, c, asked) for asked in (False, True)

@@ -1,8 +1,8 @@
-"""``Peers``: steps for testing a student's Paxos, and the invariant ``Agreement``.
+"""``Peers``, which provides the helper methods for testing a student's Paxos, and the invariant ``Agreement``.
 
-A *run* is a test function in ``written_runs.py`` or ``generated_runs.py``. It gets a ``Peers`` as its argument. In a
-*turn*, the clocks of all peers but one proposer are stopped, and a filter decides which peers its messages reach.
-Students name their messages as they like, so the phase of a message is guessed from its content (``is_phase_2``).
+A *run* is a test function in ``written_runs.py`` or ``generated_runs.py``, and receives a ``Peers`` as its argument.
+During a *turn*, all clocks except one proposer's are stopped, and a filter decides which peers the proposer's messages
+reach. Students choose their own message names, so a message's phase is guessed from its content (``is_phase_2``).
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from groupkit.plain import short_repr
 
 
 class Agreement:
-    """The invariant that one value is chosen, that a client has proposed it, and that it never changes."""
+    """The invariant that at most one value is chosen, that a client proposed it, and that it never changes."""
 
     def __init__(self, proposed: list[Any]) -> None:
         self.proposed = proposed
@@ -38,22 +38,23 @@ class Agreement:
 
 
 class Peers(Directed):
-    """A trial with the student's Paxos peers.
+    """A trial whose peers run the student's Paxos.
 
-    Peers have names of one letter, so a string such as "bc" is a list of peers.
+    Peers have one-letter names, so a string such as "bc" serves as a list of peers.
     """
 
-    # The kind of phase 1's message if that contains the value, "" if it does not, and None before the first message.
+    # The message kind used for phase 1, if those messages contain the proposed value. It is "" if they do not, and None
+    # until the first message has been seen.
     _phase_1_kind: str | None = None
 
     def invariants(self) -> list[Any]:
-        """Returns the invariant of a new cluster, in which nothing is proposed yet."""
+        """Returns the invariants for a new cluster, and resets the list of proposed values."""
         self.proposed: list[str | int] = []
         self.agreement = Agreement(self.proposed)
         return [self.agreement]
 
     def check_answers(self) -> None:
-        """Raises ``Mistake`` unless all clients have got the same answer, which one of them has proposed."""
+        """Raises ``Mistake`` unless all responses to clients are the same value, and a client proposed that value."""
         answers = [operation.output for operation in self.cluster.history() if operation.ret is not None]
         for answer in answers:
             if answer not in self.proposed:
@@ -62,10 +63,10 @@ class Peers(Directed):
                 raise Mistake(f"one client was answered {answers[0]!r}, and another one {answer!r}")
 
     def value(self, name: str | int) -> str | int:
-        """Returns the value that a client proposes for this name.
+        """Converts a name used in a run, such as "x", to the value that the client actually proposes.
 
-        For ``x`` it is "x" or, in other variants, "x4711". Numbers and "" stay as they are. In every second run the
-        values are in the opposite order, so that it does not help to compare them.
+        The name "x" becomes "x" in the default variant, and a string such as "x4711" in others. Numbers and "" are
+        unchanged. With odd seeds, "x" and "z" are swapped, so that a solution cannot pass by comparing the values.
         """
         if not name or isinstance(name, int):
             return name
@@ -74,12 +75,12 @@ class Peers(Directed):
         return f"{name}{self.variant or ''}"
 
     def propose(self, peer: str, name: str | int, timeout: float | None = None) -> Any:
-        """Lets a client propose a value. Await the result to wait for the answer."""
+        """Sends a client's proposal to the peer, and returns a future for the response."""
         self.proposed.append(self.value(name))
         return self.cluster[peer].request(self.value(name), timeout=timeout)
 
     async def ask(self, peer: str, name: str | int) -> Any:
-        """Lets a client propose a value, and returns the chosen one. Raises ``Mistake`` if there is no answer."""
+        """Sends a client's proposal, and returns the chosen value. Raises ``Mistake`` if there is no valid response."""
         try:
             answer = await self.propose(peer, name, timeout=TIME_LIMIT)
         except CommandError:
@@ -94,22 +95,23 @@ class Peers(Directed):
         return answer
 
     async def begin(self, peer: str, name: str | int) -> None:
-        """Lets a client propose a value, and waits until the peer has sent its first message."""
+        """Sends a client's proposal, and waits until the peer has sent its first message."""
         self.propose(peer, name)
         await self.sends(peer)
 
     def direct(self, peers: int) -> Any:
-        """Starts a cluster for ``turn``, in which one proposer acts at a time. The others only answer it."""
+        """Starts a cluster for use with ``turn``, in which one proposer acts at a time and the others only reply."""
         cluster = self.start(peers, latency=0.015)
         self._rule: Any = None  # drops the messages that the current turn does not allow
-        self.attempts = 0  # how often all proposers together have begun phase 1
+        self.attempts = 0  # how many times phase 1 has been started, by all proposers together
         return cluster
 
     def turn(self, peer: str, name: str = "", *, phase_1: str = "", phase_2: str = "") -> None:
-        """Lets only this peer act: it proposes the value ``name``, or without a name it tries again.
+        """Starts a turn in which only this peer acts. It proposes the value ``name``, or retries if ``name`` is "".
 
-        Its phase 1 reaches only the peers in ``phase_1``, and its phase 2 those in ``phase_2``. Phase 2 begins with the
-        first message that contains a value. Later messages are lost.
+        Its phase 1 messages reach only the peers in ``phase_1``, and its phase 2 messages only those in ``phase_2``.
+        Phase 2 starts with the first message for which ``is_phase_2`` is true. Any messages that the peer sends at a
+        later time are lost.
         """
         world = run_of(self.cluster).world
         self._phase_2_began: float | None = None
@@ -117,12 +119,13 @@ class Peers(Directed):
 
         def out_of_reach(message: Any) -> bool:
             """Whether to drop this message. Also counts the attempts, and records when phase 2 begins."""
-            if message.src != peer or message.dst == peer:  # only answers and messages to oneself arrive
+            if message.src != peer or message.dst == peer:  # allow only replies, and messages from a peer to itself
                 return message.dst not in (peer, message.src)
             if self._phase_2_began is None and self.is_phase_2(message):
                 self._phase_2_began = world.now
             if self._phase_2_began is not None:
-                # Only the messages of the moment in which phase 2 began arrive. A retry or a later "chosen" is lost.
+                # Deliver only the messages sent at the instant when phase 2 began. A retry or a later "chosen" message
+                # is lost.
                 return world.now > self._phase_2_began or message.dst not in phase_2
             self.attempts += world.now not in self._phase_1_times
             self._phase_1_times.add(world.now)
@@ -135,11 +138,11 @@ class Peers(Directed):
             self.propose(peer, name)
 
     def is_phase_2(self, message: Any) -> bool:
-        """Whether a proposer's message belongs to phase 2, which shows in that it contains a proposed value.
+        """Guesses whether a proposer's message belongs to phase 2, based on whether it contains a proposed value.
 
-        A solution may send the value in phase 1, too. So the first message that is passed here counts as phase 1, and
-        so do all later messages of its kind. For example, after ``prepare(1, "x")`` every "prepare" is phase 1, and
-        ``accept(1, "x")`` is phase 2.
+        A solution may include the value in phase 1 too. So the first message passed to this method is assumed to belong
+        to phase 1, as are all later messages of the same kind. For example, after ``prepare(1, "x")``, every "prepare"
+        message belongs to phase 1, and ``accept(1, "x")`` belongs to phase 2.
         """
         has_value = any(repr(value) in repr(message.payload) for value in self.proposed)
         if self._phase_1_kind is None:
@@ -147,13 +150,13 @@ class Peers(Directed):
         return has_value and message.kind != self._phase_1_kind
 
     def end_turn(self) -> None:
-        """Lets all messages arrive again."""
+        """Removes the current turn's filter, so that messages are delivered normally again."""
         if self._rule is not None:
             self._rule.remove()
         self._rule = None
 
     async def offer(self, peer: str, name: str = "", *, phase_1: str, phase_2: str = "") -> None:
-        """Plays a turn until the messages of phase 2 are on their way. Then stops all clocks."""
+        """Plays a turn until the phase 2 messages have been sent, and then stops all clocks."""
         self.turn(peer, name, phase_1=phase_1, phase_2=phase_2)
         await self.reach(f"{peer} sends a value", lambda nodes: self._phase_2_began is not None)
         self.only_clock()
@@ -165,7 +168,10 @@ class Peers(Directed):
         await self.hops()
 
     async def outbid(self, peer: str) -> None:
-        """Gives the peer the highest proposal number: it retries as often as all peers have, and reaches no peer."""
+        """Raises the peer's proposal number above all others.
+
+        The peer retries, with its messages being lost, until it has made as many attempts as all peers had made before.
+        """
         enough = self.attempts
         self.turn(peer)
         await self.reach(f"{peer} tries again", lambda nodes: len(self._phase_1_times) >= enough)

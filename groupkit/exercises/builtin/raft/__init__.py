@@ -1,11 +1,11 @@
-"""The exercises on Raft.
+"""The Raft exercises.
 
-- ``exercises.py``: the tasks, their ``Start`` classes, and the runs of each part. Start here.
-- ``small_states.py``: the specifications of the small rules, and all small states on which they are tried.
-- ``renamings.py``: other terms, indexes and commands, with which these states are tried again.
-- ``written_runs.py``: runs that each show one usual mistake.
-- ``generated_runs.py``: runs in which random servers lead in turn.
-- ``steps.py``: the steps of which the runs are made, such as "elect this server".
-- ``late_answers.py``: lets a solution that answers from timers do so while its clocks are stopped.
-- ``properties.py``: the safety properties that hold in all runs.
+- ``exercises.py``: the tasks, their ``Start`` classes, and the runs (test functions) in each part. Start here.
+- ``small_states.py``: the specifications of individual rules, such as voting, and the small states used to test them.
+- ``renamings.py``: alternative terms, indexes and commands with which those states are tested again.
+- ``written_runs.py``: scripted runs, each of which exposes a common bug.
+- ``generated_runs.py``: runs in which randomly chosen servers take turns to lead.
+- ``steps.py``: the helper methods that the runs are built from, such as "elect this server".
+- ``late_answers.py``: lets a solution that replies from timers do so even while its clock is stopped.
+- ``properties.py``: the safety properties that are checked in every run.
 """

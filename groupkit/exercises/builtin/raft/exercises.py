@@ -1,4 +1,4 @@
-"""The exercises on Raft: ``vote``, ``timeout``, ``append``, ``commit``, ``disk``, and ``raft``, the whole protocol."""
+"""The Raft exercises: ``vote``, ``timeout``, ``append``, ``commit``, ``disk``, and ``raft`` for the whole protocol."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ from groupkit.textbook import Raft
 
 
 class Start(Raft):
-    """A Raft whose subclasses may name the parameters of its rules as they like, also outside a check."""
+    """A Raft whose subclasses can choose their own parameter names for methods such as ``grants_vote``.
+
+    The methods are adapted when the subclass is defined, so this also works outside ``check``; see ``parameters.py``.
+    """
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
@@ -28,7 +31,7 @@ class VoteStart(Start):
     """A working Raft without ``grants_vote``."""
 
     def grants_vote(self, candidate: str, term: int, last_index: int, last_term: int) -> bool:
-        """Yours."""
+        """Write this method: return whether this server should vote for the candidate."""
         raise NotImplementedError("write grants_vote(self, candidate, term, last_index, last_term)")
 
 
@@ -36,18 +39,18 @@ class TimeoutStart(Start):
     """A working Raft without ``election_timeout``."""
 
     def election_timeout(self) -> tuple[float, float]:
-        """Yours."""
+        """Write this method: return the range of the election timeout in seconds, as ``(low, high)``."""
         raise NotImplementedError("write election_timeout(self)")
 
     def wait_for_leader(self) -> None:
-        """As in ``Raft``, but the error for wrong times names the student's method."""
+        """Like ``Raft.wait_for_leader``, but an invalid timeout is reported as an error in ``election_timeout``."""
         times = self.election_timeout()
         try:
             self.after(times, self.start_election)
         except (TypeError, ValueError) as error:
             text = f"election_timeout must return two numbers, (low, high), but it returned {short_repr(times)}"
             if isinstance(times, tuple) and (len(times) > 2 or any(isinstance(time, tuple) for time in times)):
-                # 10 * self.latency repeats the pair.
+                # The student probably wrote something like 10 * self.latency, which repeats the tuple.
                 hint = "self.latency is a pair: self.latency[1] is the longest time that a message takes"
                 raise TypeError(f"{text}. {hint}") from None
             raise type(error)(f"{text}: {error}") from None
@@ -57,11 +60,11 @@ class AppendStart(Start):
     """A working Raft without ``fits`` and ``take``."""
 
     def fits(self, prev_index: int, prev_term: int) -> bool:
-        """Yours."""
+        """Write this method: return whether this server's log can accept the leader's new entries."""
         raise NotImplementedError("write fits(self, prev_index, prev_term)")
 
     def take(self, prev_index: int, entries: list[tuple[int, Any]]) -> None:
-        """Yours."""
+        """Write this method: add the new entries to the log, starting just after ``prev_index``."""
         raise NotImplementedError("write take(self, prev_index, entries)")
 
 
@@ -69,7 +72,7 @@ class CommitStart(Start):
     """A working Raft without ``can_commit``."""
 
     def can_commit(self, index: int) -> bool:
-        """Yours."""
+        """Write this method: return whether the leader can commit the entry at ``index``."""
         raise NotImplementedError("write can_commit(self, index)")
 
 

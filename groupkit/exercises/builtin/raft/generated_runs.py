@@ -1,12 +1,15 @@
-"""Random tests of a student's Raft: who is elected by whom, how far its entries get, which old messages arrive.
+"""Random tests of a student's Raft, which vary who is elected, how far entries spread, and which old messages arrive.
 
-``exercises.py`` lists the *runs* (test functions) at the end of this file. They assert nothing themselves: Raft's
-safety properties are checked after each event. A student reads the docstring of a run that fails.
+The *runs* (test functions) are at the end of this file, and are listed in ``exercises.py``. They contain no assertions,
+because Raft's safety properties are checked after each event. When a run fails, the student is shown its docstring.
 
-The base class ``Turns`` stops all clocks, and holds each message until it is delivered explicitly. A message that is
-passed over becomes *old*, and may arrive in a later turn. A *round* delivers one server's messages and their answers.
-``needed`` other servers make a majority with a candidate. ``sends(server, limit)`` runs the clock of that server until
-it has a message to deliver. ``run.history.committed`` lists the entries that any server has committed.
+The base class, ``Turns``, stops all clocks and holds each message until it is delivered explicitly. A message that is
+passed over becomes *old*, and may arrive in a later turn. A *round* delivers one server's messages and the replies to
+them. The code also uses these names from other modules:
+
+- ``needed`` is the number of other servers that a candidate needs for a majority.
+- ``sends(server, limit)`` runs that server's clock until it has sent a message.
+- ``run.history.committed`` lists the entries that any server has committed.
 """
 
 from __future__ import annotations
@@ -19,13 +22,14 @@ from groupkit.exercises.builtin.raft.steps import Servers
 from groupkit.exercises.builtin.turns import Turns
 from groupkit.exercises.trial import NotReached
 
-TURNS: Final = 8  # of one cluster. Later on the logs differ too much to be repaired within a turn
+TURNS: Final = 8  # per cluster. After more turns, the logs differ too much to be repaired within one turn
 
 
 class Leaderships(Turns):
-    """Plays turns of Raft in a new cluster. ``restarts`` is the probability of a restart after each round.
+    """Plays Raft turns in a new cluster. ``restarts`` is the probability that a server restarts after a round.
 
-    In each turn a server tries to lead with a bare majority, and exchanges a few rounds of messages with some servers.
+    In each turn, one server tries to get elected by a bare majority, and then exchanges a few rounds of messages with
+    some of the other servers.
     """
 
     run: Servers
@@ -35,7 +39,7 @@ class Leaderships(Turns):
         self.restarts = restarts
 
     async def play(self) -> None:
-        """Plays all turns. It prefers electable servers, above all those that lack a committed entry."""
+        """Plays all turns, preferring servers that could be elected, and especially those missing a committed entry."""
         server = ""
         for _ in range(TURNS):
             others = [name for name in self.names if name != server]
@@ -45,18 +49,18 @@ class Leaderships(Turns):
             await self.deliver(self.take_new(*self.names), [])  # no receivers: the remaining messages become old
 
     async def _turn(self, server: str) -> None:
-        """Elects the server. It then replicates commands to none, to its voters, or to the voters and the others."""
+        """Tries to elect the server, which then replicates commands to nobody, to its voters, or to the others too."""
         voters = self._possible_voters(server) or self.others(server)[: self.needed]
         if not await self._elected(server, voters):
             return
         rest = [name for name in self.others(server) if name not in voters]
         groups_reached = self.random.choice((0, 1, 2, 2))
         for followers in (voters, rest)[:groups_reached]:
-            self.run.ask(server, self.random.choice((0, 1, 1)))  # a client sends so many commands
+            self.run.ask(server, self.random.choice((0, 1, 1)))  # sends this many client commands
             listeners = followers if self.chance(0.7) else followers[:1]
             for _ in range(self.random.choice((1, 2, 4, 8, 8))):
                 await self._round(server, listeners)
-                # End the turn before more rounds repair that candidate's log. ``play`` tries to elect it next.
+                # End the turn before further rounds repair that candidate's log. ``play`` tries to elect it next.
                 if self._dangerous_candidates():
                     return
                 if all(self._log(name) == self._log(server) for name in listeners):
@@ -67,7 +71,7 @@ class Leaderships(Turns):
         return self.run.history.logs[server]
 
     def _possible_voters(self, server: str) -> list[str]:
-        """Returns just enough servers whose logs allow them to elect this one, or [] if there are too few."""
+        """Returns just enough servers whose logs allow them to vote for this one, or [] if there are too few."""
         own_end = _end_of(self._log(server))
         voters = [name for name in self.others(server) if _end_of(self._log(name)) <= own_end]
         return voters[: self.needed] if len(voters) >= self.needed else []
@@ -79,7 +83,7 @@ class Leaderships(Turns):
         return [name for name in lacking if self._possible_voters(name)]
 
     async def _elected(self, server: str, voters: list[str]) -> bool:
-        """Lets the server ask these voters for a few rounds. Returns whether it leads then."""
+        """Lets the server request votes from ``voters`` for a few rounds, and returns whether it became the leader."""
         for attempt in range(self.random.choice((1, 6, 6, 6, 6, 6))):
             if attempt == 3:  # some servers ignore candidates until their own election timeout has passed
                 for voter in voters:
@@ -87,14 +91,14 @@ class Leaderships(Turns):
             await self._round(server, voters)
             if self.node(server).role == "leader":
                 if any(self.node(voter).term > self.node(server).term for voter in voters):
-                    # Force this outdated leader to step down: a solution may ignore its messages without an answer.
+                    # Force this outdated leader to step down, because a solution may silently ignore its messages.
                     self.run.crash_and_restart(server)
                     continue
                 return True
         return False
 
     async def _round(self, server: str, receivers: list[str]) -> None:
-        """Exchanges the next messages of the server with the receivers. Then a random server may restart."""
+        """Exchanges the server's next messages with ``receivers``, and then possibly restarts a random server."""
         await self.sends(server, 3 * self.run.timeout)
         await self.exchange(server, receivers, answered=self.chance(0.9))
         if self.chance(self.restarts):
@@ -102,7 +106,7 @@ class Leaderships(Turns):
 
 
 def _end_of(log: list[Entry]) -> tuple[int, int]:
-    """Returns the term and the index of the last entry, by which voters compare logs."""
+    """Returns the term and index of the last entry, which voters use to compare logs."""
     last_term, _ = log[-1] if log else (0, None)
     return last_term, len(log)
 

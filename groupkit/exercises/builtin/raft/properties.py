@@ -1,7 +1,7 @@
-"""The safety properties that must hold in every run of a student's Raft.
+"""The safety properties that must hold in every test of a student's Raft.
 
-They are checked after each event. ``LogHistory`` is the first invariant: it notes what the event has changed, so that
-the others need to look only at that. Numbers such as 5.2 are sections of the Raft paper.
+They are checked as invariants after each event. ``LogHistory`` runs first and records what the event changed, so that
+the other invariants only need to examine those changes. Numbers such as 5.2 refer to sections of the Raft paper.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ Entry = tuple[Any, ...]  # (term, command)
 
 
 def names_of(names: Iterable[Any]) -> str:
-    """Returns the names as text: "a, b and c"."""
+    """Formats the names as a sorted list, such as "a, b and c"."""
     *some, last = sorted(names)
     return f"{', '.join(some)} and {last}" if some else str(last)
 
@@ -27,7 +27,7 @@ def _entry_text(entry: Entry) -> str:
 
 
 def check_form(node: Any) -> None:
-    """Raises ``Mistake`` if an attribute does not have the form that the task asks for."""
+    """Raises ``Mistake`` if a node's attribute does not have the type or structure that the task requires."""
     if type(node.term) is not int:
         raise Mistake(f"{node.id}.term is {short_repr(node.term)}; it must be a whole number")
     log, committed = node.log, node.committed
@@ -43,17 +43,21 @@ def check_form(node: Any) -> None:
 
 
 class LogHistory:
-    """Keeps the logs of all servers, and all entries that any of them has committed. It is called as an invariant."""
+    """Tracks the logs of all servers, and every entry that any server has committed.
 
-    __name__ = "History"  # in the texts of errors
+    It is registered as an invariant so that it is called after each event.
+    """
+
+    __name__ = "History"  # the name shown in error messages
 
     def __init__(self) -> None:
-        self.logs: dict[str, list[Entry]] = {}  # as they were seen last, also those of servers that are down
+        self.logs: dict[str, list[Entry]] = {}  # each server's last known log, including servers that are down
         self.committed: list[Entry] = []
-        self.committed_by: list[tuple[str, int]] = []  # who committed each entry first, and its term then
+        # For each entry, the first server to commit it, and that server's term at the time.
+        self.committed_by: list[tuple[str, int]] = []
         self.changed: list[Any] = []  # the nodes that the last event has changed
         self.committed_before = 0  # how many entries were committed before that event
-        self._states: dict[str, Any] = {}  # a summary of each node, to notice changes quickly
+        self._states: dict[str, Any] = {}  # a summary of each node, used to detect changes cheaply
 
     def __call__(self, nodes: Any) -> None:
         self.changed = []
@@ -93,7 +97,7 @@ class ElectionSafety:
 
 
 class StateMachineSafety:
-    """What is committed is the same on all servers, and a majority has stored it from then on (5.3, 5.4.3)."""
+    """All servers commit the same entries, and a committed entry remains stored on a majority (5.3, 5.4.3)."""
 
     __name__ = "State Machine Safety"
 
@@ -109,8 +113,8 @@ class StateMachineSafety:
             if log[: node.committed] != history.committed[: node.committed]:
                 self._raise_difference(node.id, log)
         if history.changed and history.committed:
-            # Each newly committed entry must be on a majority. If there is none, check the last committed entry again:
-            # a server that truncates its log too far loses that entry first.
+            # Each newly committed entry must be stored on a majority. If nothing new was committed, check the last
+            # committed entry again, because a server that truncates its log too far loses that entry first.
             last = len(history.committed)
             for index in range(min(history.committed_before + 1, last), last + 1):
                 self._check_majority(index, len(nodes[0].peers))
@@ -140,7 +144,7 @@ class StateMachineSafety:
 
 
 class LeaderCompleteness:
-    """What is committed is in the log of every leader of a later term (5.4)."""
+    """A committed entry is in the log of every leader of a later term (5.4)."""
 
     __name__ = "Leader Completeness"
 
@@ -157,7 +161,7 @@ class LeaderCompleteness:
     def _check(self, node: Any) -> None:
         log = self.history.logs[node.id]
         for position, (entry, (committer, term)) in enumerate(zip(self.history.committed, self.history.committed_by)):
-            # An old leader that is cut off may lack what was committed in later terms.
+            # An old leader that is cut off may be missing entries that were committed in later terms.
             if term < node.term and log[position : position + 1] != [entry]:
                 raise AssertionError(
                     f"{node.id} leads in term {node.term}, but its log lacks {_entry_text(entry)}, "
@@ -166,7 +170,7 @@ class LeaderCompleteness:
 
 
 def check_answers(operations: Iterable[Any], committed: list[Entry]) -> None:
-    """Raises ``Mistake`` if a client was answered with an index at which its command is not committed."""
+    """Raises ``Mistake`` if a client received an index at which its command is not committed."""
     for operation in operations:
         command, index = operation.input, operation.output
         if operation.ret is None or index is None:

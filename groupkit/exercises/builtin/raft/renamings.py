@@ -1,13 +1,14 @@
-"""The renamings under which the small states of Raft's rules are tried again.
+"""Alternative terms, indexes and commands with which the small states of Raft's rules are tested again.
 
-A *small state* is a short log with a term and a message, on which a student's rule is called. The *specification* of a
-rule is the function in ``small_states.py`` that says which results are right for such a state.
+A *small state* consists of a short log, a term and a message, and is used as the input for a student's rule. The rule's
+*specification* is the function in ``small_states.py`` that decides which results are correct in such a state.
 
-Small states have the numbers 0 to 5 and the commands "x" and "y". That hides whole kinds of mistakes: ``is`` works for
-small numbers, one digit sorts as text does, and ``if command:`` is always true. A renaming gives the same states other
-terms, indexes and commands, in the same order.
+Small states use only the numbers 0 to 5 and the commands "x" and "y", which hides whole classes of bugs: ``is`` behaves
+like ``==`` for small numbers, single digits sort correctly as strings, and ``if command:`` is always true. A *renaming*
+replaces the terms, indexes and commands in a state with other values, while preserving their order.
 
-A specification is applied to the renamed state, which a real cluster can have. So a renaming cannot fail a right rule.
+The specification is applied to the renamed state, and that state can occur in a real cluster. A renaming therefore
+cannot make a correct rule fail.
 """
 
 from __future__ import annotations
@@ -21,24 +22,25 @@ Log = tuple[Entry, ...]
 
 
 class TermIndexRenaming(NamedTuple):
-    """Other terms, indexes and commands for the small states.
+    """A mapping from the terms, indexes and commands in the small states to other values.
 
-    A log has no gaps. So it begins with ``indexes[0]`` entries that all servers share, and an entry is repeated until
-    the log has reached its new index.
+    A log cannot have gaps. A renamed log therefore starts with ``indexes[0]`` entries that all servers share, and each
+    original entry is repeated until the log reaches that entry's new index.
 
-    With ``indexes=(2, 3, 5)`` and ``first_term=8``, the log "1x 2y" becomes "8x 8x 9x 10y 10y": two shared entries,
-    then the old index 1 at index 3, and the old index 2 at the indexes 4 and 5.
+    For example, with ``indexes=(2, 3, 5)`` and ``first_term=8``, the log "1x 2y" (each entry is a term and a command)
+    becomes "8x 8x 9x 10y 10y". It has two shared entries, then the first original entry at index 3, and the second at
+    indexes 4 and 5.
     """
 
-    hint: str = ""  # the student reads it if the rule passes all earlier renamings, and fails this one
-    # What the indexes 0, 1, 2 and so on become. No log is longer than ``length``. So with ``length=2``, a fourth number
-    # appears only as the last index in a vote request, and may be as large as ten million.
+    hint: str = ""  # shown to the student if the rule passes all earlier renamings but fails this one
+    # The new values of the indexes 0, 1, 2 and so on. Original logs have at most ``length`` entries. With ``length=2``,
+    # a fourth value is therefore used only as the last index in a vote request, so it can be as large as ten million.
     indexes: tuple[int, ...] = (0, 1, 2)
     first_term: int = 0  # the term of the shared entries
     term_gap: int = 1
-    commands: tuple[Any, Any] = ("x", "y")  # of one type, since a right rule may compare entries with <
-    # Two entries and two terms show a mistake about a value, and take a twentieth of the time.
-    length: int = 2  # of the longest log
+    commands: tuple[Any, Any] = ("x", "y")  # both of the same type, because a correct rule may compare entries with <
+    # Two entries and two terms are enough to expose a bug that depends on a value, and take a twentieth of the time.
+    length: int = 2  # the maximum length of a log, before it is renamed
     terms: int = 2  # the highest term of an entry, before it is renamed
 
     def term(self, term: int) -> int:
@@ -46,7 +48,7 @@ class TermIndexRenaming(NamedTuple):
         return self.first_term + self.term_gap * term
 
     def entries(self, entries: Log, prev_index: int) -> Log:
-        """Returns the renamed entries that follow this index."""
+        """Returns the renamed version of ``entries``, which follow the original index ``prev_index``."""
         renamed: Log = ()
         for index, (term, command) in enumerate(entries, prev_index + 1):
             entry = self.term(term), self.commands["xy".index(command)]
@@ -59,7 +61,7 @@ class TermIndexRenaming(NamedTuple):
 
 
 UNCHANGED: Final = TermIndexRenaming(indexes=(0, 1, 2, 3), length=3, terms=3)
-# The simplest first, since the first wrong case is the one that the student reads.
+# The simplest renamings come first, because the student is shown the first failing case.
 RENAMINGS: Final = (
     UNCHANGED,
     TermIndexRenaming(
@@ -79,6 +81,6 @@ RENAMINGS: Final = (
         indexes=(LAST_SHARED_NUMBER, LAST_SHARED_NUMBER + 1, LAST_SHARED_NUMBER + 2),
         first_term=1000,
         term_gap=100,
-        commands=("xx", "yy"),  # Python has only one object for each single letter
+        commands=("xx", "yy"),  # Python caches single-letter strings, which would hide the use of `is`
     ),
 )

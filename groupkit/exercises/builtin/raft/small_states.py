@@ -1,17 +1,20 @@
-"""Grades a student's Raft rules by trying them in all small states, such as all logs of up to three entries.
+"""Tests a student's Raft rules exhaustively in small states, such as all logs of up to three entries.
 
-In the exercises ``vote``, ``append`` and ``commit``, a student writes a *rule*: a method of ``textbook.Raft`` such as
-``grants_vote``. A simulated cluster meets only some of the states in which a rule can be wrong. So the *searches*
-``votes``, ``appends`` and ``commits`` put one server without a network (a ``Bench``) into each small state, send it
-messages, and compare its reaction with the Raft paper. For ``disk``, only the list of durable attributes is checked.
+In the exercises ``vote``, ``append`` and ``commit``, the student writes a *rule*, which is a method of
+``textbook.Raft`` such as ``grants_vote``. A simulated cluster reaches only some of the states in which a rule can go
+wrong. So the *searches* ``votes``, ``appends`` and ``commits`` run a single server without a network (on a ``Bench``),
+put it into each small state, send it messages, and compare its reaction with the Raft paper. For ``disk``, this module
+checks only the list of durable attributes.
 
-A search yields a ``Case`` for each wrong reaction. Its *topic* names the part of the exercise that fails: for example,
-``exercises.py`` has a part with ``Rule(votes, "term")``. Each search is repeated under *renamings*: the same states
-with other numbers and commands, such as term 1100 for term 1, which shows ``is`` in place of ``==``.
+A search yields a ``Case`` for each wrong reaction. The case's *topic* determines which part of the exercise fails; for
+example, one part in ``exercises.py`` contains ``Rule(votes, "term")``. Each search is repeated under *renamings*, which
+use the same states with other numbers and commands. For example, replacing term 1 with term 1100 exposes the use of
+``is`` instead of ``==``.
 
-A state is reached by the messages of ``textbook.Raft``, and is never set: a solution may keep a record of its own. What
-counts is what the server then does, not what the student's method returns. For example, ``can_commit`` need not be true
-of the entries before the last one that is committed.
+States are reached by sending the messages that ``textbook.Raft`` uses, rather than by setting attributes, because a
+solution may keep additional state of its own. What is checked is the server's behaviour, not the return value of the
+student's method. For example, ``can_commit`` does not have to return True for the entries before the last committed
+one.
 """
 
 from __future__ import annotations
@@ -31,12 +34,12 @@ from groupkit.exercises.trial import NotReached, Trial
 from groupkit.nodes.node import Node
 from groupkit.textbook import Raft
 
-# A solution may replace these methods, and the specifications still hold for it.
+# The specifications still apply to a solution that overrides these methods.
 REPLACEABLE_METHODS: Final = (
     "__init__", "on_start", "apply", "wait_for_leader", "term_at", "election_timeout", "grants_vote", "fits", "take",
     "can_commit",
 )  # fmt: skip
-# The other methods. Each message of a search passes through them.
+# The remaining methods, which process the messages that a search sends.
 PROTOCOL_METHODS: Final = tuple(
     [
         name
@@ -47,22 +50,23 @@ PROTOCOL_METHODS: Final = tuple(
 
 
 class Rule(SmallCases):
-    """Decides which wrong cases of one search and one topic count against a student's class.
+    """Decides which failing cases, for one search and one topic, count against a student's class.
 
-    The searches assume that the ``PROTOCOL_METHODS`` are those of ``textbook.Raft``. If they are, each wrong case
-    counts. But a subclass that overrides some of them, for example to add a pre-vote, can react differently and still
-    be right. So the search is repeated with the overridden methods restored to those of ``textbook.Raft``:
+    The searches assume that the class inherits the ``PROTOCOL_METHODS`` from ``textbook.Raft``. If it does, every
+    failing case counts. However, a subclass that overrides some of them, for example to add pre-vote, can react
+    differently and still be correct. For such a class, the search is repeated with the ``textbook.Raft`` versions of
+    those methods restored:
 
-    - The class fails if it did something unsafe, or if both searches find the same wrong cases.
-    - No case counts (``NotReached``) if restoring all of these methods, or a single one, removes the wrong cases; or
-      if the class overrides all protocol methods. Then the simulated clusters decide, and the grade says so.
-    - Otherwise a person has to judge the class, and it gets no grade (``NoVerdict``).
+    - The class fails if it did something unsafe, or if both searches find the same failing cases.
+    - No case counts (``NotReached``) if restoring all of these methods, or just one of them, removes the failing cases,
+      or if the class overrides all protocol methods. The simulation runs then decide, and the grade says so.
+    - Otherwise, the class has to be judged by a person, and is not graded (``NoVerdict``).
 
-    For a class that does not inherit from ``Raft``, see ``_wrong_in_own_protocol``.
+    For classes that do not inherit from ``Raft``, see ``_wrong_in_own_protocol``.
     """
 
     def smallest(self, trial: Trial) -> str:
-        """Returns the text of the smallest wrong case that counts, or "". ``Exercise.check`` calls it."""
+        """Describes the smallest failing case that counts, or returns "". Called by ``Exercise.check``."""
         solution = trial.solution[0]
         if issubclass(solution, Raft):
             # Restore ``apply``: the student's state machine may not accept the commands of a search, such as "x".
@@ -70,13 +74,13 @@ class Rule(SmallCases):
         return self._first(self._wrong_in_own_protocol(trial, solution))
 
     def _wrong_in_subclass(self, trial: Trial, solution: type[Node]) -> list[Case]:
-        """Returns the wrong cases of this topic that count against a subclass of ``textbook.Raft``."""
+        """Returns the failing cases with this topic that count against a subclass of ``textbook.Raft``."""
         of_all_topics = self._wrong_cases(trial, solution)
         wrong = self._of_topic(of_all_topics)
         methods = (*PROTOCOL_METHODS, "send", "broadcast", "receive")
         replaced = [name for name in methods if owner(solution, name) not in (Raft, Node)]
-        # Cases of other topics matter, too. A state that the server did not reach is reported under one topic only,
-        # although the other topics were not tested in it either.
+        # Cases with other topics matter too. A state that the server did not reach is reported under only one topic,
+        # even though the other topics could not be tested in that state either.
         if of_all_topics and replaced:
             if unsafe := [case for case in wrong if case.unsafe]:
                 return unsafe
@@ -88,9 +92,9 @@ class Rule(SmallCases):
     def _why_undecided(
         self, trial: Trial, solution: type[Node], replaced: list[str], wrong_with_textbook: list[Case]
     ) -> NotReached:
-        """Returns the error for a class whose ``replaced`` methods change which cases are wrong.
+        """Returns the exception to raise for a class whose overridden methods (``replaced``) change which cases fail.
 
-        ``wrong_with_textbook`` are the wrong cases with the textbook's methods in their place.
+        ``wrong_with_textbook`` lists the cases that fail when the textbook's versions of those methods are restored.
         """
         since = f"since the class replaces {names_of(replaced)}"
         is_own_protocol = set(PROTOCOL_METHODS) <= set(replaced)
@@ -106,9 +110,9 @@ class Rule(SmallCases):
         )
 
     def _is_right_with_one_of(self, replaced: list[str], trial: Trial, solution: type[Node]) -> bool:
-        """Whether restoring a single one of the ``replaced`` methods leaves no wrong case.
+        """Whether restoring just one of the ``replaced`` methods is enough to make all cases pass.
 
-        Restoring all of them can break a right rule that relies on another of the student's methods.
+        Restoring all of them can break a correct rule that relies on another of the student's methods.
         """
         key = f"{self.search.__name__} with one method"  # ``trial.shared`` caches the result for the other topics
         if key not in trial.shared:
@@ -117,10 +121,11 @@ class Rule(SmallCases):
         return bool(trial.shared[key])
 
     def _wrong_in_own_protocol(self, trial: Trial, solution: type[Node]) -> list[Case]:
-        """Returns the wrong cases of this topic that count against a class that does not inherit from ``Raft``.
+        """Returns the failing cases with this topic that count against a class that does not inherit from ``Raft``.
 
-        Such a class may use other messages than the search sends. So cases count only if the class reaches each state,
-        and is right in all that are not renamed. That shows that it uses the messages of ``textbook.Raft``.
+        Such a class may use different messages from those that the search sends. So cases count only if the class
+        reaches every state and passes all cases that are not renamed, which shows that it uses the same messages as
+        ``textbook.Raft``.
         """
         key = f"{self.search.__name__} of own protocol"
         if key not in trial.shared:
@@ -134,18 +139,18 @@ class Rule(SmallCases):
 
 
 class _StateMissed(Exception):
-    """The server did not reach the state that was to be tested. The text names the attribute that differs."""
+    """The server did not reach the state to be tested. The message says which attribute differs."""
 
 
 def _with_textbook(solution: type[Node], methods: Iterable[str]) -> type[Node]:
-    """Returns a subclass that has these methods of ``textbook.Raft`` again."""
+    """Returns a subclass in which these methods are restored to their ``textbook.Raft`` versions."""
     return type(solution.__name__, (solution,), {name: getattr(Raft, name) for name in methods})
 
 
 def _under_each_renaming(
     search: Callable[[type[Node], TermIndexRenaming], Iterator[Case]], solution: type[Node]
 ) -> Iterator[Case]:
-    """Yields the wrong cases of the small states as they are, and then those of each renaming, with its hint."""
+    """Yields the failing cases for the original states, and then those for each renaming, with its hint appended."""
     for renaming in RENAMINGS:
         for case in search(solution, renaming):
             yield case if renaming is UNCHANGED else case._replace(text=f"{case.text} {renaming.hint}", renamed=True)
@@ -160,7 +165,7 @@ def _logs(length: int, terms: int, commands: str = "x") -> Iterator[Log]:
 
 
 def _list_text(entries: Log) -> str:
-    """Returns entries as Python. A long list is written with ``*``: ``[(8, 'x')] * 8 + [(9, 'x')]``."""
+    """Formats entries as a Python expression. Long lists are abbreviated, as in ``[(8, 'x')] * 8 + [(9, 'x')]``."""
     if len(entries) <= 2 * UNCHANGED.length:
         return str(list(entries))
     groups = [(entry, len(list(equal))) for entry, equal in groupby(entries)]
@@ -189,7 +194,7 @@ def _expect(bench: Bench, log: Log, **attributes: Any) -> None:
 
 
 def _follower(solution: type[Node], log: Log, committed: int = 0, peers: str = "abc") -> Bench:
-    """Returns the server b, which has got this log from the leader of its last term."""
+    """Returns a bench on which server b has received this log from the leader of the log's last term."""
     bench = Bench(solution, "b", peers)
     if log:
         fields = {"prev_index": 0, "prev_term": 0, "entries": list(log), "committed": committed}
@@ -198,7 +203,7 @@ def _follower(solution: type[Node], log: Log, committed: int = 0, peers: str = "
 
 
 def _enter_term(bench: Bench, term: int) -> None:
-    """Lets the server learn of this term, without a vote and without a leader in it."""
+    """Advances the server to this term, without it voting or learning of a leader."""
     bench.deliver("c", "vote", term=term, granted=False)
 
 
@@ -206,7 +211,7 @@ def _enter_term(bench: Bench, term: int) -> None:
 
 
 class Past(NamedTuple):
-    """What has happened in the server's term before the candidate a asks."""
+    """What has happened in the server's current term before candidate a requests its vote."""
 
     text: str
     voted_for: str = ""
@@ -228,7 +233,7 @@ PASTS: Final = (
 
 
 def votes(solution: type[Node]) -> Iterator[Case]:
-    """Tries each log, term and past of a server with each request for its vote."""
+    """Yields the failing cases among all combinations of a voter's log, term and ``Past`` with a vote request."""
     return _under_each_renaming(_votes, solution)
 
 
@@ -236,23 +241,24 @@ def _votes(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case]:
     logs = [renaming.log(log) for log in _logs(renaming.length, renaming.terms)]
     small_ends = sorted({(len(log), _last_term(log)) for log in _logs(len(renaming.indexes) - 1, renaming.terms)})
     ends = [(renaming.indexes[index], renaming.term(term)) for index, term in small_ends]
-    # The pasts differ in no number but the term, so two of them are enough for a renaming.
+    # The only number that a renaming changes in a past is the term, so two pasts are enough for a renaming.
     pasts = PASTS if renaming is UNCHANGED else PASTS[:2]
     # ``terms_ahead`` is the term of the request minus the term of the server.
     for log, terms_ahead, past, (last_index, last_term) in product(logs, (1, 0, -1, 2), pasts, ends):
-        # The server gets the lowest term that meets two conditions. The term of its last entry has had a leader, so
-        # an election in the server's own term needs a later one. And the candidate asks in a term after ``last_term``.
+        # Use the lowest term for the server that meets two conditions. First, the term of its last entry already had a
+        # leader, so an election in the server's own term requires a later one. Second, the candidate's term must be
+        # later than ``last_term``.
         has_election_in_own_term = past != PASTS[0] or terms_ahead < 1
         own_term = max(_last_term(log) + has_election_in_own_term, last_term + 1 - terms_ahead)
         term = own_term + terms_ahead
         own_end = _last_term(log), len(log)
         up_to_date = (last_term, last_index) >= own_end
         if past.voted_for == "a" and terms_ahead == 0 and not up_to_date:
-            continue  # a would not have got the vote
+            continue  # candidate a could not have received the earlier vote
         voted_for = past.voted_for if terms_ahead < 1 else ""
-        free = terms_ahead >= 0 and not voted_for  # the server still has its vote for the term of the request
-        # Whether the server may grant the vote, and whether it must. If it only may, both answers are right.
-        may = (free and up_to_date) or voted_for == "a"  # to confirm a vote changes nothing
+        free = terms_ahead >= 0 and not voted_for  # the server has not yet voted in the request's term
+        # Whether the server may grant the vote, and whether it must. If it may but need not, either reply is correct.
+        may = (free and up_to_date) or voted_for == "a"  # repeating a vote changes nothing
         must = free and up_to_date and (terms_ahead > 0 or not past.led_by)  # nobody can win a term that has a leader
 
         if must:
@@ -270,11 +276,11 @@ def _votes(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case]:
         try:
             bench = _voter(solution, log, own_term, past)
             answers = bench.deliver("a", "request_vote", term=term, last_index=last_index, last_term=last_term)
-            granted = "vote" in answers and bool(answers["vote"]["granted"])  # to send nothing is to refuse
+            granted = "vote" in answers and bool(answers["vote"]["granted"])  # no reply counts as a refusal
             if must <= granted <= may:
                 continue
             outcome = f"{asked} {'granted' if granted else 'refused'} the vote. {why}"
-        except _StateMissed as error:  # for example, it has refused the earlier vote
+        except _StateMissed as error:  # for example, the server refused the earlier vote
             topic, outcome, missed = "granted", str(error), True
         except Exception as error:
             outcome = f"{asked} {raised(error)}"
@@ -285,7 +291,7 @@ def _votes(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case]:
 
 
 def _voter(solution: type[Node], log: Log, term: int, past: Past) -> Bench:
-    """Returns the server b in this state."""
+    """Returns a bench on which server b has this log, term and past."""
     bench = _follower(solution, log)
     if past.voted_for == "b":
         _enter_term(bench, term - 1)
@@ -308,7 +314,7 @@ def _voter(solution: type[Node], log: Log, term: int, past: Past) -> Bench:
 
 
 class Append(NamedTuple):
-    """All that a server knows when entries arrive."""
+    """A test case for ``append``: the server's log and commit index, and the fields of the leader's message."""
 
     log: Log
     committed: int
@@ -331,16 +337,17 @@ class Append(NamedTuple):
 
 @cache
 def _messages(length: int, terms: int) -> list[tuple[Append, int]]:
-    """Returns each message that a leader can send to a server, old ones too, the smallest first.
+    """Returns every combination of a server's log and a message from a leader, including outdated messages.
 
-    The number beside it is how many entries of the server the leader can have, too. These must stay.
+    The smallest cases come first. Each is paired with the highest number of the server's entries that the leader could
+    also have. The server must keep those entries.
     """
     most_shared: dict[Append, int] = {}
     for log, leader in product(_logs(length, terms), _logs(length, terms, "xy")):
         shared = sum(log[:size] == leader[:size] for size in range(1, min(len(log), len(leader)) + 1))
         if any(own[0] == other[0] for own, other in zip(log[shared:], leader[shared:])):
-            continue  # Log Matching rules these two logs out
-        # A leader that lacks the server's last entry cannot have written it, so it leads a later term.
+            continue  # the Log Matching property rules out this pair of logs
+        # A leader that lacks the server's last entry cannot have written it, so it must lead a later term.
         lowest_term = max(1, _last_term(leader), _last_term(log) + (shared < len(log)))
         for prev, end in combinations_with_replacement(range(len(leader) + 1), 2):
             for term, committed in product((lowest_term, lowest_term + 1), {0, shared}):
@@ -350,7 +357,7 @@ def _messages(length: int, terms: int) -> list[tuple[Append, int]]:
 
 
 def appends(solution: type[Node]) -> Iterator[Case]:
-    """Tries each log of a server with each message of each leader."""
+    """Yields the failing cases among all combinations of a server's log with a message from a leader."""
     return _under_each_renaming(_appends, solution)
 
 
@@ -365,7 +372,10 @@ def _appends(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case
 
 
 def _wrong_append(solution: type[Node], case: Append, shared: int) -> Case | None:
-    """Sends the entries to the server b, of whose log the leader has ``shared`` entries. Returns what is wrong."""
+    """Sends the entries to server b, and returns a ``Case`` if its reaction is wrong, or None if it is correct.
+
+    ``shared`` is the number of entries at the start of b's log that the leader also has.
+    """
     log, committed, term, prev_index, prev_term, entries = case
     fits = prev_index <= shared
     end = prev_index + len(entries)
@@ -388,7 +398,7 @@ def _wrong_append(solution: type[Node], case: Append, shared: int) -> Case | Non
         _expect(bench, log)
         fields = {"prev_index": prev_index, "prev_term": prev_term, "entries": list(entries)}
         answers = bench.deliver("a", "append_entries", term=term, committed=committed, **fields)
-        answer = answers.get("appended", {"ok": False})  # to send nothing is to refuse
+        answer = answers.get("appended", {"ok": False})  # no reply counts as a refusal
         accepted, found, given = answer["ok"], _log_of(bench), bench.fields["entries"]
     except _StateMissed as error:
         return Case("arrive", str(error), missed=True)
@@ -404,7 +414,7 @@ def _wrong_append(solution: type[Node], case: Append, shared: int) -> Case | Non
         return Case(topic, f"{taken} left {_list_text(found)}, and must leave {_list_text(right)}. {why}", lost)
     if fits and len(given) != len(entries) and answer.get("index") != end:
         return Case(topic, f"{taken} left entries={given}. Change a copy: the answer to the leader counts them")
-    if not fits and (lost or found != log[: len(found)]):  # it may remove what cannot be right
+    if not fits and (lost or found != log[: len(found)]):  # removing entries that cannot be correct is allowed
         return Case(topic, f"{asked} changed it to {_list_text(found)}. The leader may have what you removed", lost)
     return None
 
@@ -413,13 +423,13 @@ def _wrong_append(solution: type[Node], case: Append, shared: int) -> Case | Non
 
 
 def commits(solution: type[Node]) -> Iterator[Case]:
-    """Tries each log of a leader with each set of answers, in groups of three to seven servers."""
+    """Yields the failing cases among all combinations of a leader's log with acknowledgements, for 3 to 7 servers."""
     return _under_each_renaming(_commits, solution)
 
 
 def _commits(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case]:
-    groups = dict.fromkeys(("abc", "abcd"), renaming.length)  # the longest log in each group
-    if renaming is UNCHANGED:  # no renaming changes how servers are counted
+    groups = dict.fromkeys(("abc", "abcd"), renaming.length)  # the peers of a group -> the maximum log length
+    if renaming is UNCHANGED:  # renamings do not affect how servers are counted
         groups |= {"abcde": renaming.length, "abcdef": 1, "abcdefg": 1}
     for peers, length in groups.items():
         others = peers.replace("b", "")
@@ -430,7 +440,7 @@ def _commits(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case
             indexes = renaming.indexes[: len(small_log) + 1]
             if len(peers) == 3:
                 answers: Iterator[tuple[int, ...]] = product(indexes, repeat=2)
-            else:  # the small group shows whether the order matters
+            else:  # the three-server group already tests whether the order matters
                 answers = combinations_with_replacement(indexes, len(others))
             for stored in answers:
                 match = dict.fromkeys(peers, len(log)) | dict(zip(others, stored))
@@ -440,9 +450,9 @@ def _commits(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case
 
 
 def _wrong_commit(solution: type[Node], log: Log, term: int, match: dict[str, int], before: int) -> Case | None:
-    """Lets the servers confirm these indexes to the leader b, which has committed up to ``before``.
+    """Makes the servers acknowledge the indexes in ``match`` to leader b, whose commit index starts at ``before``.
 
-    Returns what is wrong with the index that it commits then.
+    Returns a ``Case`` if the resulting commit index is wrong, or None otherwise.
     """
     try:
         bench = _leader(solution, "".join(match), log, term, before)
@@ -459,8 +469,9 @@ def _wrong_commit(solution: type[Node], log: Log, term: int, match: dict[str, in
     on_majority = sorted(match.values())[(len(match) - 1) // 2]  # the highest index that a majority has stored
     its_term = _last_term(log[:on_majority])
     must = on_majority if its_term == term else 0
-    # Two more kinds of entries are safe. All servers have the entry (5.4.2). Or a majority has it, and it is of the
-    # term just before: figure 8 needs the leader of a term in between.
+    # An entry from an earlier term is also safe to commit in two cases: if all servers have it (5.4.2), or if a
+    # majority has it and it is from the immediately preceding term. The scenario in figure 8 requires a leader in an
+    # intermediate term.
     may = on_majority if its_term >= term - 1 else min(match.values())
     committed = bench.node.committed
     if must <= committed <= may:
@@ -476,10 +487,10 @@ def _wrong_commit(solution: type[Node], log: Log, term: int, match: dict[str, in
 
 
 def _leader(solution: type[Node], peers: str, log: Log, term: int, committed: int) -> Bench | None:
-    """Returns the server b, which leads in this term. It has got the entries of this term from clients.
+    """Returns a bench on which server b leads in this term, and has received this term's entries from clients.
 
-    A leader may begin its term with a no-op entry (section 8), which then replaces the first entry of ``term`` in
-    ``log``. If ``log`` has no entry of ``term``, such a leader is never in this state, and the result is None.
+    A leader may start its term with a no-op entry (section 8), which then replaces the first entry from ``term`` in
+    ``log``. If ``log`` has no entry from ``term``, such a leader can never be in this state, and the result is None.
     """
     earlier = tuple([entry for entry in log if entry[0] < term])
     bench = _follower(solution, earlier, committed, peers)
@@ -515,12 +526,15 @@ NEEDLESS: Final = {  # ``committed`` is not needed either, but real systems save
 
 
 def _durable_names(solution: type[Node]) -> tuple[str, ...]:
-    """Returns what a cluster saves of such a node. The class does not show that if ``__init__`` sets ``durable``."""
+    """Returns the names of the attributes that a cluster saves for this class.
+
+    This needs an instance, because ``durable`` may be set in ``__init__``.
+    """
     return nodes_of(Cluster(3, node=solution, seed=0, record=False)).hosts["a"].durable
 
 
 def needless_attributes(solution: type[Node]) -> Iterator[Case]:
-    """Yields the attributes of ``textbook.Raft`` that a solution saves without need."""
+    """Yields a ``Case`` for each attribute of ``textbook.Raft`` that the solution makes durable unnecessarily."""
     durable = _durable_names(solution)
     for name, why in NEEDLESS.items():
         if name in durable and not (name == "applied" and saves_own_state(solution)):
@@ -528,6 +542,9 @@ def needless_attributes(solution: type[Node]) -> Iterator[Case]:
 
 
 def saves_own_state(solution: type[Node]) -> bool:
-    """Whether a durable attribute is none of the textbook's. It may be a state machine, which needs ``applied``."""
+    """Whether the solution has a durable attribute that is not one of ``textbook.Raft``'s.
+
+    That attribute may hold a state machine, in which case ``applied`` must be durable too.
+    """
     durable = _durable_names(solution)
     return bool(set(durable) - {"term", "vote", "log", "committed", *NEEDLESS})

@@ -1,11 +1,11 @@
-"""``Servers``: steps for testing a student's Raft, such as "elect a" or "commit a command".
+"""``Servers``: helper methods (*steps*) for testing a student's Raft, such as "elect a" or "commit a command".
 
-A *run* is a test function in ``written_runs.py`` or ``generated_runs.py``. It gets a ``Servers`` as its argument. The
-steps must work whatever timers the student has chosen. So they decide who acts by stopping clocks: after
-``only_clock("a")``, only the timers of a run out, and the other servers just answer messages.
+A *run* is a test function in ``written_runs.py`` or ``generated_runs.py``, and receives a ``Servers`` as its argument.
+The steps must work whatever timeouts the student has chosen, so they control which server acts by stopping clocks.
+After ``only_clock("a")``, only server a's timers expire, and the other servers just respond to messages.
 
-A step raises ``Mistake`` if the solution is wrong. It raises ``NotReached`` if it could not arrange its situation,
-which can happen with a right solution, too.
+A step raises ``Mistake`` if the solution is wrong. It raises ``NotReached`` if it could not set up its scenario, which
+can also happen with a correct solution.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from groupkit.exercises.trial import TIME_LIMIT, Mistake, NotReached
 
 
 class Servers(Directed):
-    """A trial with the student's Raft servers, and the steps that several runs have in common."""
+    """A trial whose servers run the student's Raft, with the steps that several runs share."""
 
     def invariants(self) -> list[Any]:
         """Returns the safety properties for a new cluster."""
@@ -37,7 +37,7 @@ class Servers(Directed):
         return [history, ElectionSafety(history), StateMachineSafety(history), LeaderCompleteness(history)]
 
     def check_answers(self) -> None:
-        """Raises ``Mistake`` if a client was answered with a wrong index."""
+        """Raises ``Mistake`` if a client received a wrong index."""
         check_answers(self.cluster.history(), self.history.committed)
 
     def others(self, *names: str) -> list[str]:
@@ -45,22 +45,25 @@ class Servers(Directed):
         return [str(peer.id) for peer in self.cluster if peer.id not in names]
 
     async def prepare(self) -> None:
-        """Measures ``timeout``, about the longest election timeout. It limits the waits for what must not happen.
+        """Estimates the solution's longest election timeout, and stores it in ``self.timeout``.
 
-        If the solution delays its answers with timers, stopped clocks would block them. ``self.solution`` then
-        becomes a subclass that answers at once. This method is called before each run, so ``self.shared`` caches both
-        results.
+        Runs use this estimate to decide how long to wait, for example for something that must not happen.
+
+        If the solution sends its replies from timers, stopping its clocks would block them. In that case,
+        ``self.solution`` is replaced with a subclass that replies immediately. This method is called before each run,
+        so both results are cached in ``self.shared``.
         """
         if "timeout" not in self.shared:
             times = []
-            with suppress(Mistake, NodeFailed, SafetyViolated):  # only the runs report mistakes
+            with suppress(Mistake, NodeFailed, SafetyViolated):  # leave it to the runs to report bugs
                 for seed in range(3):
                     self.start(seed=seed, record=False)
                     await self.leader()
                     times.append(self.cluster.clock.now)
             self.cluster = None
-            # ``times`` says when each cluster had its first leader. The server with the shortest timeout usually wins,
-            # so the longest timeout is estimated as a multiple. 0.2 s stands in if no leader was elected.
+            # ``times`` holds the time at which each cluster elected its first leader. The server with the shortest
+            # timeout usually wins, so the longest timeout is estimated as a multiple of that time. If no leader was
+            # elected, 0.2 s is used instead.
             self.shared["timeout"] = 1.6 * median(times or [0.2])
             self.shared["first election"] = min(times or [0.2])
         self.timeout: float = max(0.3, self.shared["timeout"])
@@ -72,7 +75,7 @@ class Servers(Directed):
         self.solution = self.shared["solution"]
 
     async def _needs_clocks_to_answer(self) -> bool:
-        """Whether a server fails to win and to commit a command while the clocks of the others are stopped."""
+        """Whether a server fails to win an election and commit a command while the other clocks are stopped."""
         self.start(seed=0, record=False)
         try:
             await self.elect("a")
@@ -82,15 +85,15 @@ class Servers(Directed):
             return not await self.until(lambda nodes: nodes["a"].committed == len(nodes["a"].log), self.timeout)
         except NotReached:
             return True
-        except (Mistake, NodeFailed, SafetyViolated):  # only the runs report mistakes
+        except (Mistake, NodeFailed, SafetyViolated):  # leave it to the runs to report bugs
             return False
 
     def later(self, timeouts: int = 20) -> float:
-        """Returns the time after so many election timeouts, for slow messages to arrive at."""
+        """Returns the time this many election timeouts from now, for use as a delayed message's arrival time."""
         return float(self.cluster.clock.now + timeouts * self.timeout)
 
     async def heartbeat(self) -> None:
-        """Waits until a leader has sent a heartbeat, and has the answers."""
+        """Waits for half of ``timeout``, to give a leader time to send a heartbeat and receive the replies."""
         await self.wait(self.timeout / 2)
 
     async def stored(self, server: str, command: int) -> None:
@@ -98,7 +101,10 @@ class Servers(Directed):
         await self.reach(f"{server} stores a command", lambda nodes: _has_command(nodes[server].log, command))
 
     async def leader(self, *among: str) -> str:
-        """Waits until one of these servers (default: all that are up) leads in their latest term. Returns its name."""
+        """Waits until one of these servers is the leader in the highest term among them, and returns its name.
+
+        By default, all servers that are up are considered. Raises ``Mistake`` if no leader is elected in time.
+        """
         leader = ""
 
         def led(nodes: Any) -> bool:
@@ -114,12 +120,12 @@ class Servers(Directed):
         return leader
 
     def ask(self, peer: str, count: int = 1) -> None:
-        """Lets a client send so many new commands to this server, and does not wait for the answers."""
+        """Sends ``count`` new client commands to this server, without waiting for the responses."""
         for _ in range(count):
             self.cluster[peer].request(self.next_command())
 
     async def all_have(self, index: int) -> None:
-        """Waits until all servers have committed this index, the newest one, and have the same log."""
+        """Waits until all servers have committed this index and have identical logs, or raises ``Mistake``."""
         logs = self.history.logs
         if not await self.until(
             lambda nodes: all(node.committed >= index and logs[node.id] == logs[nodes[0].id] for node in nodes)
@@ -137,10 +143,11 @@ class Servers(Directed):
         return await self.leader()
 
     async def favour(self, server: str, condition: Any) -> bool:
-        """Lets only this server begin elections. Returns whether ``condition(node)`` became true of it.
+        """Lets only this server start elections, and returns whether ``condition(node)`` became true for it.
 
-        The first attempt lasts 3 election timeouts. It fails if the voters ignore candidates while they still trust a
-        leader, since their stopped timers never run out. So their clocks run once, and a longer attempt follows.
+        The first attempt lasts 3 election timeouts. It fails if voters ignore candidates while they still trust a
+        leader, because their stopped timers never expire. In that case, the voters' clocks are run for one timeout, and
+        a second, longer attempt follows.
         """
         for timeouts in (3, 6):
             self.only_clock(server)
@@ -151,7 +158,10 @@ class Servers(Directed):
         return False
 
     async def _forget_leader(self, server: str) -> None:
-        """Drops all messages for one election timeout of the others: some solutions ignore candidates until then."""
+        """Runs the other servers' clocks for one election timeout, while dropping all messages.
+
+        Some solutions ignore candidates until their own election timeout has expired.
+        """
 
         def every_message(message: Any) -> bool:
             return True
@@ -162,7 +172,7 @@ class Servers(Directed):
         rule.remove()
 
     async def campaign(self, server: str) -> None:
-        """Lets this server begin a term, after its pre-vote if it has one. Afterwards its requests are on their way."""
+        """Makes this server a candidate in a new term, after any pre-vote. Returns with its vote requests in flight."""
         term = self.cluster[server].node.term
         if not await self.favour(server, lambda node: node.term > term and node.role == "candidate"):
             raise NotReached(f"{server} becomes a candidate")
@@ -179,30 +189,33 @@ class Servers(Directed):
             raise NotReached(f"{a} and {b} are candidates in the same term")
 
     async def first_chance(self, server: str) -> None:
-        """Lets this server try to win some elections before any other may."""
+        """Gives this server a few attempts to win an election before any other server may start one."""
         term = max(self.cluster[name].node.term for name in self.up())
         await self.favour(server, lambda node: node.role == "leader" and node.term >= term)
         self.start_clocks(*self.cluster)
 
     async def drained(self, leader: str) -> None:
-        """Waits until all servers have committed the log of this leader. That may take a heartbeat for each entry."""
+        """Waits until all servers have committed this leader's log, it stops leading, or the wait times out.
+
+        The wait is long, because a solution may need one heartbeat per entry.
+        """
         await self.until(
             lambda nodes: (
                 nodes[leader].role != "leader" or all(node.committed >= len(nodes[leader].log) for node in nodes)
             ),
             within=len(self.history.logs[leader]) * self.timeout + 1.0,
         )
-        await self.wait(0.3)  # for messages that were overtaken
+        await self.wait(0.3)  # let reordered messages arrive
 
     def next_command(self) -> int:
-        """Returns a new command, and keeps it as ``last_command``."""
+        """Returns a new command, and stores it as ``last_command``."""
         self.last_command = getattr(self, "last_command", 1000 * self.variant) + 1
         return self.last_command
 
     async def write(self, *among: str, command: int | None = None) -> int:
-        """Lets a client try until a command is committed, at a leader among these servers. Returns its index.
+        """Sends commands to the leader among these servers until one is committed, and returns its index.
 
-        By default each attempt has a new command.
+        Each attempt uses a new command, unless you pass ``command``.
         """
         end = self.cluster.clock.now + TIME_LIMIT
         while self.cluster.clock.now < end:
@@ -210,8 +223,8 @@ class Servers(Directed):
             sent = self.next_command() if command is None else command
             try:
                 index = await self.cluster[leader].request(sent, timeout=TIME_LIMIT / 4)
-            except CommandError as error:  # it does not lead any more, or has no answers
-                if isinstance(error, TimeoutError):  # a server may answer from a timer, which a stopped clock holds up
+            except CommandError as error:  # the server is no longer the leader, or gets no replies
+                if isinstance(error, TimeoutError):  # a stopped clock may be blocking a reply that is sent from a timer
                     self.start_clocks(*(among or self.up()))
                 await self.wait(0.1)
                 continue

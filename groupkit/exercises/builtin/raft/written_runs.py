@@ -1,16 +1,20 @@
-"""The written runs on Raft. Each shows a usual mistake in a few steps. ``generated_runs.py`` has further runs.
+"""Scripted tests of a student's Raft. Each exposes a common bug in a few steps; see also ``generated_runs.py``.
 
-Most runs consist of faults and requests only. They fail because a property in ``properties.py`` is violated, or because
-a step such as ``write`` makes no progress. The student then reads the docstring of the run.
+Most of these *runs* (test functions) only inject faults and send requests. They fail because a property in
+``properties.py`` is violated, or because a step such as ``write`` makes no progress. The student is then shown the
+run's docstring.
 
-The argument ``run`` has the steps (see ``steps.py`` and ``../directed.py``). These steps arrange the order of events:
+The ``run`` argument provides the steps, which are defined in ``steps.py`` and ``../directed.py``. The following steps
+control the order of events:
 
-- ``only_clock("a")`` stops the timers of all other servers; ``only_clock()`` stops all. Messages are still handled.
-- ``campaign("a")`` makes a a candidate, and ``elect("a")`` the leader. Both leave the other clocks stopped.
-- ``write`` waits until a new command is committed. ``ask`` only sends commands.
-- ``hops(2)`` waits for two message delays. ``run.timeout`` is about the longest election timeout of the solution.
-- ``hold(sender, until=late)`` delays the sender's messages that are on their way; ``lose`` drops those not held.
-  ``skip_to(late)`` stops all clocks, and waits until the held messages are about to arrive.
+- ``only_clock("a")`` stops the timers of all other servers, and ``only_clock()`` stops all timers. Messages are still
+  handled.
+- ``campaign("a")`` makes server a a candidate, and ``elect("a")`` makes it the leader. Both leave the other clocks
+  stopped.
+- ``write`` waits until a new command is committed, whereas ``ask`` only sends commands.
+- ``hops(2)`` waits for two message delays. ``run.timeout`` is an estimate of the solution's longest election timeout.
+- ``hold(sender, until=late)`` delays the sender's messages that are in flight, and ``lose`` drops those that are not
+  held. ``skip_to(late)`` stops all clocks, and waits until the held messages are about to arrive.
 """
 
 from __future__ import annotations
@@ -64,7 +68,7 @@ async def two_candidates(run: Servers) -> None:
     """a and b cannot reach each other. Both become candidates in the same term, and c receives both requests."""
     cluster = run.start()
     cluster.cut("a", "b")
-    for name in "ab":  # in place of stopped clocks, which would be further faults in the diagram of lesson 11
+    for name in "ab":  # avoids stopping clocks, which would appear as extra faults in lesson 11's diagram
         await run.wait(0.004)
         cluster.timeout_now(name)
     await run.heartbeat()
@@ -99,7 +103,7 @@ async def loser(run: Servers) -> None:
 
 
 async def _both_ask_c(run: Servers, cluster: Cluster) -> None:
-    """Makes a and b candidates in the same term, whose requests reach c together."""
+    """Makes a and b candidates in the same term, and delivers both vote requests to c at about the same time."""
     cluster.cut("a", "b")
     late = run.later()
     for name in "ab":
@@ -244,7 +248,7 @@ async def slow_requests(run: Servers) -> None:
     cluster.heal("d", "b")
     cluster.heal("d", "e")
     run.only_clock("d")
-    # With a pre-vote d begins no term. Then the requests arrive in the term in which the voters have voted for a.
+    # With pre-vote, d does not start a new term. The requests then arrive in the term in which the voters voted for a.
     await run.until(lambda nodes: nodes["b"].term > term and nodes["e"].term > term, within=8 * run.timeout)
     await run.skip_to(late)
     await run.hops(2)
@@ -291,15 +295,17 @@ async def vote_and_heartbeat(run: Servers) -> None:
 async def _delayed_vote_request(
     run: Servers, voter: str, crash: bool, behind: bool = False, alone: float = 0.0
 ) -> None:
-    """Lets a win against c in the same term. Then the request of c reaches ``voter``, which may crash first.
+    """Makes a win against c in the same term, and then delivers c's delayed vote request to ``voter``.
 
-    Before that, a has ``alone`` seconds to notice that it reaches nobody.
+    If ``crash`` is true, the voter crashes and restarts just before the request arrives. Before that, server a is given
+    ``alone`` seconds to notice that it cannot reach any other server.
 
-    With ``behind``, b begins with a shorter log. That is for solutions whose new leader appends an entry at once. If b
-    stored that entry, it would refuse c because of c's older log, which would hide that b has forgotten its vote.
+    If ``behind`` is true, b starts with a shorter log. This is needed for solutions in which a new leader immediately
+    appends an entry. If b stored that entry, it would refuse c because c's log is older, which would hide the fact that
+    b has forgotten its vote.
     """
     cluster = run.start()
-    if behind:  # b misses a command, so the first entry that a sends as leader does not fit b's log
+    if behind:  # b misses a command, so a's first entry as leader does not fit b's log
         cluster.kill("b")
         await run.write()
         run.only_clock()
@@ -415,11 +421,11 @@ async def many_entries(run: Servers) -> None:
     """Clients send hundreds of commands, and then one more. Equal numbers of that size are different objects in
     Python: compare them with ==, not with `is`."""
     run.start()
-    run.used_seed = False  # so this long run is not repeated
+    run.used_seed = False  # prevents this long run from being repeated with another seed
     leader = await run.settled_leader()
     batches = LAST_SHARED_NUMBER // 20 + 1
     for _ in range(batches):
-        if run.limit.events > MOST_EVENTS // 4:  # a right solution may need many messages for each command
+        if run.limit.events > MOST_EVENTS // 4:  # a correct solution may need many messages per command
             raise NotReached(f"a log of {20 * batches} entries")
         run.ask(leader, 20)
         await run.drained(leader)
@@ -441,8 +447,8 @@ async def far_behind(run: Servers) -> None:
     await run.heartbeat()
 
 
-LOAD_INTERVAL: Final = 0.01  # seconds between two commands: the next one is there before an answer to the last one
-LOAD_COMMANDS: Final = 20  # at least, for the new leader
+LOAD_INTERVAL: Final = 0.01  # seconds between commands; the next one arrives before the previous one is committed
+LOAD_COMMANDS: Final = 20  # the minimum number of commands to send to the new leader
 
 
 async def under_load(run: Servers) -> None:
@@ -495,11 +501,14 @@ async def figure_8(run: Servers) -> None:
     next leader. The first one is back, leads again, stores old commands on a majority, and crashes. Then the second
     leader is back."""
     await _figure_8(run, 2, command=False)
-    await _figure_8(run, 70 if run.seed % 2 else 2, command=True)  # 70 are more than one message may carry
+    await _figure_8(run, 70 if run.seed % 2 else 2, command=True)  # 70 may be too many for one message
 
 
 async def _figure_8(run: Servers, count: int, command: bool) -> None:
-    """Plays figure 8 with ``count`` old commands. With ``command``, the first leader gets a new one at the end."""
+    """Plays figure 8 of the Raft paper with ``count`` old commands.
+
+    If ``command`` is true, the first leader also receives a new command at the end.
+    """
     cluster = run.start()
     first = await run.settled_leader()
     second, third = run.others(first)
@@ -515,10 +524,10 @@ async def _figure_8(run: Servers, count: int, command: bool) -> None:
     await run.reach(
         "an entry of an earlier term is on a majority",
         lambda nodes: len(nodes[third].log) > common,
-        within=TIME_LIMIT + count * run.timeout,  # a leader may go back by one entry with each heartbeat
+        within=TIME_LIMIT + count * run.timeout,  # a leader may back up by only one entry per heartbeat
     )
     cluster.cut(first, third, one_way=True)
-    if command:  # the log of the leader ends with its own term when the answer arrives
+    if command:  # makes the leader's log end with an entry from its own term when the reply arrives
         run.ask(first)
     await run.heartbeat()
     cluster.kill(first)
@@ -529,7 +538,7 @@ async def _figure_8(run: Servers, count: int, command: bool) -> None:
 
 
 async def _store_alone(run: Servers, leader: str, count: int) -> None:
-    """Cuts the leader off, and lets it store so many commands in its own log only."""
+    """Isolates the leader, and makes it store ``count`` commands in its own log only."""
     run.only_clock(leader)
     run.cluster.isolate(leader)
     run.ask(leader, count)
@@ -541,7 +550,7 @@ async def differing_entries(run: Servers) -> None:
     Then the first leader is back: its log is long enough for the new entries, but it does not fit."""
     await _differing_entries(run, common=0)
     await run.all_have(await run.write())
-    if run.seed % 2:  # a leader that goes back a whole term may need several messages for the entries that agree
+    if run.seed % 2:  # a leader that backs up a whole term may need several messages for the matching entries
         await _differing_entries(run, common=70)
         await run.wait(2 * run.timeout)
 
@@ -589,7 +598,7 @@ async def same_commands(run: Servers) -> None:
     cluster = run.start()
     old = await run.settled_leader()
     run.crash_and_restart(old)
-    await run.elect(old)  # so the logs also have the same commands if each leader begins with an empty entry
+    await run.elect(old)  # keeps the commands aligned even if each leader starts with a no-op entry
     cluster.isolate(old)
     run.start_clocks(*cluster)
     command = run.next_command()
@@ -605,7 +614,8 @@ async def same_commands(run: Servers) -> None:
 async def longer_log(run: Servers) -> None:
     """A former leader has five entries that the new leader does not have. It answers a message of the new leader, which
     gets a command meanwhile and can reach no server. An answer confirms only the entries that were compared."""
-    # ``answers``: how often the former leader answers before the cut. ``again``: the new leader is elected twice.
+    # ``answers`` is how many times the former leader replies before the link is cut. ``again`` is whether the new
+    # leader is elected twice.
     for answers, again in ((1, False), (2, False), (3, False), (3, True)):
         cluster = run.start()
         await run.write()
@@ -613,7 +623,7 @@ async def longer_log(run: Servers) -> None:
         new, other = run.others(old)
         await _store_alone(run, old, 5)
         await run.elect(new)
-        if again:  # the logs differ at the first message, and the leader may go back further than it must
+        if again:  # the logs then differ at the first message, and the leader may back up further than necessary
             await run.write(new, other)
             run.crash_and_restart(new, other)
             await run.elect(new)
@@ -809,12 +819,12 @@ async def back_to_the_start(run: Servers) -> None:
     run.ask(second, 5)
     await run.stored(second, run.last_command)
     cluster.restart(first)
-    await run.elect(first)  # second learns the new term from the request for its vote
+    await run.elect(first)  # ``second`` learns the new term from the vote request
 
     def to_second(message: Any) -> bool:
         return bool(message.dst == second)
 
-    rule = cluster.drop(to_second)  # a cut would also lose the slow message
+    rule = cluster.drop(to_second)  # cutting the link would also lose the delayed message
     run.lose(first, second)
     await run.write(first, third)
     await run.skip_to(late)
@@ -974,7 +984,7 @@ async def applied_again(run: Servers) -> None:
     server crashes and restarts, and another command is committed."""
     solution = run.solution[0]
     if not issubclass(solution, Raft) or saves_own_state(solution):
-        return  # only the textbook's Raft is known to have ``apply``, and a saved state machine needs no second call
+        return  # only ``Raft`` is known to have ``apply``, and a saved state machine does not need to be rebuilt
 
     def apply(self: Any, index: int, command: Any) -> Any:
         if isinstance(command, int):  # a leader may add entries of its own
@@ -992,10 +1002,10 @@ async def applied_again(run: Servers) -> None:
         raise Mistake(f"after its restart, {restarted} did not apply the earlier commands again: {found}")
 
 
-# -- the runs: everything
+# -- the runs: random faults
 
 
-STORM_EVENTS: Final = 4000  # messages and timers after which a storm ends, so that a check takes only seconds
+STORM_EVENTS: Final = 4000  # the faults end after this many messages and timers, so that a check takes only seconds
 
 
 async def storm(run: Servers) -> None:
@@ -1013,13 +1023,16 @@ async def storm(run: Servers) -> None:
         await run.all_have(await run.write())
 
 
-# -- the networks of ``timeout``
+# -- the runs: the three networks in the exercise ``timeout``
 
-LONGEST_TIMEOUT: Final = 50.0  # seconds. A larger value was meant as milliseconds
+LONGEST_TIMEOUT: Final = 50.0  # seconds. A larger value was probably meant to be in milliseconds
 
 
 async def _check_timeouts(run: Servers, latency: tuple[float, float], within: float) -> None:
-    """Checks that with this latency a leader is elected ``within`` seconds, stays, and is replaced after a crash."""
+    """Checks that, with this latency, a leader is elected, remains the leader, and is replaced after it crashes.
+
+    Each election may take ``within`` seconds.
+    """
     fastest, slowest = latency
     where = f"where messages take {fastest * 1000:g} to {slowest * 1000:g} ms"
     cluster = run.start(5, latency=latency)
@@ -1061,7 +1074,7 @@ def _timeout_bounds(cluster: Cluster) -> list[float]:
 
 
 def _why_no_leader(cluster: Cluster, slowest: float, within: float) -> str:
-    """Returns a sentence for each flaw of the timeouts: too short, too long, or not random enough."""
+    """Returns feedback for each problem with the timeouts: too short, too long, or not random enough."""
     bounds = _timeout_bounds(cluster)
     if not bounds:
         return ""
@@ -1080,7 +1093,7 @@ def _why_no_leader(cluster: Cluster, slowest: float, within: float) -> str:
 
 
 def _too_short(cluster: Cluster, slowest: float) -> str:
-    """Returns a sentence if an election timer can run out before a heartbeat or a vote arrives, or else ""."""
+    """Returns feedback if an election timer can expire before a heartbeat or a vote arrives, or "" if not."""
     low = min(_timeout_bounds(cluster), default=inf)
     heartbeat = next(peer.node.heartbeat for peer in cluster if peer.alive)
     if low <= heartbeat:
