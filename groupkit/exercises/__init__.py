@@ -1,4 +1,6 @@
-"""Exercises whose solutions are checked: a part of Raft, all of it, two-phase commit, Paxos.
+"""Automatically graded programming exercises on Raft, two-phase commit and Paxos.
+
+Display an exercise, such as ``exercises.vote``, to read its task. Then write a class, and pass it to ``check``:
 
     >>> class Mine(exercises.vote.Start):  # a Raft without this method; exercises.vote shows the task
     ...     def grants_vote(self, candidate, term, last_index, last_term):
@@ -6,83 +8,100 @@
     >>> exercises.vote.check(Mine)
     <vote: 2 of 4 parts passed; failed: ...>
 
-``groupkit exercises raft solution.py`` grades a file. ``Exercise`` makes an exercise of your own.
+To grade a file, run ``groupkit exercises raft solution.py``. To write your own exercise, see ``Exercise``.
 
-**Which class of a file is graded.** The grader takes the last definition of the template's class (``Mine``, ``MyVote``,
-...) that the student has changed. If the student has not changed that class, it takes the only class that fits the
-task, or the only one that the file passes to ``check``. An untouched template gets 0 points. A file is not graded if:
+An exercise is graded in *parts*, which are worth equal shares of the points. A part consists of *runs*, which are test
+functions. The *template* is the starter code that students complete. The rest of this page describes grading in detail.
 
-- the class is unclear, or another attempt in the file would get more points;
-- the file has only a lesson's examples, or classes that inherit the answer from ``textbook.Raft`` (for ``raft``, any of
-  its methods);
-- the peers of the solution change a global variable or an attribute of their class;
-- the solution cannot be loaded, or needs a missing module;
-- the solution fails, and depends on code that the grader leaves out: a magic such as ``%run``, a statement with
-  ``await`` or an experiment, or the block ``if __name__ == "__main__"``;
-- the class that ``--class`` names is still the template, and the file has another attempt.
+**Which class in a file is graded.** The grader uses the last definition of the template's class (``Mine``, ``MyVote``
+and so on) that the student has changed. If the student has not changed that class, it uses the only class that fits the
+task, or the only one that the file passes to ``check``. An untouched template gets 0 points.
 
-A solution may stand in a ``%%writefile`` cell. Magics, ``await`` and ``time.sleep`` in other cells do no harm. The
-grader skips up to four statements that take more than 3 seconds and define nothing, such as an endless loop. The grade
-names them.
+A file is reported as *not graded*, which is different from 0 points, if:
 
-**The small states** on which rules are tried:
+- it is unclear which class to grade, or another attempt in the file would get more points;
+- the file contains only examples from a lesson, or classes that inherit the answer from ``textbook.Raft`` (in the
+  exercise ``raft``, inheriting any of its methods counts);
+- the solution would earn points, but its peers modify a global variable or a class attribute;
+- the solution cannot be loaded, or needs a module that is not installed;
+- the solution fails, and depends on code that the grader skips: an IPython magic such as ``%run``, a statement that
+  uses ``await`` or starts an experiment such as ``storm``, or an ``if __name__ == "__main__"`` block;
+- the class named by ``--class`` is still the template, and the file contains another attempt.
 
-- ``vote``: logs of up to three entries and three terms, nine pasts of the voter, requests of earlier and later terms.
-- ``append``: such logs, with each message of each leader, old ones too.
-- ``commit``: such logs with three to five servers, one entry with six or seven, and each set of answers.
-- ``acceptor``: each sequence of up to five messages and crashes, with three ballots and two values.
+A solution may be in a ``%%writefile`` cell. Magics, ``await`` and ``time.sleep`` in unrelated cells are harmless. The
+grader also skips up to four slow statements, such as endless loops, and lists them in the grade. Most statements count
+as slow after 3 seconds; those that define a class or import a module are given more time.
 
-States with up to two entries, and sequences of up to four events, are tried again with other values: numbers across 9
-and 10, large and far apart; the commands 0 and ""; one proposer for all ballots. No command is None.
+**Exhaustive tests of single rules.** In four exercises, the student's methods are tested in all *small states*:
 
-``disk`` allows ``committed`` beside the attributes that are needed, and no other attribute of ``textbook.Raft``.
-``applied`` is right only together with a state machine on the disk. The small states of Raft also apply in ``raft``, if
-the class inherits from ``textbook.Raft``. Any other class that is right in all of them gets the other values, too.
+- ``vote``: logs with up to three entries and three terms, nine different histories of the voter, and vote requests from
+  earlier and later terms.
+- ``append``: the same logs, combined with every message that a leader could send, including outdated ones.
+- ``commit``: the same logs with three to five servers, and single-entry logs with six or seven servers, combined with
+  every set of acknowledgements.
+- ``acceptor``: every sequence of up to five messages and crashes, with three ballots and two values.
 
-A class that replaces further methods of ``Raft`` fails a case if it does something unsafe, or if these methods make no
-difference. If it differs in another way, its rule is tried with the textbook's methods. If the rule is right, the grade
-only shows the case under "Not reached". If it is wrong, the class is not graded.
+Logs with up to two entries, and sequences of up to four events, are then tested again with other values: numbers that
+cross from 9 to 10, numbers that are large or far apart, the commands ``0`` and ``""``, and a single proposer for all
+ballots. None is never used as a command.
 
-**Whole protocols** are tested by runs. Two-phase commit gets each fault at each step of a transaction, and each message
-twice. In Paxos and Raft the peers take turns: one proposes or leads, and its messages reach only some of the others.
-Peers restart between the turns, and old messages arrive late. A seed changes only the commands of the clients.
+The small states of ``vote``, ``append`` and ``commit`` also apply in the exercise ``raft``, if the class inherits from
+``textbook.Raft``. Any other class is judged only on the repetitions with other values, and only if it passes all the
+original states, which shows that it uses the same messages as ``textbook.Raft``.
 
-A run whose scenario never occurs is "Not reached". That costs no points, but one run of each part must reach its
-scenario. Many runs miss theirs if a Paxos answers from timers, or if a Raft repeats its pre-votes from a short timer.
-Mistakes can then keep full marks.
+A subclass of ``Raft`` may override more methods than the task asks for, and so react differently in a small state. It
+fails if that reaction is unsafe, or if the same states fail without its extra overrides. Otherwise, the grader tests
+the student's rule together with the textbook's methods. If the rule is correct there, the grade only mentions the state
+under "Not reached". If it is wrong, the class is not graded.
 
-**Safe differences from the papers** pass:
+In ``disk``, a solution may list ``committed`` in addition to the required attributes, but no other attribute of
+``textbook.Raft``. The exception is ``applied``, which is accepted if the state machine is stored on disk too.
 
-- A voter may refuse a repeated request, and a leader may commit an old entry that all servers have.
-- A leader may learn a newer term one message later.
-- A Paxos of four peers may take three promises and two acceptances, since these always share a peer.
-- A restarted coordinator need not finish its two-phase commit. Its exception at a late vote counts as another crash.
-- A Raft that refuses a command which is then committed gets only a warning.
+**Tests of whole protocols.** A whole protocol is tested in simulation runs. For two-phase commit, each fault is
+injected at each step of a transaction, and messages are duplicated. For Paxos and Raft, the peers take turns: one peer
+proposes or leads, and its messages reach only some of the others. Peers restart between turns, and old messages arrive
+late. The ``seed`` of a check changes only the commands that clients send.
 
-**The file of** ``--json`` has ``exercise``, ``passed``, ``score`` (from 0 to 1), ``file``, ``classes``, ``notes`` (with
-groupkit's warnings) and ``parts``. Each part has ``name``, ``passed`` and ``text``. ``taken`` names the methods that
-are inherited, called or copied from the textbook, except for copies of one line. A file that is not graded has the
-``score`` null, and ``error`` says why.
+If the scenario that a Paxos or Raft run is meant to test never occurs, the grade reports it as "Not reached". This
+costs no points, as long as at least one run in each part reaches its scenario. Many runs miss their scenario if a Paxos
+solution sends its replies from timers, or if a Raft solution repeats its pre-vote requests from a short timer. Such a
+solution can get full marks even though it has bugs.
 
-**A whole class** is graded by ``groupkit exercises class``. Files get their original names back, so a solution can
-import helper modules. The exit status is 0 when the tables are written, even if some students have no grade.
+**Safe differences from the papers.** The following variations pass:
+
+- A voter may refuse a repeated request, and a leader may commit an entry from an earlier term if all servers have it.
+- A leader may learn of a newer term one message later than in the paper.
+- With four peers, Paxos may use quorums of three promises and two acceptances, because these always overlap.
+- A two-phase commit coordinator does not have to finish the transaction after a restart. If it then raises an exception
+  when a late vote arrives, this is treated as another crash.
+- If a Raft solution refuses a command that is later committed, it only gets a warning.
+
+**JSON output.** The file written by ``--json`` has the keys ``exercise``, ``passed``, ``score`` (from 0 to 1),
+``file``, ``classes``, ``notes`` (which includes groupkit's warnings) and ``parts``. Each part has the keys ``name``,
+``passed`` and ``text``. If the solution inherits, calls or copies methods from ``textbook.Raft``, they are listed under
+``taken``; copies of one-line methods are not reported. If the file is not graded, ``score`` is null and ``error`` gives
+the reason.
+
+**Grading a whole class.** ``groupkit exercises class`` grades the submissions of all students. It restores the original
+file names, so a solution can import the student's helper modules. The exit status is 0 if the tables were written, even
+if some students have no grade.
 """
 
-# An *exercise* has *parts* (``Section``), each worth an equal share of the points. A part has *runs*: functions that
-# put the student's class through faults and requests. Each run gets a new ``Trial``, through which it starts clusters.
+# Each part of an exercise is a ``Section``. Its runs subject the student's class to faults and client requests. Each
+# run receives a new ``Trial``, which it uses to start clusters.
 #
-#   exercise.py         ``Exercise`` and ``Section``: the task, and how ``check`` goes through the runs. Start here.
-#   trial.py            ``Trial``: what a run can do
-#   small_cases.py      tries a rule on all small states of one node
+#   exercise.py         ``Exercise`` and ``Section``: the task, and how ``check`` executes the runs. Start here.
+#   trial.py            ``Trial``: the operations that are available to a run
+#   small_cases.py      tests a method exhaustively in the small states of a single node
 #   limit.py            stops a run that would never end
-#   repeatable.py       finds solutions whose runs differ
-#   parameters.py       lets students name the parameters of their methods as they like
-#   error_texts.py      turns an exception into the text of a mistake
-#   empty_or_copied.py  finds methods that are not written yet, or copied from the textbook
+#   repeatable.py       detects nondeterministic solutions
+#   parameters.py       lets students choose their own parameter names
+#   error_texts.py      turns an exception into feedback for the student
+#   empty_or_copied.py  finds methods that are not written yet, or are copied from ``textbook.Raft``
 #   grade.py            ``Grade`` and ``Part``: the result of a check
-#   builtin/            groupkit's own exercises: their tasks and their runs
-#   grading/            grades one file that a student has handed in
-#   classroom/          grades the files of a whole class, and writes the tables
+#   builtin/            the built-in exercises, with their tasks and runs
+#   grading/            grades one submitted file
+#   classroom/          grades the submissions of a whole class, and writes the CSV tables
 #   __main__.py         the command line
 
 from groupkit.exercises.builtin.paxos.acceptor import acceptor

@@ -1,12 +1,13 @@
-"""The command line of the exercises: grades a file or a whole class, or writes a notebook with a task.
+"""The ``groupkit exercises`` command, which grades one file, grades a whole class, or creates a notebook for a task.
 
     groupkit exercises vote solution.py --json grade.json
     groupkit exercises class vote submissions.zip
     groupkit exercises new vote
 
-In place of ``vote``, ``my.py:lock`` names an exercise of your own.
+To use your own exercise, replace ``vote`` with its file and variable name, such as ``my.py:lock``.
 
-Exit status: 0 if everything held, 1 if something failed, 2 for a wrong call or a file that cannot be graded.
+When one file is graded, the exit status is 0 if all parts passed, 1 if a part failed, and 2 if the arguments are
+invalid or the file cannot be graded. ``class`` exits with 0 once it has written its tables, whatever the grades are.
 """
 
 from __future__ import annotations
@@ -47,7 +48,7 @@ def main(arguments: list[str] | None = None) -> int:
                 return _grade_class(rest)
             case _:
                 return _grade_one_file(arguments)
-    except OSError as error:  # of a result or of a temporary file, as a rule because the disk is full
+    except OSError as error:  # from writing a result or a temporary file, usually because the disk is full
         print(f"{PROGRAM}: {error}. Make room on the disk, or use another folder", file=sys.stderr)
         return 2
 
@@ -91,7 +92,7 @@ def _add_common_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def _check_options(parser: argparse.ArgumentParser, file: str | None, seed: int) -> None:
-    """Ends with an error if the result cannot be written to ``file``, or the seed is out of range."""
+    """Exits with a usage error if ``file`` is a folder, its folder is missing, or the seed is out of range."""
     if file and not os.path.isdir(os.path.dirname(os.path.abspath(file))):
         parser.error(f"there is no folder for {file!r}")
     if file and os.path.isdir(file):
@@ -101,7 +102,7 @@ def _check_options(parser: argparse.ArgumentParser, file: str | None, seed: int)
 
 
 def _split_solution(solution: str) -> tuple[str, str]:
-    """Splits ``solution.py:Name`` into the file and the names of classes. Without names, the second part is ""."""
+    """Splits ``solution.py:Name`` into the path and the class names, which are "" if there are none."""
     named = re.fullmatch(r"(?P<file>.+):(?P<names>\w+(?:,\w+)*)", solution)
     if named and not os.path.exists(solution):
         return named["file"], named["names"]
@@ -173,7 +174,11 @@ def _grade_class(arguments: list[str]) -> int:
 
 
 def _read_worksheet(parser: argparse.ArgumentParser, path: Path, grades: Path) -> list[gradebooks.Participant]:
-    """Reads Moodle's grading worksheet. Refuses one that a table beside ``grades`` would overwrite."""
+    """Reads Moodle's grading worksheet.
+
+    Exits with a usage error if the worksheet would be overwritten by ``grades`` or one of the tables written next to
+    it.
+    """
     if not path.is_file():
         parser.error(f"there is no file {str(path)!r}")
     outputs = [grades.with_stem(grades.stem + end) for end in ("", "-files", "-moodle")]
@@ -186,20 +191,23 @@ def _read_worksheet(parser: argparse.ArgumentParser, path: Path, grades: Path) -
 
 
 def _save_tables(path: Path, course: submissions.Course, marks: list[class_grading.Mark], points: float) -> Path:
-    """Writes the table of grades and the table of files. Returns where the grades are, which may not be ``path``."""
+    """Writes the table of grades and the table of files.
+
+    Returns the path of the table of grades, which differs from ``path`` if that could not be written.
+    """
     path = tables.save_table(path, tables.grades(course, marks, points))
     not_graded = sum(mark.result.grade["score"] is None for mark in marks)
     print(f"{path}: {len(marks)} submissions{f', {not_graded} of them without a grade' if not_graded else ''}")
     rows = tables.files(course, marks)
     print(f"{tables.save_table(path.with_stem(f'{path.stem}-files'), rows)}: what became of {len(rows) - 1} files")
-    for file, why in course.others.items():  # the files that are in no submission
-        if why != submissions.OF_THE_SYSTEM:  # hidden files and those of the operating system are not worth a line
+    for file, why in course.others.items():  # files that belong to no submission
+        if why != submissions.OF_THE_SYSTEM:  # hidden and operating system files are not worth reporting
             print(f"  {file} {why}")
     return path
 
 
 def _save_import(grades: Path, layout: str, table: gradebooks.ImportTable, points: float) -> None:
-    """Writes the table that a learning platform imports, beside ``grades``, and prints the notes about it."""
+    """Writes the import table for a learning platform next to ``grades``, and prints the accompanying notes."""
     path = grades.with_stem(f"{grades.stem}-{layout}")
     if table.rows:
         path = tables.save_table(path, table.rows, "utf-8")
@@ -233,13 +241,13 @@ def _new_notebook(arguments: list[str]) -> int:
 
 
 def notebook(entry: Entry) -> dict[str, Any]:
-    """Returns a notebook with the task, the code to complete, and the check."""
+    """Returns a notebook that contains the task, the starter code, and a cell that checks the solution."""
     exercise = entry.exercise
     imports, variable = "from groupkit import Node, exercises", f"exercises.{entry.variable}"
     if entry.file:
         imports, variable = f"{imports}\nfrom {entry.file.stem} import {entry.variable}", entry.variable
-    # ``begin`` is the code that students complete, and ``classes_in`` gives (name, hash) for each class in it. The cell
-    # checks the last class, or "Mine" if there is none. If ``check`` needs several classes, ``takes`` names them.
+    # ``begin`` is the starter code, and ``classes_in`` returns (name, hash) for each class in it. The cell checks the
+    # last class, or "Mine" if there is none. If ``check`` needs several classes, their names are in ``takes``.
     names = ["Mine", *dict(classes_in(exercise.begin))]
     classes = ", ".join(exercise.takes) if len(exercise.takes) > 1 else names[-1]
     cells = [

@@ -1,4 +1,4 @@
-"""Finds the methods of a solution that are not written yet, and those that come from ``textbook.Raft``."""
+"""Finds the methods of a solution that are not written yet, and those that are taken from ``textbook.Raft``."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from groupkit.textbook import Raft
 
 
 def is_empty(method: object) -> bool:
-    """Whether a method only returns None or ``...``, as in the code that a student completes."""
+    """Whether a method does nothing but return None or ``...``, like the gaps in the starter code."""
     return isinstance(method, FunctionType) and does_nothing(method.__code__)
 
 
 def owner(solution: type, name: str) -> type | None:
-    """Returns the class from which a solution has this method or attribute, or None."""
+    """Returns the class in the solution's MRO that defines this method or attribute, or None."""
     return next((cls for cls in solution.__mro__ if name in vars(cls)), None)
 
 
@@ -36,9 +36,9 @@ def _textbook_method(name: str) -> FunctionType | None:
 
 
 def _is_copy(solution: type[Node], name: str) -> bool:
-    """Whether a method is that of the textbook, or has the same instructions.
+    """Whether the solution's method is the one from ``textbook.Raft``, or has the same bytecode instructions.
 
-    Equal instructions do not count if the textbook's method has one line: a student may write the same by chance.
+    Identical instructions are ignored for one-line methods, because a student could write the same line independently.
     """
     method, original = inspect.getattr_static(solution, name, None), _textbook_method(name)
     if isinstance(method, FunctionType) and method is not original:
@@ -50,7 +50,7 @@ def _is_copy(solution: type[Node], name: str) -> bool:
 
 
 def _student_functions(solution: type[Node]) -> Iterator[FunctionType]:
-    """Yields the student's methods, and the student's functions that they call."""
+    """Yields the student's methods, and the student's global functions that they use, directly or indirectly."""
     classes = [cls for cls in solution.__mro__ if not str(cls.__module__).startswith("groupkit.")]
     waiting = [value for cls in classes for value in vars(cls).values() if isinstance(value, FunctionType)]
     seen: set[FunctionType] = set()
@@ -65,12 +65,13 @@ def _student_functions(solution: type[Node]) -> Iterator[FunctionType]:
 
 
 def _textbook_calls(function: FunctionType, solution: type[Node]) -> Iterator[str]:
-    """Yields the methods of the textbook that a function calls: ``Raft.take(self, ...)`` or ``super().take(...)``.
+    """Yields the names of the ``textbook.Raft`` methods that a function appears to call.
 
-    This is a guess from the names in the bytecode. ``take`` counts if the function uses that name, and also a class
-    whose ``take`` is the textbook's. The class may be a global variable or in the closure; the module ``textbook``
-    stands for ``Raft``. If the function uses ``super``, the first base class is examined in place of each such class,
-    and so is the first base of the class that defines the function.
+    Such a call looks like ``Raft.take(self, ...)`` or ``super().take(...)``. This is a heuristic based on the names in
+    the bytecode: ``take`` is reported if the function uses that name and also refers to a class whose ``take`` is the
+    textbook's. The class may be a global variable or part of the closure, and the module ``textbook`` is treated as
+    ``Raft``. If the function uses ``super``, each such class is replaced by its first base class, and the first base of
+    the class that defines the function is examined too.
     """
     names = function.__code__.co_names
     cells = [cell.cell_contents for cell in function.__closure__ or () if _has_value(cell)]
@@ -86,7 +87,7 @@ def _textbook_calls(function: FunctionType, solution: type[Node]) -> Iterator[st
 
 
 def _has_value(cell: Any) -> bool:
-    """Whether a cell of a closure has a value other than None."""
+    """Whether a closure cell holds a value other than None."""
     try:
         return cell.cell_contents is not None
     except ValueError:

@@ -1,4 +1,4 @@
-"""Turns an exception into the text of a mistake, with the line of the student's code that raised it."""
+"""Turns an exception into feedback for the student, including the line of the student's code that raised it."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from groupkit.cluster.errors import CommandError, NodeFailed, SafetyViolated
 from groupkit.exercises.trial import Mistake
 
 PACKAGE_FOLDER: Final = os.path.dirname(os.path.dirname(__file__))
-# The beginnings of the file names of groupkit and of the standard library. All other code counts as the student's.
+# Path prefixes of groupkit and the standard library. Code in any other file is considered to be the student's.
 NOT_OF_STUDENTS: Final = (PACKAGE_FOLDER + os.sep, os.path.dirname(os.__file__) + os.sep, "<frozen ")
 
 
 def first_mistake(errors: Sequence[BaseException]) -> str:
-    """Returns the text of the first exception that shows a mistake of the solution, or "" if none does."""
+    """Returns the feedback for the first exception that indicates a bug in the solution, or "" if none does."""
     return next(filter(None, map(_mistake_text, errors)), "")
 
 
 def _mistake_text(error: BaseException | None) -> str:
-    """Returns the mistake of a solution that this exception shows, or "" if it shows none."""
+    """Returns the feedback for this exception, or "" if it does not indicate a bug in the solution."""
     match error:
         case ExceptionGroup():
             return first_mistake(error.exceptions)
@@ -44,12 +44,12 @@ def _student_frames(error: BaseException | None) -> list[traceback.FrameSummary]
 
 
 def line_of(error: BaseException | None, with_file: bool = False) -> str:
-    """Returns where in the student's code an exception was raised, as " (line 7)", or "" if it was not raised there."""
+    """Returns the innermost location of the student's code in the traceback, such as " (line 7)", or "" if none."""
     frames = _student_frames(error)
     if not frames:
         return ""
     innermost = frames[-1]
-    if cell := re.search(r"cell \d+$", innermost.filename):  # of a notebook that is graded as a file
+    if cell := re.search(r"cell \d+$", innermost.filename):  # a cell of a submitted notebook
         place = cell[0]
     else:
         place = os.path.basename(innermost.filename) if with_file else ""
@@ -57,10 +57,10 @@ def line_of(error: BaseException | None, with_file: bool = False) -> str:
 
 
 def _with_student_method(text: str, error: BaseException | None) -> str:
-    """Returns the text of a ``NodeFailed`` with the student's outermost function in place of the handler's name.
+    """Replaces the handler's name in a ``NodeFailed`` message with the name of the student's outermost function.
 
-    The handler may be inherited from groupkit. If it has called the student's ``grants_vote``, which raised ``error``,
-    then "MyVote.<handler> raised ..." becomes "MyVote.grants_vote raised ...".
+    The handler may be inherited from groupkit. For example, if it called the student's ``grants_vote``, which raised
+    ``error``, then "MyVote.<handler> raised ..." becomes "MyVote.grants_vote raised ...".
     """
     frames = _student_frames(error)
     return re.sub(r"\.\w+ raised ", f".{frames[0].name} raised ", text, count=1) if frames else text

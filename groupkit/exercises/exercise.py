@@ -1,19 +1,25 @@
-"""``Exercise``: a task, and the runs that check a solution of it.
+"""``Exercise``: a programming task, and the tests that check a solution.
 
-``check`` first looks whether the solution is written at all, and whether a cluster can be built of it. Then it goes
-through the runs of each part. A run has one of three outcomes:
+An exercise has graded *parts* (``Section``), and each part has *runs*, which are test functions. ``check`` first
+verifies that the solution has been written and that a cluster can be created from it. It then executes the runs of each
+part. A run has one of three outcomes:
 
-- It shows a mistake. The part fails at once, and the student reads the mistake and the run's docstring.
-- It raises ``NotReached``: the situation that it is about did not arise. It is tried again with other seeds.
-- It ends without a mistake. It is repeated with the next seed, until it has passed as often as there are ``SEEDS``.
+- It finds a bug. The part fails without executing further runs, and the student is shown the error and the run's
+  docstring.
+- It raises ``NotReached``, because the scenario that it tests did not occur. The run is retried with other seeds.
+- It passes. The run is repeated with the next seed until it has passed ``len(SEEDS)`` times, or all seeds are used up.
 
-A part of a built-in exercise may also have ``SmallCases``. They follow the runs: a run shows the harm of a mistake, and
-the smallest wrong case shows where it is. Either of them fails the part. Without a verdict on the small
-cases (``NoVerdict``) the solution is not graded.
+A run that never calls ``Trial.start`` is not repeated with other seeds.
 
-A run that does not repeat fails the whole solution, see ``repeatable.py``. Warnings become notes of the grade.
+A part of a built-in exercise may also contain ``SmallCases``, which test a method exhaustively on small inputs. They
+are checked after the runs, and either can fail the part. A failing run shows what harm a bug does, while the smallest
+failing case shows where the bug is. If the small cases are inconclusive (``NoVerdict``), the solution is not graded.
 
-Any other exception is no mistake of the student. ``check`` raises it, and there is no grade.
+If a run turns out to be nondeterministic, all parts fail; see ``repeatable.py``. groupkit's warnings are added to the
+grade.
+
+An exception that does not indicate a bug in the solution (see ``error_texts.py``) propagates out of ``check``, so there
+is no grade.
 """
 
 from __future__ import annotations
@@ -57,22 +63,23 @@ from groupkit.runtime.event_loop.runner import run
 from groupkit.textbook import Raft
 from groupkit.timeline.compare import digest
 
-SEEDS: Final = (1000, 1001)  # of each run. They are the same for all students, so that equal code gets equal marks
-ATTEMPTS: Final = 3  # for each of these seeds, if a run does not reach its situation
-Steps = Callable[[Any], Awaitable[None] | None]  # what happens in a run. The docstring is shown if it fails
+SEEDS: Final = (1000, 1001)  # the same for all students, so that the same code gets the same mark
+ATTEMPTS: Final = 3  # seeds to try per entry of ``SEEDS``, in case a run does not reach its scenario
+Steps = Callable[[Any], Awaitable[None] | None]  # a run. Its docstring is shown to the student if it fails
 
 
 class Section(NamedTuple):
-    """A part of an exercise: its name, where to read about it, and its runs.
+    """The definition of one graded part of an exercise: its name, its recommended reading, and its tests.
 
     Parameters
     ----------
     name : str
-        The name of the part in the grade.
+        The name of the part, as shown in the grade.
     source : str
-        What a student should read if the part fails.
+        What the student should read if the part fails, such as "section 5.2 of the Raft paper".
     runs : sequence of callable
-        Each run is a function of a ``Trial``. It fails by ``Mistake`` or ``assert``; then its docstring is shown.
+        The test functions, which may be ``async``. Each one is called with a new ``Trial``. To fail the part, a test
+        can raise ``Mistake``, fail an ``assert`` or return False. The student is then shown the test's docstring.
     """
 
     name: str
@@ -81,39 +88,45 @@ class Section(NamedTuple):
 
 
 class Exercise:
-    """One exercise. Show it to read the task; ``check(solution)`` returns a ``Grade``.
+    """A programming exercise, which consists of a task, starter code and tests.
+
+    Display or print an exercise to read its task. Call ``check(solution)`` to test a solution and get a ``Grade``.
 
     Parameters
     ----------
     name : str
-        The name of the exercise in its grades.
+        The name of the exercise, as shown in grades.
     task : str
-        The task, in Markdown.
+        The description of the task, in Markdown.
     begin : str
-        The template: the code that a student completes.
+        The template, which is the starter code that students complete. It must be valid Python, so write ``...`` for
+        the gaps.
     trial : type, default Trial
-        Each run gets an object of this class, which is ``Trial`` or a subclass.
+        ``Trial`` or a subclass of it. Each test function receives a new instance of this class.
     parts : sequence of Section
-        One ``Section`` for each equal share of the points.
+        The graded parts, each with its test functions. All parts are worth the same number of points.
     minutes : int, optional
-        How long the exercise takes. It is added to the task.
+        An estimate of how long the exercise takes, which is appended to the task.
     takes : tuple of str, default ("solution",)
-        The names of the classes, if a solution has several.
+        If a solution consists of several classes, their names, in the order in which ``check`` takes them.
     attributes : sequence of str, optional
-        The attributes that every node must have.
+        The names of the attributes that every node must have.
     methods : sequence of str, optional
-        The methods that a solution must have written.
+        The names of the methods that the student must write. If one is missing or empty, all parts fail.
     start : type, optional
-        A class that solutions inherit from. Students find it as ``Start``.
+        A base class that solutions must inherit from. Students access it as the exercise's ``Start`` attribute.
     invariants : sequence of callable, optional
-        Functions of the nodes that must hold in all runs, storms and searches.
+        Conditions that must hold throughout every test. Each is a function of the nodes, and is checked by
+        ``Trial.start``, ``Trial.storm`` and ``Trial.explore``.
     names : sequence of str, optional
-        How the class may be called in a file, besides its name in the template.
+        Other names under which the grader looks for the solution in a submitted file, in addition to the class name in
+        the template.
     own : sequence of str, optional
-        The methods and attributes that must not be inherited from ``textbook.Raft``. By default, ``methods``.
+        The names of the methods and attributes that a solution must not inherit from ``textbook.Raft``. Defaults to
+        ``methods``.
     advice : sequence of Section, optional
-        Parts that go beyond the task, and give no points. They are tried on a solution with full marks, and one that
-        fails becomes a warning of the grade.
+        Extra parts that go beyond the task and are worth no points. They are run only if the solution has full marks,
+        and each one that fails adds a warning to the grade.
     """
 
     Start: type[Any]
@@ -143,8 +156,8 @@ class Exercise:
         self.name = name
         time = f"{minutes} minutes" if minutes < 120 else f"{minutes // 60} hours"
         self.task = cleandoc(task) + (f"\n\nTime: about {time}." if minutes else "")
-        self.begin = _template(begin)  # the code that a student completes
-        self.takes = takes  # the classes that ``check`` takes
+        self.begin = _template(begin)  # the starter code
+        self.takes = takes  # the names of the classes that ``check`` takes
         self.names = tuple(names)
         self.own = tuple(own or methods)
         self._invariants = [check for check, _ in checked_invariants(invariants)]
@@ -154,33 +167,40 @@ class Exercise:
         self._trial = trial
         self._parts = parts
         self._advice = advice
-        self.attributes = attributes  # that every node must have
-        self.methods = methods  # that the task asks for
+        self.attributes = attributes  # the attributes that every node must have
+        self.methods = methods  # the methods that the student must write
         if start is not None:
             self.Start = start
 
     def check(self, *solution: type[Node], seed: int = 1) -> Grade:
-        """Runs a solution through all parts of the exercise.
+        """Tests a solution against all parts of the exercise.
 
         Parameters
         ----------
         *solution : type
-            The solution, a ``Node`` class. Some exercises take several classes: see ``takes``.
+            The solution, which is a subclass of ``Node``. Some exercises need several classes, in the order listed in
+            the exercise's ``takes`` attribute.
         seed : int, default 1
-            Changes what clients send.
+            Varies the values that clients send, in tests that use ``Trial.variant``. It does not change the seeds of
+            the simulations.
 
         Returns
         -------
         Grade
-            Which parts have passed, and what went wrong in the others.
+            Which parts passed, and what went wrong in the others.
+
+        Raises
+        ------
+        TypeError
+            If you pass the wrong number of classes, or something other than a subclass of ``Node``.
         """
         self._check_arguments(solution, seed)
         global_state = Outside(solution, variables=False)
-        # What nodes print is in the timeline.
+        # The nodes' printed output is silenced here. It is still recorded in the timeline.
         with signals_end_it(), silence(), _watching_warnings() as warned:
             parts, advice = run(self._check, solution, seed, seed=0)
-        likely = [text for cls in solution for text in likely_mistakes(cls)]  # whatever the filters of warnings are
-        asked_for = self.methods if hasattr(self, "Start") else vars(Raft)  # a whole protocol may have any method
+        likely = [text for cls in solution for text in likely_mistakes(cls)]  # independent of the warning filters
+        asked_for = self.methods if hasattr(self, "Start") else vars(Raft)  # a whole protocol may copy any method
         return Grade(
             self.name,
             parts,
@@ -192,14 +212,14 @@ class Exercise:
         )
 
     def inherited(self, solution: type[Node]) -> tuple[str, ...]:
-        """Returns the names that a class inherits from ``textbook.Raft``, although the task is to write them."""
+        """Returns the names that the class inherits from ``textbook.Raft``, although the task is to write them."""
         names = list(self.own)
         if self._built_in and not hasattr(self, "Start"):  # the task is a whole protocol
             names += [name for name, value in vars(Raft).items() if callable(value)]
         return tuple([name for name in dict.fromkeys(names) if owner(solution, name) is Raft])
 
     def failed(self, text: str) -> Grade:
-        """Returns the grade of a solution that cannot be run at all. ``text`` says why."""
+        """Returns a grade in which every part fails with the message ``text``, for a solution that cannot be run."""
         return Grade(self.name, tuple([Part(part.name, False, text) for part in self._parts]))
 
     @property
@@ -209,17 +229,17 @@ class Exercise:
 
     @property
     def _called_methods(self) -> Sequence[str]:
-        """The methods of the task that groupkit's own code calls."""
+        """The names of the student's methods that groupkit's own code calls."""
         return self.methods if self._built_in else ()
 
     @property
     def _has_runs(self) -> bool:
-        """Whether the first part has a run that can be drawn, and not only small cases."""
+        """Whether the first part starts with a simulation run, which can be plotted, rather than with small cases."""
         return not isinstance(self._parts[0].runs[0], SmallCases)
 
     @property
     def _name_in_code(self) -> str:
-        """The name of the exercise in a student's code, such as ``exercises.vote``."""
+        """How students refer to the exercise in code, such as ``exercises.vote``."""
         return f"exercises.{self.name}" if self._built_in else self.name
 
     def _check_arguments(self, solution: tuple[Any, ...], seed: int) -> None:
@@ -233,14 +253,14 @@ class Exercise:
         whole(seed, "seed")
 
     async def _check(self, solution: tuple[Any, ...], seed: int) -> tuple[tuple[Part, ...], list[str]]:
-        """Returns the result of each part, and the warnings of ``advice``."""
-        with pending_errors():  # what goes wrong is in the grade
+        """Returns the result of each part, and the warnings produced by the ``advice`` parts."""
+        with pending_errors():  # errors are reported in the grade
             with seeded(0):
                 unusable = self._why_unusable(solution)
             if unusable:
                 return self.failed(unusable).parts, []
             solution = (adapted(solution[0], self._called_methods), *solution[1:])
-            shared: dict[str, Any] = {}  # a cache for all trials of this check, such as for a measured timeout
+            shared: dict[str, Any] = {}  # a cache for all trials of this check, e.g. for a measured timeout
             try:
                 parts = tuple([await self._check_part(part, solution, seed, shared) for part in self._parts])
             except NotRepeated as error:
@@ -248,7 +268,7 @@ class Exercise:
             return parts, await self._check_advice(solution, seed, shared) if all(part.passed for part in parts) else []
 
     async def _check_advice(self, solution: tuple[Any, ...], seed: int, shared: dict[str, Any]) -> list[str]:
-        """Returns a warning for each part of ``advice`` that shows a mistake."""
+        """Returns a warning for each ``advice`` part that finds a bug."""
         texts = []
         for section in self._advice:
             with suppress(NotRepeated):
@@ -258,10 +278,13 @@ class Exercise:
         return texts
 
     def unwritten(self, solution: type[Node]) -> str:
-        """Returns what a class lacks of what the task asks for, as a sentence, or "" if it lacks nothing."""
+        """Returns a message if the class lacks a required base class or method, or "" if nothing is missing.
+
+        A method also counts as missing if it is still empty, as in the template.
+        """
         start = getattr(self, "Start", None)
         name = solution.__name__
-        # A built-in exercise takes any subclass of ``textbook.Raft``. A lecturer's exercise requires its own ``Start``.
+        # A built-in exercise accepts any subclass of ``textbook.Raft``. A custom exercise requires its own ``Start``.
         if start is not None and not issubclass(solution, Raft if _is_ours(start) else start):
             base, protocol = f"{self._name_in_code}.Start", "Raft" if issubclass(start, Raft) else "the protocol"
             return f"{name} lacks the other parts of {protocol}. Inherit from {base}: class {name}({base})."
@@ -271,7 +294,7 @@ class Exercise:
                 return f"{name} has no method {method}."
             if is_empty(function) or function is getattr(start, method, 0):
                 return f"{name}.{method} is not written yet."
-        # A class that is built on the ``Start`` of another built-in exercise inherits the answer to this one from Raft.
+        # A class based on another built-in exercise's ``Start`` inherits the answer to this exercise from ``Raft``.
         if any(map(_is_ours, solution.__mro__)):
             for method in self.own:
                 if owner(solution, method) is Raft:
@@ -281,12 +304,12 @@ class Exercise:
         return ""
 
     def _why_unusable(self, solution: tuple[Any, ...]) -> str:
-        """Returns why no run can begin with this solution, or "" if runs can begin."""
+        """Returns the reason why this solution cannot be run at all, or "" if it can."""
         if why := self.unwritten(solution[0]) or wrong_parameters(solution[0], self._called_methods):
             return why
         try:
             cluster = self._trial(solution, 0).make(record=False)
-        except Exception as error:  # of the student's __init__, or about the student's class
+        except Exception as error:  # raised by the student's __init__, or because the class is invalid
             return f"{type(error).__name__}: {error}{line_of(error)}."
         for peer in cluster:
             lacking = [name for name in self.attributes if not hasattr(peer.node, name)]
@@ -296,11 +319,15 @@ class Exercise:
         return ""
 
     async def _check_part(self, part: Section, solution: tuple[Any, ...], seed: int, shared: dict[str, Any]) -> Part:
-        """Checks one part: its runs, and then its small cases.
+        """Checks one part: first its runs, and then its small cases.
 
-        ``result`` is in one of three states. It has ``passed``. Or it is undecided: it has not passed, and ``missed``
-        says what could not be checked. Or it shows a mistake: it has not passed, and ``missed`` is empty.
-        A mistake replaces the two other states, and only a mistake gets the advice what to read.
+        ``result`` is always in one of three states:
+
+        - Passed: ``passed`` is true.
+        - Undecided: ``passed`` is false, and ``missed`` lists what could not be checked.
+        - Failed with a bug: ``passed`` is false, and ``missed`` is empty.
+
+        Finding a bug overrides the other two states. The recommended reading is appended only in that case.
         """
         result = await self._check_runs(part, solution, seed, shared)
         trial = self._trial(solution, 0)
@@ -319,7 +346,7 @@ class Exercise:
                 if result.passed:
                     result = replace(result, missed=(*result.missed, str(error)))
                 continue
-            if case and (result.passed or result.missed):  # no run has shown a mistake
+            if case and (result.passed or result.missed):  # no run has found a bug
                 result = Part(part.name, False, case, result.cluster)
             elif case:
                 result = replace(result, text=f"{result.text}\n{case}")
@@ -328,14 +355,15 @@ class Exercise:
         return replace(result, text=f"{result.text}\nRead {part.source}.")
 
     async def _check_runs(self, part: Section, solution: tuple[Any, ...], seed: int, shared: dict[str, Any]) -> Part:
-        """Goes through the runs of one part, up to the first mistake."""
+        """Executes the runs of one part, and stops at the first one that finds a bug."""
         runs = [steps for steps in part.runs if not isinstance(steps, SmallCases)]
         if not runs:
             return Part(part.name, True, "")
-        missed: list[str] = []  # the situations that their runs have not reached with any seed
-        variant = (seed - 1) % 10**6  # decides only what clients send; 0 for the default seed
-        # If the solution seems to use real randomness or time, each run is made a second time (its *twin*) and both are
-        # compared. The twins have a cache of their own, so that both trials find the same values in their caches.
+        missed: list[str] = []  # the scenarios that were not reached with any seed
+        variant = (seed - 1) % 10**6  # affects only what clients send; 0 for the default seed
+        # If the solution appears to use real randomness or the real clock, each run is executed twice and the results
+        # are compared. The extra execution is the run's *twin*. Twins have a separate cache, so that both executions
+        # find the same values in their caches.
         suspected = suspicion(solution)
         twins_shared = shared.setdefault("(twins)", {}) if suspected else {}
 
@@ -358,11 +386,13 @@ class Exercise:
                     reached += 1
                 except NotReached as error:
                     situation = str(error)
-                if reached == len(SEEDS) or not trial.used_seed:  # a run that ignores its seed would only repeat
+                # A run that does not use its seed would only repeat itself.
+                if reached == len(SEEDS) or not trial.used_seed:
                     break
             if not reached:
                 missed.append(f"{situation} (run {getattr(steps, '__name__', part.name)})")
-        # With ``may_miss``, a right solution may rule a situation out, as pre-vote does. One run must still be reached.
+        # ``may_miss`` allows for correct solutions that rule out a scenario, as pre-vote does. Even then, at least one
+        # run must reach its scenario.
         if missed and (not self._trial.may_miss or len(missed) == len(runs)):
             text = f"Not checked, because this was never reached: {'; '.join(missed)}."
             return Part(part.name, False, text, trial.cluster, tuple(missed))
@@ -378,10 +408,11 @@ class Exercise:
 
 @contextmanager
 def _watching_warnings() -> Iterator[list[str]]:
-    """Yields a list that gets the texts of groupkit's warnings, when the block ends. They are also shown as usual.
+    """Collects the messages of groupkit's warnings in the yielded list, which is filled when the block ends.
 
-    Raises ``TypeError`` if a coroutine was never awaited, of which Python only warns.
-    ``assert run.until(...)`` without ``await`` is always true, so such a check must give no grade.
+    All warnings are then shown as usual, except that a coroutine that was never awaited raises ``TypeError``. If a test
+    omits the ``await`` in ``assert await run.until(...)``, the assertion always passes, so the check must not produce a
+    grade.
     """
     texts: list[str] = []
     with warnings.catch_warnings(record=True) as caught:
@@ -421,7 +452,7 @@ def _check_names(**lists: Any) -> None:
 
 
 def _template(begin: str) -> str:
-    """Returns the template without its indentation. Raises ``ValueError`` if it is not Python."""
+    """Returns the template with its indentation removed. Raises ``ValueError`` if it is not valid Python."""
     for text in (dedent(begin).strip(), cleandoc(begin)):
         try:
             ast.parse(text)
@@ -432,13 +463,13 @@ def _template(begin: str) -> str:
 
 
 def _explained(mistake: str, steps: Steps) -> str:
-    """Returns the text of a failed run: the mistake, and the docstring of the run."""
+    """Returns the feedback for a failed run: the error message, followed by the run's docstring."""
     description = " ".join((getattr(steps, "func", steps).__doc__ or "").split())
     return f"{mistake}\nThe run: {description}" if description else mistake
 
 
 async def _mistake_in_twins(trial: Trial, twin: Trial, steps: Steps, suspected: str) -> str:
-    """Like ``_mistake_in_run``, but makes the run twice. Raises ``NotRepeated`` if ``twin`` goes another way."""
+    """Like ``_mistake_in_run``, but executes the run twice, and raises ``NotRepeated`` if the two executions differ."""
     with seeded(1), suppress(NotReached):
         await _mistake_in_run(twin, steps)
     try:
@@ -454,9 +485,9 @@ def _digests(trial: Trial) -> list[str]:
 
 
 async def _mistake_in_run(trial: Trial, steps: Steps) -> str:
-    """Carries out one run. Returns the first mistake that it shows, or "" if there is none.
+    """Executes one run, and returns the feedback for the first bug that it finds, or "" if it finds none.
 
-    If there are exceptions and none of them shows a mistake of the solution, the first one is raised.
+    If exceptions occurred but none of them indicates a bug in the solution, the first one is raised.
     """
     errors: list[Exception] = []
     unread = UnreadErrors()
@@ -465,18 +496,19 @@ async def _mistake_in_run(trial: Trial, steps: Steps) -> str:
         await trial.prepare()
         result: Any = steps(trial)
         result = await result if isawaitable(result) else result
-        if result is not None and not result:  # such as a storm that failed
+        if result is not None and not result:  # for example, the result of a failed storm
             trial.check()
             raise Mistake(f"the run returned {short_repr(result)}")
     except Exception as error:
         errors.append(error)
-    trial.limit.watch(None)  # ends the periodic check for a deadlock
+    trial.limit.watch(None)  # stops the periodic deadlock check
     try:
-        trial.check()  # raises a violation or a node's exception, even one that the run has caught
+        trial.check()  # raises any violation or node failure, even if the run has already caught it
     except Exception as error:
         errors.append(error)
-    # An assert also counts in a callback, or in a task that the run has never awaited.
-    # So does an exception that keeps such a task from its assert. But a client that only makes load may get no answer.
+    # A failed assertion also counts if it is in a callback, or in a task that the run never awaited. So does an
+    # unexpected exception that prevents such a task from reaching its assertion. Timeouts and groupkit's other errors
+    # are ignored, because a client that only generates load does not need a response.
     for unseen in unread.take():
         is_verdict = isinstance(unseen, AssertionError | Mistake | NotReached)
         may_be_expected = isinstance(unseen, GroupkitError | TimeoutError | ExceptionGroup | asyncio.CancelledError)
@@ -493,7 +525,7 @@ async def _mistake_in_run(trial: Trial, steps: Steps) -> str:
 
 
 def _html(task: str) -> Iterator[str]:
-    """Yields the task as HTML. Only a title, paragraphs, lists and code are converted."""
+    """Yields the task as HTML. Only titles, paragraphs, lists and inline code are converted from Markdown."""
     for block in re.split(r"\n{2,}", task):
         text = re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(block, quote=False))
         if text.startswith("# "):

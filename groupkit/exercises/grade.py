@@ -1,4 +1,4 @@
-"""The result of checking a solution: ``Grade`` and its parts."""
+"""``Grade`` and ``Part``: the result of checking a solution."""
 
 from __future__ import annotations
 
@@ -17,32 +17,33 @@ if TYPE_CHECKING:
     from groupkit.timeline.timeline import Timeline
 
 
-# The exercises graded by sample runs. A small rule can be tried in all its small states, but a whole protocol cannot.
+# The exercises that are graded by sample runs. Unlike a single rule, a whole protocol cannot be tested exhaustively.
 WHOLE_PROTOCOLS: Final = ("disk", "two_phase_commit", "paxos", "raft")
-NOT_GRADED: Final = "Not graded: "  # begins the text of a part that could be neither passed nor failed
+NOT_GRADED: Final = "Not graded: "  # prefix of the feedback for a part whose result is inconclusive
 
 
 class NotGraded(GroupkitError):
-    """A check has not shown how many points a solution earns. The text says why."""
+    """Raised by ``Grade.points`` if the check could not determine a mark. The message explains why."""
 
 
 @dataclass(frozen=True, repr=False)
 class Part:
-    """One part of a grade.
+    """The result of one part of an exercise, as found in ``Grade.parts``.
 
     Attributes
     ----------
     name : str
         The name of the part.
     passed : bool
-        Whether the solution has passed it.
+        Whether the solution passed this part.
     text : str
-        What went wrong.
+        Feedback that explains what went wrong, or "" if the part passed.
     cluster : Cluster or None
-        The run that failed, as it was left. If no run failed, the last one: the part has passed, or only a small case
-        shows the mistake. None if nothing ran.
+        The cluster of the test run that failed, in its final state. If no run failed, this is the cluster of the last
+        run; the part may still have failed the exhaustive tests on small inputs. None if there is no cluster to show,
+        for example because the solution could not be run.
     missed : tuple of str
-        The runs that never came to the situation that they are about.
+        Descriptions of what could not be checked, such as a scenario that a test waited for but that never occurred.
     """
 
     name: str
@@ -53,25 +54,32 @@ class Part:
 
     @property
     def timeline(self) -> Timeline:
-        """The recorded run of this part."""
+        """The recorded history of this part's ``cluster``. Raises ``LookupError`` if ``cluster`` is None."""
         return self._cluster_or_error().timeline
 
     def plot(self, **options: Any) -> Axes:
-        """Draws the run as a space-time diagram. If a property was violated, it shows the messages around that moment.
+        """Draws the messages of this part's test run as a space-time diagram.
+
+        If an invariant was violated, the diagram shows the messages around the time of the violation.
 
         Parameters
         ----------
         **options
-            ``start``, ``end`` (virtual seconds) and ``ax``, as for ``groupkit.plot.spacetime``.
+            ``start`` and ``end`` (in virtual seconds) and ``ax``, as for ``groupkit.plot.spacetime``.
 
         Returns
         -------
         matplotlib.axes.Axes
+
+        Raises
+        ------
+        LookupError
+            If there is no run to show, that is, if ``cluster`` is None.
         """
         cluster = self._cluster_or_error()
         if cluster.violations:
             return cluster.violations[0].plot(**options)
-        # matplotlib is loaded only when a picture is needed
+        # Imported here so that matplotlib is loaded only when a plot is needed.
         from groupkit.plot import spacetime
 
         return spacetime(cluster.timeline, **options)
@@ -90,7 +98,10 @@ class Part:
 
 @dataclass(frozen=True, repr=False)
 class Grade:
-    """The result of ``check``. It is true if every part passed, and ``print`` shows all of it.
+    """The result of ``Exercise.check``.
+
+    A grade is truthy if every part passed, so you can write ``assert exercise.check(Mine)``. Print it to see the full
+    feedback, or call ``points`` to get a mark.
 
     Attributes
     ----------
@@ -99,15 +110,18 @@ class Grade:
     parts : tuple of Part
         The result of each part.
     taken : tuple of str
-        The methods that are the same as in ``groupkit.textbook.Raft``.
+        The methods that the student was asked to write, but that the solution inherits, calls or copies from
+        ``groupkit.textbook.Raft``.
     classes : tuple of str
         The names of the classes that were checked.
     inherited : tuple of str
-        What the task asks for, and the solution inherits from ``groupkit.textbook.Raft``.
+        The methods and attributes that the student was asked to write, but that the solution inherits from
+        ``groupkit.textbook.Raft``.
     shared : str
-        A variable outside the nodes that they have changed, or "".
+        The name of a variable that the nodes share and have modified, such as a global variable or a class attribute,
+        or "" if none was found.
     warnings : tuple of str
-        What seems wrong with the solution or with the exercise, but costs no points.
+        Possible problems with the solution or with the exercise. They cost no points.
     """
 
     exercise: str
@@ -125,27 +139,33 @@ class Grade:
 
     @property
     def doubt(self) -> str:
-        """The reason why ``score`` cannot be used as a mark, or "" if it can."""
-        # Inherited answers or shared variables may have earned points unfairly. A score of 0 has no such points.
+        """The reason why ``score`` cannot be used as a mark, or "" if it can.
+
+        For example, the solution may have inherited the answer, or may need a module that is not installed.
+        """
+        # Inherited answers or shared variables may have earned points unfairly. That cannot be so if the score is 0.
         if self.inherited and self.score:
             return f"{self.classes[0]} inherits {', '.join(self.inherited)} from groupkit.textbook.Raft"
         if self.shared and self.score:
             return self._sharing_text
         failed = [part for part in self.parts if not part.passed]
         for part in failed:
-            # A failed part with ``missed`` has shown no mistake: something could not be checked.
+            # A failed part with ``missed`` did not find a bug. It failed because something could not be checked.
             if part.missed and part.text.startswith(NOT_GRADED):
                 return part.text.removeprefix(NOT_GRADED).splitlines()[0]
-        # Each failed part has a situation that no run reached, so the solution may still be right.
+        # If every failed part failed only because a scenario was not reached, the solution may still be correct.
         if failed and all(part.missed for part in failed):
             return failed[0].text
-        # The solution may be right, and import a package that the grading computer lacks.
+        # The solution may be correct, but import a package that is not installed on the grading computer.
         return next((part.text.splitlines()[0] for part in failed if "ModuleNotFoundError" in part.text), "")
 
     def points(self, most: float = 1.0) -> float:
-        """Returns the mark, from 0 to ``most``. Raises ``NotGraded`` if there is a ``doubt``.
+        """Returns the mark, which is ``most * score``.
 
-        This is a test file for Otter, which hands over the student's class by its name. Each part has its own points:
+        If ``score`` cannot be used as a mark, this method raises ``NotGraded`` with the reason from ``doubt``.
+
+        The following is a complete test file for Otter-Grader. Otter passes the student's class to each test by
+        matching the parameter name, ``Mine``. Each part has its own points:
 
             from functools import cache
 
@@ -213,13 +233,16 @@ class Grade:
         return "\n".join([self._headline, *map(str, self._without_repeats()), *self._notes])
 
     def _without_repeats(self) -> list[Part]:
-        """Returns the parts without repeats of the first text: a solution that cannot run has one text in all."""
+        """Returns the parts, with the feedback removed from those that repeat the first part's feedback.
+
+        For example, if a solution cannot be run, all parts have the same feedback.
+        """
         first = self.parts[0].text
         return [self.parts[0], *[replace(part, text="") if part.text == first else part for part in self.parts[1:]]]
 
     @without_formulas
     def _repr_html_(self) -> str:
-        cell = "text-align:left;vertical-align:top;padding:2px 8px"  # marimo gives cells no padding
+        cell = "text-align:left;vertical-align:top;padding:2px 8px"  # marimo does not pad table cells
         left, one_line = f'style="{cell}"', f'style="{cell};white-space:nowrap"'
         rows = []
         for part in self._without_repeats():

@@ -1,12 +1,12 @@
-"""``Limit``: stops a test of a student's solution (a *run*) that would never end. The run then fails.
+"""``Limit``: stops and fails a test of a student's solution (a *run*) that would never end.
 
-``Trial`` gives a ``Limit`` to each simulated cluster that it starts. A run can be endless in two ways:
+``Trial`` attaches a ``Limit`` to each simulated cluster that it starts. A run can fail to end in two ways:
 
-- Messages or timers multiply. A ``Limit`` is an invariant, so it is called after each event and can count them.
-- The run awaits something, and no event is left: a deadlock. ``watch`` starts a periodic check for that.
+- Messages or timers multiply. A ``Limit`` is an invariant, so it is called after each event and can count the events.
+- The run is waiting for something, but no events are left. ``watch`` starts a periodic check for this kind of deadlock.
 
-The ``World`` is the simulation, and its ``heap`` is the event queue. The ``Pump`` drives it from asyncio, and has the
-futures that the run awaits.
+``World`` is the simulation, and its ``heap`` is the event queue. ``Pump`` drives the simulation from asyncio, and holds
+the futures that the run awaits.
 """
 
 from __future__ import annotations
@@ -22,21 +22,23 @@ from groupkit.runtime.pump import Pump
 from groupkit.sim.links import in_flight
 from groupkit.sim.world import World
 
-MOST_EVENTS: Final = 100_000  # events of one run: three times as many as a correct solution needs if it polls
-CHECK_INTERVAL: Final = 1.0  # virtual seconds between two checks whether anything can still happen
+MOST_EVENTS: Final = 100_000  # per cluster; three times as many as a correct solution that polls needs
+CHECK_INTERVAL: Final = 1.0  # virtual seconds between deadlock checks
 
 
 class Limit:
-    """An invariant that fails when messages or timers multiply. ``why`` says why it has stopped the run.
+    """An invariant that fails when there are too many messages and timers.
 
-    It allows ``most`` events, or by default ``size`` times ``MOST_EVENTS``. ``others`` are the other invariants.
+    It allows ``most`` events, or ``size * MOST_EVENTS`` by default. ``others`` are the cluster's other invariants.
+    After the limit has stopped a run, ``why`` holds the reason.
     """
 
     def __init__(self, others: Sequence[Any] = (), most: int | None = None, size: float = 1) -> None:
         self.events = 0
         self.why = ""
         self._most_events = round(MOST_EVENTS * size) if most is None else whole(most, "most_events")
-        # An invariant that takes ``messages`` reads all of them after each event, so a flood would take hours.
+        # An invariant with a ``messages`` parameter reads every message in flight after each event, so a flood of
+        # messages would take hours. In that case, the number of messages in flight is limited too.
         self._reads_messages = any("messages" in wanted for _, wanted in checked_invariants(others))
         self._world: World | None = None
         self._pump: Pump | None = None
@@ -54,13 +56,13 @@ class Limit:
         self.why = f"the run was stopped {when}: does a message cause another one without end?"
         if awaited := self._awaited():
             self.why += f" It waited for {awaited}"
-        # ``_pump`` is None in a storm (a test with random faults), where nobody calls ``watch``. There the
-        # ``AssertionError`` is recorded as a violation, which ends the storm. Any other run could catch a violation and
-        # go on, so it gets a ``RuntimeError``, which ends its simulation.
+        # ``_pump`` is None in a storm (a test with random faults), because ``watch`` is never called there. The
+        # ``AssertionError`` is then recorded as a violation, which ends the storm. Any other run could catch a
+        # violation and continue, so it gets a ``RuntimeError`` instead, which ends its simulation.
         raise (RuntimeError if self._pump else AssertionError)(self.why)
 
     def watch(self, pump: Pump | None) -> None:
-        """Schedules a check for a deadlock, which repeats itself. ``watch(None)`` ends these checks."""
+        """Schedules a recurring deadlock check. Call ``watch(None)`` to stop it."""
         self._pump = pump
         if pump is not None:
             due = pump.world.next_time()
@@ -74,14 +76,14 @@ class Limit:
         if awaited := self._awaited():
             self.why = f"the run waited for {awaited}, but no message is on its way, and no timer is set"
             pump.errors.raise_in_waiters(AssertionError(self.why))
-        # Schedule the next check from the event loop. If it were scheduled here, ``clock.step()`` would run one
-        # check after another without end, in search of an event.
+        # Schedule the next check from the event loop. If it were scheduled directly, ``clock.step()`` would run one
+        # check after another for ever while looking for an event.
         asyncio.get_running_loop().call_soon(lambda: self.watch(self._pump))
 
     def _awaited(self) -> str:
-        """Returns what the run awaits, or "" if it awaits nothing or the passing of time will wake it."""
+        """Describes what the run is waiting for. Returns "" if it is not waiting, or if the wait will end with time."""
         waits = list(self._pump.waiters.awaited) if self._pump else []
-        # A wait is a future. ``timed``: it ends at a known virtual time at the latest, as with a timeout. ``what`` is
+        # Each wait is a future. ``timed`` means that it has a deadline in virtual time, such as a timeout. ``what`` is
         # its description, such as "advance(5)" for ``clock.advance(5)``.
         ends_by_itself = any(wait.timed or wait.what.startswith(("advance(", "step(")) for wait in waits)
         return waits[0].what if waits and not ends_by_itself else ""

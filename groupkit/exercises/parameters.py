@@ -1,8 +1,11 @@
-"""Lets students name the parameters of their methods as they like.
+"""Lets students choose their own parameter names for the methods that they write.
 
-``textbook.Raft`` calls a method with the names of the template, so a method that has these names may have them in any
-order. A method with other names gets an adapter, which passes the values in the template's order. A handler of messages
-gets none: its names are the fields of the message, and with others it would fail in every cluster.
+``textbook.Raft`` calls these methods with keyword arguments, using the names from the template (the starter code). A
+method that keeps those names can therefore list them in any order. A method with other names is wrapped in an
+*adapter*, which passes the arguments by position, in the template's order.
+
+Message handlers are not adapted. Their parameter names must match the fields of the message, or they would fail in any
+cluster.
 """
 
 from __future__ import annotations
@@ -18,21 +21,21 @@ from groupkit.exercises.empty_or_copied import is_empty, owner
 class Call(NamedTuple):
     """How a student's method is called."""
 
-    caller: str  # the method that calls it
-    named: tuple[str, ...]  # the parameters that are given by name
-    leading: tuple[str, ...] = ("self",)  # those before them
+    caller: str  # the name of the calling method
+    named: tuple[str, ...]  # the parameters that are passed by keyword
+    leading: tuple[str, ...] = ("self",)  # the positional parameters that precede them
 
     @property
     def is_handler(self) -> bool:
-        """Whether the parameters are the fields of a message."""
+        """Whether the method is a message handler, whose parameters are the fields of a message."""
         return self.caller == "receive"
 
     def fits_by_name(self, signature: inspect.Signature) -> bool:
-        """Whether a method takes this call as it is."""
+        """Whether a method with this signature accepts the call without an adapter."""
         return _binds(signature, *self.leading, **dict.fromkeys(self.named))
 
     def fits_by_position(self, signature: inspect.Signature) -> bool:
-        """Whether a method takes as many values as this call has, and may name them as it likes."""
+        """Whether a method with this signature accepts the arguments by position. Always false for a handler."""
         return not self.is_handler and _binds(signature, *self.leading, *self.named)
 
 
@@ -56,7 +59,7 @@ def _binds(signature: inspect.Signature, /, *values: Any, **named: Any) -> bool:
 
 
 def _written(solution: type, methods: Iterable[str]) -> dict[str, FunctionType]:
-    """Returns those of these methods that are in ``CALLS``, and that the student has written as plain functions."""
+    """Returns the ``methods`` that are listed in ``CALLS`` and are plain functions, excluding adapters."""
     written = {}
     for name in methods:
         method = inspect.getattr_static(solution, name, None)
@@ -66,13 +69,13 @@ def _written(solution: type, methods: Iterable[str]) -> dict[str, FunctionType]:
 
 
 def adapters(solution: type, methods: Iterable[str]) -> dict[str, FunctionType]:
-    """Returns the attributes that a class needs, so that these methods work with other names of their parameters."""
+    """Returns the class attributes to add so that these methods can be called despite their renamed parameters."""
     needed = {}
     for name, method in _written(solution, methods).items():
         call, signature = CALLS[name], inspect.signature(method)
         if call.fits_by_position(signature) and not call.fits_by_name(signature) and not is_empty(method):
             needed[name] = _adapter(method, call)
-            needed[f"_{name}_as_written"] = method  # the checks for likely mistakes read the methods of a class
+            needed[f"_{name}_as_written"] = method  # keeps the original visible to the checks for likely bugs
     return needed
 
 
@@ -80,26 +83,26 @@ def _adapter(method: FunctionType, call: Call) -> Any:
     def by_position(self: Any, /, *values: Any, **named: Any) -> Any:
         if named.keys() == set(call.named):
             return method(self, *values, *[named[name] for name in call.named])
-        return method(self, *values, **named)  # a call in the student's own code
+        return method(self, *values, **named)  # called from the student's own code
 
     by_position.__dict__["__wrapped__"] = method
     return by_position
 
 
 def adapted(solution: type, methods: Iterable[str]) -> type:
-    """Returns the class itself, or a subclass of the same name if it needs adapters."""
+    """Returns a subclass with the same name and the necessary adapters, or the class itself if it needs none."""
     needed = adapters(solution, methods)
     return type(solution.__name__, (solution,), {"__module__": solution.__module__, **needed}) if needed else solution
 
 
 def wrong_parameters(solution: type, methods: Iterable[str]) -> str:
-    """Returns a sentence about the first of these methods that cannot be called, or "" if all can."""
+    """Returns feedback about the first of these methods whose signature does not fit its call, or "" if all fit."""
     for name, method in _written(solution, methods).items():
         call, signature = CALLS[name], inspect.signature(method, follow_wrapped=False)
         if call.fits_by_name(signature) or call.fits_by_position(signature):
             continue
         caller = owner(solution, call.caller)
-        if caller is not None and caller.__module__.startswith("groupkit."):  # or else the student makes the call
+        if caller is not None and caller.__module__.startswith("groupkit."):  # otherwise the student wrote the call
             given = ", ".join(signature.parameters)
             right = ", ".join([*call.leading, *call.named])
             names = "Keep the names of the message's fields" if call.is_handler else "You may choose other names"

@@ -1,7 +1,8 @@
-"""Sees to it that equal code gets equal marks, although a solution may use real random numbers or the real clock.
+"""Ensures that the same code gets the same mark, even if it uses real random numbers or the real clock.
 
-The names in a solution only suggest that: the line may never run, or may only print. So each run of such a solution is
-made twice, and the solution fails only if the two differ.
+A solution that refers to a module such as ``random`` or ``time`` is not necessarily nondeterministic: the line may
+never run, or may only print something. So each test of such a solution is executed twice, and the solution fails for
+this reason only if the two executions differ.
 """
 
 from __future__ import annotations
@@ -17,15 +18,18 @@ from groupkit.nodes.mistakes import NONDETERMINISTIC_MODULES, modules_used
 
 WAYS_OUT: Final = NONDETERMINISTIC_MODULES | dict.fromkeys(
     ["numpy", "os", "uuid"], NONDETERMINISTIC_MODULES["random"]
-)  # by module
+)  # module name -> what to use instead
 
 
 class NotRepeated(GroupkitError):
-    """Two runs of a solution with one seed have differed. The text says what to use instead."""
+    """Two executions of a test with the same seed differed. The message tells the student what to use instead."""
 
 
 def suspicion(solution: Sequence[Any]) -> str:
-    """Returns what may make two runs of a solution differ, in its classes or the functions that they call; or ""."""
+    """Describes possible sources of nondeterminism in a solution's classes and the functions that they call.
+
+    Returns "" if none are found.
+    """
     uses = [
         f"{function.__qualname__.rpartition('<locals>.')[2]} uses {used}: use {WAYS_OUT[module]}"
         for function in functions_of(solution)
@@ -38,7 +42,7 @@ def suspicion(solution: Sequence[Any]) -> str:
 
 @contextmanager
 def seeded(seed: int) -> Iterator[None]:
-    """Lets the module ``random`` begin with ``seed`` in this block, and gives it its state back afterwards."""
+    """Seeds the global ``random`` module for the duration of the block, and restores its state afterwards."""
     state = random.getstate()
     random.seed(seed)
     try:

@@ -1,13 +1,14 @@
-"""``SmallCases``: tests a student's method in all small states, of which a simulated cluster would meet only some.
+"""``SmallCases``: tests a student's method in all small states, only some of which would occur in a simulation.
 
-A rule such as "may this candidate have my vote?" is a function of a small state. A *search* is a function that puts one
-node into each such state, and compares what it does with a specification. It needs no cluster: a ``Bench`` delivers
-the messages and collects the answers. ``Exercise.check`` shows the smallest wrong case in the student's grade.
+A rule such as "should I vote for this candidate?" depends on very little state, so it can be tested exhaustively. Here,
+a *search* is a function that puts a single node into each small state, and compares the node's behaviour with a
+specification. It needs no cluster, because a ``Bench`` delivers the messages and collects the replies.
+``Exercise.check`` reports the smallest failing case in the student's grade.
 
-A specification has two bounds: what a node must do, and what it may do. Each right solution lies between them.
+A specification says both what a node must do and what it may do. Any behaviour between these two bounds is correct.
 
-Small values hide mistakes, so a search goes through its states again with other values. Each set of such values is a
-*renaming* (``builtin/raft/renamings.py``).
+Some bugs do not show with small values, so a search repeats its states with other values. Each such substitution of
+values is called a *renaming*; see ``builtin/raft/renamings.py``.
 """
 
 from __future__ import annotations
@@ -25,54 +26,55 @@ from groupkit.nodes.node import Node, host_of_new_node
 from groupkit.plain import Names
 from groupkit.sim.world import PeerRandom
 
-PAUSE: Final = 10.0  # seconds before each message, so that a rule may wait for some time after an earlier one
-# Up to this number, Python has one object for each integer. So `is` in place of == shows only above it.
+PAUSE: Final = 10.0  # seconds between messages, in case a rule requires some time to pass after the previous one
+# Python caches the integers up to this number, so using `is` instead of == only goes wrong with larger ones.
 LAST_SHARED_NUMBER: Final = 256 if sys.version_info < (3, 15) else 1024
 
 
 class Case(NamedTuple):
-    """A state in which a solution does not do what the specification says."""
+    """A state in which a solution violates the specification."""
 
-    topic: str  # decides which part of the exercise fails, such as "term" or "log" for a vote
+    topic: str  # selects the part of the exercise that fails, such as "term" or "log" in the exercise ``vote``
     text: str
-    unsafe: bool = False  # the solution did what it may not do, and did not only leave something out
-    renamed: bool = False  # the case is one of a renaming
-    missed: bool = False  # the state could not be set up: for example, the node refused a vote that leads to it
+    unsafe: bool = False  # the solution did something forbidden, rather than omitting something required
+    renamed: bool = False  # the case was found under a renaming
+    missed: bool = False  # the state could not be set up, e.g. because the node refused a vote that leads to it
 
 
-Search = Callable[[type[Node]], Iterator[Case]]  # yields each wrong case, the smallest first
+Search = Callable[[type[Node]], Iterator[Case]]  # yields the failing cases, smallest first
 
 
 class NoVerdict(NotReached):
-    """The small cases cannot show whether a solution is right, so it is not graded. The text says why."""
+    """The small cases cannot decide whether a solution is correct, so it is not graded. The message explains why."""
 
 
 class SmallCases:
-    """Checks the cases of one topic of a search. It is listed among the *runs* (test functions) of a ``Section``.
+    """A test that fails if a search finds a failing case with the given topic.
 
-    A ``Section`` is a graded part of an exercise. Topics keep one mistake from costing the points of all parts.
+    List it among the *runs* (test functions) of a ``Section``, which is a graded part of an exercise. Several parts can
+    share one search and use different topics, so that a single bug does not fail all of them.
     """
 
     def __init__(self, search: Search, topic: str, label: str = "The smallest wrong case") -> None:
-        self.__name__ = f"{search.__name__}_{topic}"  # like the functions among which it is listed
+        self.__name__ = f"{search.__name__}_{topic}"  # the other runs are functions, which have a name
         self.search = search
         self.topic = topic
-        self.label = label  # of the case in the grade
+        self.label = label  # introduces the case in the feedback
 
     def __call__(self, trial: Trial) -> None:
-        """Raises ``Mistake`` if a case is wrong. So these cases are a run like any other."""
+        """Raises ``Mistake`` if a case fails, so that this object can be called like any other run."""
         if case := self.smallest(trial):
             raise Mistake(case)
 
     def smallest(self, trial: Trial) -> str:
-        """Returns the smallest wrong case of this topic, or "" if there is none."""
-        node_class = trial.solution[0]  # ``solution`` has the student's classes; a search tests only the first
+        """Returns a description of the smallest failing case with this topic, or "" if there is none."""
+        node_class = trial.solution[0]  # a solution may have several classes, but a search tests only the first
         return self._first(self._of_topic(self._wrong_cases(trial, node_class)))
 
     def _wrong_cases(self, trial: Trial, solution: type[Node], variant: str = "") -> list[Case]:
-        """Returns the wrong cases of all topics. They are cached, so all parts of one check share one search.
+        """Returns the failing cases for all topics. The result is cached, so all parts of a check share one search.
 
-        ``variant`` is a part of the cache key: give one if ``solution`` is a changed version of the student's class.
+        ``variant`` is part of the cache key. Pass it if ``solution`` is a modified version of the student's class.
         """
         key = f"{self.search.__name__} {variant}"
         if key not in trial.shared:
@@ -87,13 +89,13 @@ class SmallCases:
 
 
 class Bench:
-    """Runs one node without a network: it collects the node's answers, and no timer runs out.
+    """A test harness that runs a single node without a network. It collects the node's replies, and ignores timers.
 
-    It replaces the node's *host*, the object through which a ``Node`` sends, sets timers and reads the clock.
-    ``peers`` has one letter for each peer, such as "abc".
+    It takes the place of the node's *host*, the object through which a ``Node`` sends messages, sets timers and reads
+    the clock. ``peers`` is a string with one letter per peer, such as "abc".
     """
 
-    latency = (0.010, 0.015)  # (low, high) in seconds, for a node that reads ``self.latency``; it delays nothing here
+    latency = (0.010, 0.015)  # (low, high) in seconds, for nodes that read ``self.latency``; nothing is delayed
 
     def __init__(self, solution: type[Node], name: str, peers: str) -> None:
         self.solution = solution
@@ -103,14 +105,14 @@ class Bench:
         self.groups: dict[str, Names] = {}
         self._now = 0.0
         self._random: PeerRandom | None = None
-        self._sender = ""  # of the message that the node is handling
+        self._sender = ""  # the sender of the message that the node is handling
         self._answers: dict[str, dict[str, Any]] = {}
-        self.fields: dict[str, Any] = {}  # of the last message, as the node has left them
+        self.fields: dict[str, Any] = {}  # the fields of the last message, including any changes by the node
         self.node: Any = None
         self._start({})
 
     def restart(self) -> None:
-        """Replaces the node by a new one, which has only the durable attributes."""
+        """Replaces the node with a new one, keeping only its durable attributes."""
         self._start(deepcopy({name: getattr(self.node, name) for name in self._durable}))
 
     def _start(self, disk: dict[str, Any]) -> None:
@@ -125,7 +127,7 @@ class Bench:
         self.node.on_start()
 
     def deliver(self, sender: str, kind: str, **fields: Any) -> dict[str, dict[str, Any]]:
-        """Gives the node a message. Returns its answers to the sender: the fields, by the kind of the message."""
+        """Delivers a message to the node, and returns its replies to the sender as ``{message kind: fields}``."""
         self._sender, self._answers = sender, {}
         self._now += PAUSE
         self.fields = distinct(fields)
@@ -133,14 +135,14 @@ class Bench:
         self._sender = ""
         return self._answers
 
-    # -- what ``Node`` needs of a host
+    # -- the host interface that ``Node`` uses
 
     def adopt(self, node: Node) -> None:
-        """Keeps the node that is being made."""
+        """Stores the node that is being constructed."""
         self.node = node
 
     def send(self, to: Any, kind: str, fields: dict[str, Any]) -> None:
-        """Collects a message if it is an answer. Its lists are copied, since the node may still change them."""
+        """Records a message if it replies to the current sender. Lists are copied, as the node may modify them."""
         if self._sender in ([to] if isinstance(to, str) else to):
             self._answers[kind] = fields
             for name, value in fields.items():
@@ -148,12 +150,12 @@ class Bench:
                     fields[name] = list(value)
 
     def clock(self) -> float:
-        """Returns the time."""
+        """Returns the simulated time, which advances by ``PAUSE`` before each message."""
         return self._now
 
     @property
     def random(self) -> PeerRandom:
-        """The node's random numbers. They are made on demand, which saves most of the time of a search."""
+        """The node's random number generator. Creating it lazily saves most of the time that a search would take."""
         self._random = self._random or PeerRandom(0)
         return self._random
 
@@ -164,10 +166,10 @@ class Bench:
 
 
 def distinct(value: Any) -> Any:
-    """Returns a copy of plain data in which numbers and texts are new objects too, as if they came over a network."""
+    """Returns a deep copy of plain data in which numbers and strings are new objects too, as if sent over a network."""
     return marshal.loads(marshal.dumps(value, 2))  # from version 3 on, marshal preserves shared objects
 
 
 def raised(error: Exception) -> str:
-    """Returns the end of a sentence about an exception in the student's code."""
+    """Describes an exception in the student's code as the end of a sentence: "raised KeyError: 3 (line 7)"."""
     return f"raised {type(error).__name__}: {error}{line_of(error)}"

@@ -1,10 +1,11 @@
-"""``Trial``: starts clusters of a student's class, waits for conditions, and causes faults.
+"""``Trial``: the object through which a test starts clusters, waits for conditions and injects faults.
 
-An exercise has graded *parts*, and each part has *runs*: test functions such as ``async def calm(run: Trial)``.
-``Exercise.check`` gives each run a new ``Trial``, and calls ``prepare`` before the run and ``check`` after it.
-``Mistake`` fails the part. After ``NotReached``, the run is tried with other seeds.
+An exercise has graded *parts*, and each part has *runs*, which are test functions such as ``async def calm(run:
+Trial)``. ``Exercise.check`` creates a new ``Trial`` for each run, calls its ``prepare`` method before the run, and
+calls its ``check`` method afterwards. If the run raises ``Mistake``, the part fails. If it raises ``NotReached`` after
+starting a cluster, it is retried with other seeds.
 
-Besides a cluster, a run can start a *storm* (random faults from a seed), or a *search* of all orders of events.
+Instead of starting a cluster, a run can also start *storms* (simulations with random faults) or the model checker.
 """
 
 from __future__ import annotations
@@ -30,90 +31,117 @@ from groupkit.internal.bases import GroupkitError
 
 
 class Mistake(GroupkitError):
-    """A run has shown that a solution is wrong. The text says what happened."""
+    """Raise this in a test to report that the solution is wrong. The message is shown to the student."""
 
 
 class NotReached(GroupkitError):
-    """A run has not come to the situation that it is about, so it shows nothing. The text names the situation."""
+    """Raise this in a test if the scenario that it needs did not occur, so that the test is inconclusive.
+
+    The message should describe the scenario, such as "a wins an election". ``Trial.reach`` raises this exception for
+    you.
+    """
 
 
 TIME_LIMIT: Final = 20.0  # virtual seconds within which a solution must make progress
-STOPPED_RATE: Final = 0.001  # the rate of a clock that nearly stands still, so that no timer runs out
+STOPPED_RATE: Final = 0.001  # the rate of a "stopped" clock, which is slow enough to hold back its timers
 
 
 class Trial:
-    """The argument of each run of an exercise. It starts clusters, storms and searches with the student's solution.
+    """The object that each test function (*run*) of an exercise receives as its argument.
 
-    A subclass can add steps that several runs need. Do not depend on names or fields of messages, so that every correct
-    solution passes, however it is written.
+    Use it to run the student's solution in a cluster (``start``), under random faults (``storm``), or in the model
+    checker (``explore``). ``Exercise.check`` creates the trials, so you do not normally create one yourself.
 
-    If ``reach`` times out with six seeds, or a search gives up, the part is "not checked" and does not pass. A file
-    that fails only such parts is not graded. A storm that checks the ``history`` fails if the solution answers no
-    request even without faults. If a solution has several classes, override ``nodes`` to say which peer runs which.
+    You can subclass ``Trial`` to add helper methods that several tests need, and pass the subclass to ``Exercise``. If
+    a solution consists of several classes, override ``nodes`` to specify which peer runs which class. Avoid relying on
+    the names or fields of messages, so that every correct solution passes however it is written.
+
+    If ``reach`` times out with all six seeds that are tried, or ``explore`` gives up, the part is reported as "Not
+    checked" and does not pass. If these are the only parts that a submitted file fails, the file is not graded.
 
     Parameters
     ----------
     solution : tuple of type
         The student's classes.
     seed : int
-        The seed of the clusters that this run starts.
+        The default seed for the clusters that ``start`` creates.
     variant : int, default 0
-        A number that decides what clients send, and nothing else.
+        A number derived from the ``seed`` argument of ``Exercise.check``. Use it to vary the values that clients send.
+        It has no other effect.
+
+    Attributes
+    ----------
+    cluster : Cluster or None
+        The most recently started cluster, which is included in the grade if the test fails.
+    shared : dict
+        A cache that is shared by the tests of one ``Exercise.check`` call.
+    may_miss : bool
+        Set this to True in a subclass to let a part pass even if some of its tests end with ``NotReached``, provided
+        that at least one does not. The grade lists the scenarios that were missed. The default is False.
     """
 
-    may_miss = False  # True: a part passes though some of its runs end with ``NotReached``, and the grade names them
+    may_miss = False
 
     def __init__(self, solution: tuple[Any, ...], seed: int, variant: int = 0) -> None:
         self.solution = solution
         self.seed = seed
-        self.variant = variant  # decides what clients send, and nothing else
-        self.cluster: Any = None  # the latest one: it is shown if the run fails
-        self.limit = Limit()  # on the events of that cluster
-        self.given: Sequence[Any] = ()  # the invariants of the exercise
-        self.shared: dict[str, Any] = {}  # the same dictionary in all runs of one check
-        self.used_seed = False  # whether a cluster was started. If not, a run with another seed would be the same
+        self.variant = variant
+        self.cluster: Any = None
+        self.limit = Limit()  # limits the number of events in ``cluster``
+        self.given: Sequence[Any] = ()  # the invariants that were passed to the ``Exercise``
+        self.shared: dict[str, Any] = {}
+        self.used_seed = False  # set by ``start``. While it is false, the run is not repeated with other seeds
 
     async def prepare(self) -> None:
-        """Does nothing. A subclass overrides it to do something before each run."""
+        """A hook that is awaited before each test. It does nothing unless you override it."""
 
     def nodes(self, peers: Any) -> dict[str, Any]:
-        """Returns which peer runs which class, as arguments of ``Cluster``.
+        """Returns the keyword arguments for ``Cluster`` that specify which peer runs which class.
 
-        Override it if a solution has several classes.
+        By default, all peers run the solution's first class. Override this method if a solution has several classes.
         """
         return {"peers": peers} if isinstance(peers, dict) else {"peers": peers, "node": self.solution[0]}
 
     def make(self, peers: int = 3, **options: Any) -> Cluster:
-        """Returns a cluster whose peers run the solution. Unlike ``start``, it adds no invariants and no limit."""
+        """Returns a cluster whose peers run the solution. Unlike ``start``, it adds no invariants or event limit."""
         return Cluster(**self.nodes(peers), **options)
 
     def invariants(self) -> list[Any]:
-        """Returns further invariants for a new cluster, storm or search. A subclass overrides it."""
+        """A hook that returns extra invariants each time ``start``, ``storm`` or ``explore`` sets up a simulation.
+
+        It returns an empty list unless you override it.
+        """
         return []
 
     def _all_invariants(self, options: dict[str, Any]) -> list[Any]:
-        """Returns the invariants of this class, of the exercise, and of ``options``, from which it removes them."""
+        """Combines the invariants of this class, the exercise and ``options``. Removes the latter from ``options``."""
         return [*self.invariants(), *copied_invariants(self.given), *options.pop("invariants", ())]
 
     def check_answers(self) -> None:
-        """Does nothing. A subclass overrides it to raise ``Mistake`` if a client has got a wrong answer."""
+        """A hook for checking the responses that clients have received. It does nothing unless you override it.
+
+        ``check`` calls it if there is a cluster. Raise ``Mistake`` if a response is wrong.
+        """
 
     def start(self, peers: int = 3, *, most_events: int | None = None, **options: Any) -> Cluster:
-        """Starts the next cluster of this run. The run fails at the first violation in it, up to the next ``start``.
+        """Starts a new cluster whose peers run the solution, with the exercise's invariants.
+
+        The test fails at the first invariant violation in this cluster. You can call ``start`` several times in one
+        test. Each call first runs ``check`` on the previous cluster, which is not checked again after that.
 
         Parameters
         ----------
         peers : int, default 3
             The number of peers.
         most_events : int, default 100,000
-            The run fails after so many messages and timers.
+            The test fails if the number of messages and timers in this cluster exceeds this limit.
         **options
-            Further arguments of ``Cluster``.
+            Passed on to ``Cluster``. Any ``invariants`` are added to those of the exercise.
 
         Returns
         -------
         Cluster
-            The new cluster, which is also ``self.cluster``.
+            The new cluster, which is also available as ``self.cluster``.
         """
         self.check()
         self.cluster = None
@@ -126,40 +154,45 @@ class Trial:
         return cluster
 
     def storm(self, seeds: int = 5, peers: int = 3, *, most_events: int | None = None, **options: Any) -> bool:
-        """Puts the solution through several storms, and returns True.
+        """Tests the solution in several storms, which are simulations with random faults. Returns True if all pass.
 
         Parameters
         ----------
         seeds : int, default 5
-            The number of storms.
+            The number of storms. They use the seeds 0, 1, 2 and so on.
         peers : int, default 3
             The number of peers.
         most_events : int, optional
-            As for ``start``. The default grows for storms beyond 20 seconds and beyond five peers.
+            The limit on messages and timers in each storm, as for ``start``. The default limit is raised for storms
+            that last longer than 20 seconds or have more than five peers.
         **options
-            Further arguments of ``groupkit.storm``.
+            Passed on to ``groupkit.storm``.
 
         Raises
         ------
         Mistake
-            If a storm fails.
+            If a storm fails. If you pass ``requests`` and an invariant checks the ``history``, a storm also fails if
+            the solution does not respond to any request, even when there are no faults.
+        NotReached
+            If you do not pass ``requests`` and a storm is inconclusive, for example because an invariant checks the
+            ``history`` and there are no responses in it.
         """
         if whole(seeds, "seeds") == 0:
             raise ValueError("seeds must be at least 1, got 0")
         count = peers if isinstance(peers, int) else len(peers)
-        # The factor for the default limit of events: linear in the duration, and quadratic in the number of peers.
+        # Scale the default event limit linearly with the duration, and quadratically with the number of peers.
         size = max(1, (options.get("seconds") or 40) / 20) * max(1, count / 5) ** 2
         for seed in range(seeds):
             arguments = {"shrink": False, **self.nodes(peers), **options}
             invariants = self._all_invariants(arguments)
             with warnings.catch_warnings():
-                warnings.filterwarnings("ignore", "no .*request was answered")  # reported below, as a doubt
+                warnings.filterwarnings("ignore", "no .*request was answered")  # handled below, through ``doubt``
                 result = storm(seed, invariants=[*invariants, Limit(invariants, most_events, size)], **arguments)
-            # ``result.harm`` describes a violation, and ``result.doubt`` says why a storm without one proves little.
-            # ``CANNOT_FAIL`` is a doubt that comes from a heuristic, so it must not cost points.
+            # ``result.harm`` describes a violation, and ``result.doubt`` explains why a storm that passed is
+            # inconclusive. ``CANNOT_FAIL`` is a doubt that is based on a heuristic, so it must not cost points.
             doubt = result.doubt.replace(CANNOT_FAIL, "").strip()
-            # A typical doubt is "no request was answered". If the exercise gave the storm ``requests`` to send, a doubt
-            # counts as a mistake of the solution. Without them, the run only counts as not reached.
+            # A typical doubt is "no request was answered". If the exercise passed ``requests`` to the storm, a doubt is
+            # blamed on the solution. Otherwise, the run only counts as not reached.
             if doubt and "requests" not in options:
                 raise NotReached(f"an answer in storm {seed} ({doubt})")
             if failure := result.harm or doubt:
@@ -169,22 +202,22 @@ class Trial:
         return True
 
     def explore(self, peers: int = 3, **options: Any) -> bool:
-        """Searches the states of the solution for a violation, and returns True.
+        """Runs the model checker on the solution. Returns True if it finishes without finding a violation.
 
         Parameters
         ----------
         peers : int, default 3
             The number of peers.
         **options
-            Further arguments of ``groupkit.explore``. The search is limited by ``most_states`` (default: 20,000), so
-            that a slow computer gives the same mark.
+            Passed on to ``groupkit.explore``. By default, the search is limited by ``most_states=20_000`` and may take
+            up to an hour, so that the mark does not depend on the speed of the computer in practice.
 
         Raises
         ------
         Mistake
             If the search finds a violation.
         NotReached
-            If the search gives up.
+            If the search gives up before it has finished.
         """
         arguments = {"most_states": 20_000, "seconds": 3600, "progress": False, **self.nodes(peers), **options}
         invariants = self._all_invariants(arguments)
@@ -199,19 +232,21 @@ class Trial:
         return True
 
     async def until(self, condition: Callable[[Any], Any], within: float = TIME_LIMIT) -> bool:
-        """Waits until a condition is true.
+        """Waits until a condition holds in the current cluster, and returns whether that happened in time.
+
+        A timeout does not fail the test. To make it fail, write ``assert await run.until(...)``.
 
         Parameters
         ----------
         condition : callable
-            Called as ``condition(nodes)``.
+            A function that is called as ``condition(nodes)``, immediately and then after every event.
         within : float, default 20
-            The longest wait, in virtual seconds.
+            How long to wait, in virtual seconds.
 
         Returns
         -------
         bool
-            Whether the condition became true in time.
+            True if the condition became true, or False if the wait timed out.
         """
         with suppress(TimeoutError):
             await self.cluster.when().holds(condition, timeout=within)
@@ -219,27 +254,34 @@ class Trial:
         return False
 
     async def reach(self, situation: str, condition: Callable[[Any], Any], within: float = TIME_LIMIT) -> None:
-        """Waits for a situation without which the run shows nothing.
+        """Waits for a precondition of the test, and raises ``NotReached`` if it does not occur.
+
+        Use this instead of ``until`` when a timeout would make the test inconclusive, rather than show a bug.
 
         Parameters
         ----------
         situation : str
-            The situation in words, for the grade.
+            A description of the precondition, such as "a wins an election". It is shown in the grade.
         condition : callable
-            ``condition(nodes)`` is true in that situation.
+            A function that is called as ``condition(nodes)``, and returns whether the precondition holds.
         within : float, default 20
-            The longest wait, in virtual seconds.
+            How long to wait, in virtual seconds.
 
         Raises
         ------
         NotReached
-            If the situation does not come in time.
+            If the condition does not become true in time.
         """
         if not await self.until(condition, within):
             raise NotReached(situation)
 
     def check(self) -> None:
-        """Raises what has gone wrong in the cluster, also if no ``await`` has raised it or the run has caught it."""
+        """Raises an exception if anything has gone wrong in the current cluster.
+
+        This covers invariant violations, exceptions in nodes, exceeded event limits, deadlocks and ``check_answers``.
+        The exception is raised even if no ``await`` has raised it yet, or if the test has already caught it. This
+        method is called automatically after each test.
+        """
         if self.cluster is not None:
             if self.cluster.violations:
                 raise SafetyViolated(self.cluster.violations[0])
@@ -253,7 +295,7 @@ class Trial:
         return next((host.failure for host in nodes_of(self.cluster).hosts.values() if host.failure), None)
 
     async def wait(self, seconds: float) -> None:
-        """Lets so many virtual seconds pass."""
+        """Lets this many seconds of virtual time pass."""
         await self.cluster.clock.advance(seconds)
 
     def up(self) -> list[str]:
@@ -261,27 +303,30 @@ class Trial:
         return [str(peer.id) for peer in self.cluster if peer.alive]
 
     def links(self) -> list[Link]:
-        """Returns all links, in both directions."""
+        """Returns all of the cluster's links, with a separate ``Link`` for each direction."""
         return [self.cluster.link(a, b) for a, b in permutations(self.cluster, 2)]
 
     def set_links(self, **probabilities: float) -> None:
-        """Sets for all links the probability that a message is overtaken (``reorder``) or repeated (``duplicate``)."""
+        """Sets the probability that a message is reordered or duplicated, on all links.
+
+        For example, ``run.set_links(reorder=0.5, duplicate=0.1)``.
+        """
         for link in self.links():
             for name, probability in probabilities.items():
                 setattr(link, name, probability)
 
     def stop_clocks(self, *peers: Any) -> None:
-        """Makes the clocks of these peers 1000 times slower, so that their timers wait. They still answer messages."""
+        """Holds back these peers' timers by making their clocks 1,000 times slower. They still handle messages."""
         for peer in peers:
             self.cluster.drift(peer, STOPPED_RATE)
 
     def start_clocks(self, *peers: Any) -> None:
-        """Lets the clocks of these peers run at the normal rate again."""
+        """Returns these peers' clocks to normal speed, undoing ``stop_clocks``."""
         for peer in peers:
             self.cluster.drift(peer, 1.0)
 
     def crash_and_restart(self, *peers: Any) -> None:
-        """Crashes these peers together, and restarts them at once."""
+        """Crashes all of these peers, and then restarts them immediately."""
         for peer in peers:
             self.cluster.kill(peer)
         for peer in peers:
