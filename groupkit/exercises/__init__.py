@@ -11,7 +11,7 @@ Display an exercise, such as ``exercises.vote``, to read its task. Then write a 
 To grade a file, run ``groupkit exercises raft solution.py``. To write your own exercise, see ``Exercise``.
 
 An exercise is graded in *parts*, which are worth equal shares of the points. A part consists of *runs*, which are test
-functions. The *template* is the starter code that students complete. The rest of this page describes grading in detail.
+functions. The *template* is the starter code that students complete. The sections below describe grading in detail.
 
 **Which class in a file is graded.** The grader uses the last definition of the template's class (``Mine``, ``MyVote``
 and so on) that the student has changed. If the student has not changed that class, it uses the only class that fits the
@@ -37,8 +37,8 @@ as slow after 3 seconds; those that define a class or import a module are given 
 - ``vote``: logs with up to three entries and three terms, nine different histories of the voter, and vote requests from
   earlier and later terms.
 - ``append``: the same logs, combined with every message that a leader could send, including outdated ones.
-- ``commit``: the same logs with three to five servers, and single-entry logs with six or seven servers, combined with
-  every set of acknowledgements.
+- ``commit``: logs with up to three entries and four terms for three to five servers, and single-entry logs for six or
+  seven servers, combined with every set of acknowledgements.
 - ``acceptor``: every sequence of up to five messages and crashes, with three ballots and two values.
 
 Logs with up to two entries, and sequences of up to four events, are then tested again with other values: numbers that
@@ -52,7 +52,8 @@ original states, which shows that it uses the same messages as ``textbook.Raft``
 A subclass of ``Raft`` may override more methods than the task asks for, and so react differently in a small state. It
 fails if that reaction is unsafe, or if the same states fail without its extra overrides. Otherwise, the grader tests
 the student's rule together with the textbook's methods. If the rule is correct there, the grade only mentions the state
-under "Not reached". If it is wrong, the class is not graded.
+under "Not reached". If it is wrong, the class is normally not graded. It still gets just "Not reached" if it overrides
+all of Raft's message handling, or if restoring a single overridden method makes all states pass.
 
 In ``disk``, a solution may list ``committed`` in addition to the required attributes, but no other attribute of
 ``textbook.Raft``. The exception is ``applied``, which is accepted if the state machine is stored on disk too.
@@ -78,9 +79,9 @@ solution can get full marks even though it has bugs.
 
 **JSON output.** The file written by ``--json`` has the keys ``exercise``, ``passed``, ``score`` (from 0 to 1),
 ``file``, ``classes``, ``notes`` (which includes groupkit's warnings) and ``parts``. Each part has the keys ``name``,
-``passed`` and ``text``. If the solution inherits, calls or copies methods from ``textbook.Raft``, they are listed under
-``taken``; copies of one-line methods are not reported. If the file is not graded, ``score`` is null and ``error`` gives
-the reason.
+``passed`` and ``text``. If the solution inherits, calls or copies a method from ``textbook.Raft`` that the student was
+meant to write, the method is listed under ``taken``; copies of one-line methods are not reported. If the file is not
+graded, ``score`` is null and ``error`` gives the reason.
 
 **Grading a whole class.** ``groupkit exercises class`` grades the submissions of all students. It restores the original
 file names, so a solution can import the student's helper modules. The exit status is 0 if the tables were written, even

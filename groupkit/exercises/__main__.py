@@ -176,8 +176,8 @@ def _grade_class(arguments: list[str]) -> int:
 def _read_worksheet(parser: argparse.ArgumentParser, path: Path, grades: Path) -> list[gradebooks.Participant]:
     """Reads Moodle's grading worksheet.
 
-    Exits with a usage error if the worksheet would be overwritten by ``grades`` or one of the tables written next to
-    it.
+    Exits with a usage error if it cannot be read, or if it would be overwritten by ``grades`` or one of the tables
+    written next to ``grades``.
     """
     if not path.is_file():
         parser.error(f"there is no file {str(path)!r}")

@@ -13,7 +13,8 @@ A run that never calls ``Trial.start`` is not repeated with other seeds.
 
 A part of a built-in exercise may also contain ``SmallCases``, which test a method exhaustively on small inputs. They
 are checked after the runs, and either can fail the part. A failing run shows what harm a bug does, while the smallest
-failing case shows where the bug is. If the small cases are inconclusive (``NoVerdict``), the solution is not graded.
+failing case shows where the bug is. If the runs pass but the small cases are inconclusive (``NoVerdict``), the solution
+is not graded.
 
 If a run turns out to be nondeterministic, all parts fail; see ``repeatable.py``. groupkit's warnings are added to the
 grade.
@@ -126,7 +127,7 @@ class Exercise:
         ``methods``.
     advice : sequence of Section, optional
         Extra parts that go beyond the task and are worth no points. They are run only if the solution has full marks,
-        and each one that fails adds a warning to the grade.
+        and each one that finds a bug adds a warning to the grade.
     """
 
     Start: type[Any]
@@ -200,7 +201,7 @@ class Exercise:
         with signals_end_it(), silence(), _watching_warnings() as warned:
             parts, advice = run(self._check, solution, seed, seed=0)
         likely = [text for cls in solution for text in likely_mistakes(cls)]  # independent of the warning filters
-        asked_for = self.methods if hasattr(self, "Start") else vars(Raft)  # a whole protocol may copy any method
+        asked_for = self.methods if hasattr(self, "Start") else vars(Raft)  # in a whole protocol, check all methods
         return Grade(
             self.name,
             parts,

@@ -22,7 +22,7 @@ from groupkit.runtime.pump import Pump
 from groupkit.sim.links import in_flight
 from groupkit.sim.world import World
 
-MOST_EVENTS: Final = 100_000  # per cluster; three times as many as a correct solution that polls needs
+MOST_EVENTS: Final = 100_000  # per cluster. A correct solution that polls needs about a third of this
 CHECK_INTERVAL: Final = 1.0  # virtual seconds between deadlock checks
 
 

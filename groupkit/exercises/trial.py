@@ -1,9 +1,9 @@
 """``Trial``: the object through which a test starts clusters, waits for conditions and injects faults.
 
-An exercise has graded *parts*, and each part has *runs*, which are test functions such as ``async def calm(run:
-Trial)``. ``Exercise.check`` creates a new ``Trial`` for each run, calls its ``prepare`` method before the run, and
-calls its ``check`` method afterwards. If the run raises ``Mistake``, the part fails. If it raises ``NotReached`` after
-starting a cluster, it is retried with other seeds.
+An exercise has graded *parts*, and each part has *runs*, which are test functions such as
+``async def calm(run: Trial)``. ``Exercise.check`` creates a new ``Trial`` for each run, calls its ``prepare`` method
+before the run, and calls its ``check`` method afterwards. If the run raises ``Mistake``, the part fails. If it raises
+``NotReached`` after calling ``start``, it is retried with other seeds.
 
 Instead of starting a cluster, a run can also start *storms* (simulations with random faults) or the model checker.
 """
@@ -56,8 +56,9 @@ class Trial:
     a solution consists of several classes, override ``nodes`` to specify which peer runs which class. Avoid relying on
     the names or fields of messages, so that every correct solution passes however it is written.
 
-    If ``reach`` times out with all six seeds that are tried, or ``explore`` gives up, the part is reported as "Not
-    checked" and does not pass. If these are the only parts that a submitted file fails, the file is not graded.
+    If ``reach`` times out with all six seeds that are tried, or ``explore`` gives up, the part is reported as
+    "Not checked" and does not pass, unless ``may_miss`` allows it. If these are the only parts that a submitted file
+    fails, the file is not graded.
 
     Parameters
     ----------
@@ -171,8 +172,9 @@ class Trial:
         Raises
         ------
         Mistake
-            If a storm fails. If you pass ``requests`` and an invariant checks the ``history``, a storm also fails if
-            the solution does not respond to any request, even when there are no faults.
+            If a storm fails. If you pass ``requests``, an inconclusive storm also counts as a failure. For example, a
+            storm is inconclusive if an invariant checks the ``history``, and the solution does not respond to any
+            request even when there are no faults.
         NotReached
             If you do not pass ``requests`` and a storm is inconclusive, for example because an invariant checks the
             ``history`` and there are no responses in it.

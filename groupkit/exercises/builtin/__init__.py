@@ -8,6 +8,6 @@ Each package contains the tasks with their lists of runs (``exercise.py`` or ``e
 the helper methods, called *steps*, that the runs are built from (``steps.py``). The name and docstring of a run can
 appear in grades, so students read them.
 
-A run must not depend on how a solution names its messages, or on its timers. After making a change, run ``python -m
-tests.exercises.mutation`` (see CONTRIBUTING.md).
+A run must not depend on how a solution names its messages, or on its timers. After making a change, run
+``python -m tests.exercises.mutation`` (see CONTRIBUTING.md).
 """

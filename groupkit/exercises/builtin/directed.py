@@ -40,17 +40,17 @@ class Directed(Trial):
         ]
 
     async def sends(self, sender: str, *receivers: str) -> None:
-        """Waits until a message from ``sender`` to one of these peers (default: any other peer) is in flight."""
+        """Waits until a message from ``sender`` to one of these peers (default: any other peer) is about to arrive."""
         situation = f"{sender} sends a message to {' or '.join(receivers) or 'another peer'}"
         await self.reach(situation, lambda nodes: bool(self.on_the_way(sender, *receivers)))
 
     def lose(self, sender: str, *receivers: str) -> None:
-        """Drops the messages from ``sender`` to these peers that are about to arrive. Held messages are unaffected."""
+        """Drops the messages from ``sender`` to these peers that are about to arrive, but not those held for later."""
         for message in self.on_the_way(sender, *receivers):
             self.cluster.drop_message(message)
 
     def hold(self, sender: str, *receivers: str, until: float) -> None:
-        """Delays the messages in flight from ``sender`` to these peers, so that they arrive just after ``until``."""
+        """Delays the messages from ``sender`` to these peers that are about to arrive, until just after ``until``."""
         for message in self.on_the_way(sender, *receivers):
             self.cluster.delay_message(message, self._time_to(until))
 

@@ -137,7 +137,8 @@ def _result_that_counts(exercise: Exercise, results: list[FileResult]) -> FileRe
     """Chooses the result that counts for a student, or withholds the grade if the files are ambiguous.
 
     The files are ambiguous if their solutions have different scores, or if a solution without full marks is accompanied
-    by a code file that could not be graded. See ``Content`` in ``grading/results.py`` for the values of ``content``.
+    by a code file whose ``content`` is "unclear" or "unreadable". See ``Content`` in ``grading/results.py`` for these
+    values.
     """
     solutions = [result for result in results if result.content == "solution"]
     if len({result.grade["score"] for result in solutions}) > 1:

@@ -30,7 +30,8 @@ from groupkit.exercises.grading.results import FileResult, as_result, ungraded
 
 CPU_SECONDS: Final = 40  # the limit on processor time, which is many times what a check needs
 IDLE_SECONDS: Final = 10.0  # how long a step may wait without doing any work
-SCRATCH_SECONDS: Final = 3.0  # the time allowed for a *scratch* statement, which contains no class, function or import
+# The time allowed for a *scratch* statement: one that contains no class, function or import, or is a top-level ``def``.
+SCRATCH_SECONDS: Final = 3.0
 MEMORY: Final = 2**31  # bytes
 MOST_OTHERS: Final = 5  # the maximum number of other attempts in a file that are also checked
 LEFT_OUT_ADVICE: Final = "Define it with plain statements, or run the file yourself"

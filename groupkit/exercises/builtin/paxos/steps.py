@@ -110,8 +110,8 @@ class Peers(Directed):
         """Starts a turn in which only this peer acts. It proposes the value ``name``, or retries if ``name`` is "".
 
         Its phase 1 messages reach only the peers in ``phase_1``, and its phase 2 messages only those in ``phase_2``.
-        Phase 2 starts with the first message for which ``is_phase_2`` is true. Any messages that the peer sends at a
-        later time are lost.
+        Phase 2 starts with the first message for which ``is_phase_2`` is true. Any messages that the peer sends to
+        other peers at a later time are lost.
         """
         world = run_of(self.cluster).world
         self._phase_2_began: float | None = None

@@ -3,9 +3,9 @@
 A *small state* consists of a short log, a term and a message, and is used as the input for a student's rule. The rule's
 *specification* is the function in ``small_states.py`` that decides which results are correct in such a state.
 
-Small states use only the numbers 0 to 5 and the commands "x" and "y", which hides whole classes of bugs: ``is`` behaves
-like ``==`` for small numbers, single digits sort correctly as strings, and ``if command:`` is always true. A *renaming*
-replaces the terms, indexes and commands in a state with other values, while preserving their order.
+Small states use only single-digit numbers and the commands "x" and "y", which hides whole classes of bugs: ``is``
+behaves like ``==`` for small numbers, single digits sort correctly as strings, and ``if command:`` is always true. A
+*renaming* replaces the terms, indexes and commands in a state with other values, while preserving their order.
 
 The specification is applied to the renamed state, and that state can occur in a real cluster. A renaming therefore
 cannot make a correct rule fail.

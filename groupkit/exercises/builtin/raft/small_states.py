@@ -534,7 +534,7 @@ def _durable_names(solution: type[Node]) -> tuple[str, ...]:
 
 
 def needless_attributes(solution: type[Node]) -> Iterator[Case]:
-    """Yields a ``Case`` for each attribute of ``textbook.Raft`` that the solution makes durable unnecessarily."""
+    """Yields a ``Case`` for each attribute in ``NEEDLESS`` that the solution makes durable unnecessarily."""
     durable = _durable_names(solution)
     for name, why in NEEDLESS.items():
         if name in durable and not (name == "applied" and saves_own_state(solution)):

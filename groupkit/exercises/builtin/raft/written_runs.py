@@ -9,8 +9,8 @@ control the order of events:
 
 - ``only_clock("a")`` stops the timers of all other servers, and ``only_clock()`` stops all timers. Messages are still
   handled.
-- ``campaign("a")`` makes server a a candidate, and ``elect("a")`` makes it the leader. Both leave the other clocks
-  stopped.
+- ``campaign("a")`` turns server a into a candidate, and ``elect("a")`` makes it the leader. Both leave the other
+  clocks stopped.
 - ``write`` waits until a new command is committed, whereas ``ask`` only sends commands.
 - ``hops(2)`` waits for two message delays. ``run.timeout`` is an estimate of the solution's longest election timeout.
 - ``hold(sender, until=late)`` delays the sender's messages that are in flight, and ``lose`` drops those that are not
@@ -295,7 +295,7 @@ async def vote_and_heartbeat(run: Servers) -> None:
 async def _delayed_vote_request(
     run: Servers, voter: str, crash: bool, behind: bool = False, alone: float = 0.0
 ) -> None:
-    """Makes a win against c in the same term, and then delivers c's delayed vote request to ``voter``.
+    """Lets server a beat c in an election, and then delivers c's delayed vote request to ``voter``.
 
     If ``crash`` is true, the voter crashes and restarts just before the request arrives. Before that, server a is given
     ``alone`` seconds to notice that it cannot reach any other server.

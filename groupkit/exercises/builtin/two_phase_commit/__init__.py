@@ -1,6 +1,6 @@
-"""The exercise on two-phase commit.
+"""The two-phase commit exercise.
 
-- ``exercise.py``: the task, and the runs of each part. Start here.
-- ``generated_runs.py``: the runs, which try each fault at each step of a transaction.
-- ``steps.py``: the steps of which the runs are made, and the property that they check.
+- ``exercise.py``: the task, and the runs (test functions) in each part. Start here.
+- ``generated_runs.py``: the runs, which inject each fault at each step of a transaction.
+- ``steps.py``: the helper methods that the runs are built from, and the invariant that they check.
 """

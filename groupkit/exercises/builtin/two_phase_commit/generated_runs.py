@@ -1,14 +1,15 @@
-"""The runs that check a two-phase commit. They are generated: each fault at each step of a transaction.
+"""Generated tests of a student's two-phase commit, which inject each fault at each step of a transaction.
 
-A *run* is a test function for a student's classes. If it fails, the student reads its docstring. Its usual steps:
+The public functions are the *runs* (test functions) of the exercise. When a run fails, the student is shown its
+docstring. Most runs are built from these helpers in ``steps.py``:
 
-- ``run.cases("", "b")`` checks a transaction without faults for each given list of workers that vote no. It returns
-  pairs ``(no, moment)``: such a list, and a time at which to try a fault.
+- ``run.cases("", "b")`` checks a fault-free transaction for each argument, which lists the workers that vote no. It
+  returns ``(no, moment)`` pairs, each consisting of one of these lists and a time at which to inject a fault.
 - ``run.begin(no)`` starts a new cluster, and a transaction in which the workers in ``no`` must vote no.
 - ``run.completed(worker)`` checks that the client and the waiting peers, except this worker, learn the decision.
-- ``run.end()`` lets timers run out, and checks that the decisions still agree with the answer to the client.
+- ``run.end()`` waits for timers to expire, and checks that the decisions still agree with the client's response.
 
-Workers have names of one letter, so a string such as "ab" is a list of workers.
+Workers have one-letter names, so a string such as "ab" serves as a list of workers.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from typing import Final
 from groupkit.cluster.errors import NodeFailed
 from groupkit.exercises.builtin.two_phase_commit.steps import ANSWER_LIMIT, AT_ONCE, COORDINATOR, WORKERS, Transaction
 
-BUSY: Final = 0.2  # seconds within which a transaction without faults has sent its messages
+BUSY: Final = 0.2  # seconds that a transaction without faults is assumed to need to send its messages
 LATE: Final = 3 * ANSWER_LIMIT  # seconds after which the copy of a message arrives
 
 
@@ -55,7 +56,7 @@ async def slow_vote(run: Transaction) -> None:
         await run.completed(run.failing_worker if latency > ANSWER_LIMIT else "")
         await run.wait(5.0)
         await run.end()
-        await run.completed(run.failing_worker)  # the late vote may have caused further ones
+        await run.completed(run.failing_worker)  # the late vote may have triggered more messages
 
 
 async def old_message_to_worker(run: Transaction) -> None:
@@ -142,7 +143,7 @@ async def worker_restarts_alone(run: Transaction) -> None:
         await run.wait(moment)
         run.cluster.kill(COORDINATOR)
         run.cluster.kill(run.failing_worker)
-        await run.wait(BUSY)  # a decision that is on its way must not reach the worker
+        await run.wait(BUSY)  # a decision that is still in flight must not reach the worker
         run.cluster.restart(run.failing_worker)
         await run.wait_for_long_timers()
 
@@ -152,8 +153,8 @@ async def _restart_coordinator(run: Transaction) -> None:
     try:
         await run.wait(1.0)
     except NodeFailed:
-        # A handler has raised an exception. The task asks for no recovery, so the restarted coordinator may do that
-        # at a late vote. It only counts as another crash.
+        # A handler has raised an exception. The task does not require recovery, so the restarted coordinator may raise
+        # one when a late vote arrives. This is treated as another crash.
         await run.wait(ANSWER_LIMIT)
         run.cluster.restart(COORDINATOR)
         run.check()  # still raises if the exception came from a worker

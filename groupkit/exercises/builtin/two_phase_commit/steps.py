@@ -1,4 +1,4 @@
-"""``Transaction``: the steps of which the runs on two-phase commit are made, and the property that they check."""
+"""``Transaction``, which provides the helper methods for testing two-phase commit, and the invariant ``Atomicity``."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ from groupkit.exercises.trial import Mistake, Trial
 
 COORDINATOR: Final = "boss"
 WORKERS: Final = ("a", "b", "c")
-ANSWER_LIMIT: Final = 30.0  # virtual seconds within which the client must be answered while the coordinator is up
-AT_ONCE: Final = 0.0001  # seconds: messages that are on their way still arrive
-MOST_MOMENTS: Final = 12  # at which each fault is tried
+ANSWER_LIMIT: Final = 30.0  # virtual seconds within which a running coordinator must respond to the client
+AT_ONCE: Final = 0.0001  # seconds; so short that messages in flight still arrive after it
+MOST_MOMENTS: Final = 12  # the maximum number of points in time at which each fault is injected
 
 
 class Atomicity:
-    """The invariant that all peers decide the same, and that none commits a transaction that must be aborted."""
+    """The invariant that all decisions agree, and that no peer commits a transaction that must be aborted."""
 
     def __init__(self, must_abort: str) -> None:
         self.must_abort = must_abort  # why the transaction must be aborted, or ""
-        self.decided: dict[str, str] = {}  # what each peer has decided, also before a crash
+        self.decided: dict[str, str] = {}  # each peer's decision, even if it has since lost it in a crash
 
     def __call__(self, nodes: Any) -> None:
         for node in nodes:
@@ -44,7 +44,7 @@ class Transaction(Trial):
     """A trial with one coordinator, ``boss``, and three workers in one group."""
 
     def nodes(self, peers: Any) -> dict[str, Any]:
-        """Returns the coordinator and so many workers, as arguments of ``Cluster``."""
+        """Returns the keyword arguments for a ``Cluster`` with the coordinator and ``peers`` workers."""
         coordinator, worker = self.solution
         return {"peers": {COORDINATOR: coordinator, **dict.fromkeys(WORKERS[:peers], worker)}}
 
@@ -54,11 +54,14 @@ class Transaction(Trial):
 
     @property
     def failing_worker(self) -> str:
-        """The worker that fails: the last one, or in every second run the first."""
+        """The worker to inject faults into: "a" with odd seeds, and "c" with even ones."""
         return "a" if self.seed % 2 else "c"
 
     def begin(self, no: Sequence[str], down: str = "") -> None:
-        """Starts a cluster, and lets the client ask. The workers in ``no`` must vote no, and ``down`` is down."""
+        """Starts a cluster, and sends the client's request.
+
+        The workers in ``no`` must vote no. ``down`` is a worker to crash before the request is sent, or "".
+        """
         self.no = no
         if no:
             must_abort = f"{' and '.join(no)} had to vote no"
@@ -71,7 +74,7 @@ class Transaction(Trial):
         self._request = self.cluster[COORDINATOR].request(list(no), timeout=ANSWER_LIMIT)
 
     async def answer(self) -> str:
-        """Waits for the answer to the client, and returns it."""
+        """Waits for the coordinator's response to the client, and returns it."""
         try:
             answer = await self._request
         except CommandError:
@@ -81,16 +84,16 @@ class Transaction(Trial):
         return str(answer)
 
     async def completed(self, failed: str = "") -> str:
-        """Returns the answer to the client, after the decision has reached all peers that wait for it.
+        """Returns the response to the client, once the decision has reached all peers that are waiting for it.
 
-        The worker ``failed`` need not learn it.
+        The worker ``failed`` does not have to learn the decision.
         """
         answer = await self.answer()
         await self.wait(5.0)
-        # Students name their messages freely. So any message counts as a yes, unless its sender had to vote no.
+        # Students choose their own message names, so any message counts as a yes, unless its sender had to vote no.
         voted_yes = {sender for _, _, sender in self._sent()} - set(self.no)
         for peer in (COORDINATOR, *WORKERS):
-            # A commit must reach all workers. An abort must reach only those that have voted yes, since they wait.
+            # A commit must reach all workers. An abort only has to reach those that voted yes, as they are waiting.
             waits = peer != failed and (peer == COORDINATOR or answer == "commit" or peer in voted_yes)
             if waits and not await self._decides(peer, answer):
                 if peer != COORDINATOR and answer == "abort":
@@ -104,9 +107,10 @@ class Transaction(Trial):
         return decided.get(peer) == decision or await self.until(lambda _: decided.get(peer) == decision, ANSWER_LIMIT)
 
     async def without_faults(self, no: Sequence[str]) -> list[float]:
-        """Checks that a transaction without faults ends as its votes say.
+        """Checks that the outcome of a fault-free transaction matches its votes.
 
-        Returns the moments just after a message was sent or has arrived, and one after its end.
+        Returns up to ``MOST_MOMENTS`` times at which to inject faults: those just after a message was sent or
+        delivered, and one after the transaction has ended.
         """
         self.begin(no)
         if await self.completed() == "abort" and not no:
@@ -117,11 +121,11 @@ class Transaction(Trial):
         return [*times[: MOST_MOMENTS - 1], after_the_end]
 
     async def cases(self, *votes: Sequence[str]) -> list[tuple[Sequence[str], float]]:
-        """Returns each of these lists of workers that vote no, with each moment at which a fault can be tried."""
+        """Pairs each list of workers that vote no with each time that ``without_faults`` returns for it."""
         return [(no, moment) for no in votes for moment in await self.without_faults(no)]
 
     async def end(self) -> None:
-        """Lets timers run out. Then checks that each peer still has its decision, which is the client's answer."""
+        """Waits for timers to expire, and checks that no decision was lost or differs from the client's response."""
         await self.wait(ANSWER_LIMIT)
         for peer, earlier in self.atomicity.decided.items():
             if self.cluster[peer].node.decision is None:
@@ -132,22 +136,25 @@ class Transaction(Trial):
                 raise Mistake(f"the client was answered {operation.output!r}, but the decisions are {decided}")
 
     async def repeat_messages(self, until: float, after: float) -> None:
-        """Waits until this time. Each message up to then arrives a second time, so many seconds after the first."""
+        """Waits until the time ``until``, duplicating each message so that it arrives again ``after`` seconds later."""
         seen: set[int] = set()
         while (now := self.cluster.clock.now) < until:
             for message in self.cluster.in_flight():
                 if message.number not in seen:
                     self.cluster.duplicate_message(message, after)
-            seen |= {message.number for message in self.cluster.in_flight()}  # with the copies
+            seen |= {message.number for message in self.cluster.in_flight()}  # including the copies
             await self.wait(min(until - now + AT_ONCE, 0.009))  # less than the latency, so that no message is missed
 
     async def wait_for_long_timers(self) -> None:
-        """Waits for very long, since no timeout is long enough to be safe. Ends early if the peers keep busy."""
+        """Waits for a very long time, to expose workers that give up waiting after a timeout, even a long one.
+
+        The wait ends early if the peers keep producing events.
+        """
         await self.wait(ANSWER_LIMIT)
         enough = self.limit.events + 100
         await self.until(lambda _: self.limit.events > enough, 1e6)
 
     def _sent(self) -> list[tuple[float, float, str]]:
-        """Returns when each message so far was sent, when it arrives, and its sender."""
+        """Returns ``(send time, arrival time, sender)`` for each message sent so far."""
         rows = run_of(self.cluster).world.recorders[0].sent
         return [(sent, arrival, sender) for _, sent, arrival, sender, *_ in rows]
