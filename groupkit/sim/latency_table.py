@@ -26,8 +26,9 @@ def pairs_of_frame(frame: Any, peers: Sequence[str], places: Collection[str]) ->
         rows = columns = list(peers)
     if set(rows) != set(columns) or not len(rows) == len(columns) == len(set(rows)):
         raise ValueError(
-            f"latency has the rows {short_repr(rows)} and the columns {short_repr(columns)}: name each peer or place "
-            "once in both. For a file, write pd.read_csv(path, index_col=0), with sep= if it has no commas"
+            f"latency has the rows {short_repr(rows)} and the columns {short_repr(columns)}, but each peer or place "
+            "must appear exactly once in both. To read a file, use pd.read_csv(path, index_col=0), and pass sep= if it "
+            "is not comma-separated"
         )
     cells = {}
     for a, values, filled in zip(rows, frame.to_numpy().tolist(), frame.notna().to_numpy()):
@@ -61,9 +62,9 @@ def _in_seconds(value: Any, a: str, b: str) -> Any:
     try:
         return float(value)  # a single dash makes pandas read the whole column as strings
     except ValueError:
-        way_out = 'pd.read_csv(..., decimal=",") reads a decimal comma' if "," in value else "write 40 ms as 0.04"
+        way_out = 'use pd.read_csv(..., decimal=",") for decimal commas' if "," in value else "write 40 ms as 0.04"
         raise TypeError(
-            f"between {a!r} and {b!r}: latency is a number of seconds, not {short_repr(value)}: {way_out}"
+            f"between {a!r} and {b!r}: latency must be a number of seconds, not {short_repr(value)}: {way_out}"
         ) from None
 
 
@@ -87,13 +88,13 @@ def _check_symmetry(cells: Cells, *, is_full: bool) -> None:
         return
     with_zero = [(a, b) for a, b in differing if cells[b, a] == 0]
     if with_zero:  # taking the mean would halve the latency
-        way_out = "if 0 stands for an empty cell, give frame.mask(frame == 0)"
+        way_out = "if 0 stands for an empty cell, pass frame.mask(frame == 0)"
     elif is_full:
-        way_out = "give (frame + frame.T) / 2"
+        way_out = "pass (frame + frame.T) / 2"
     else:  # the sum would be NaN wherever one direction is missing
-        way_out = "give pd.concat([frame, frame.T]).groupby(level=0).mean()"
+        way_out = "pass pd.concat([frame, frame.T]).groupby(level=0).mean()"
     a, b = (with_zero or differing)[0]
     raise ValueError(
-        f"latency has {cells[a, b]!r} from {a!r} to {b!r}, but {cells[b, a]!r} back: {way_out}. "
-        "For one direction set cluster.link(a, b).latency"
+        f"latency is {cells[a, b]!r} from {a!r} to {b!r}, but {cells[b, a]!r} in the opposite direction: {way_out}. To "
+        "change only one direction, set cluster.link(a, b).latency"
     )

@@ -144,8 +144,8 @@ def checked_latencies(latency: Any, places: Any, peers: Sequence[str]) -> Latenc
             raise type(error)(f"between {a!r} and {b!r}: {error}") from None
         if named.setdefault(pair, bounds) != bounds:
             raise ValueError(
-                f"the latency between {a!r} and {b!r} is given twice, as {named[pair]} and {bounds}: it "
-                "holds in both directions, so give it once. For one direction set cluster.link(a, b).latency"
+                f"the latency between {a!r} and {b!r} is specified twice, as {named[pair]} and {bounds}: it applies to "
+                "both directions, so specify it only once. To change only one direction, set cluster.link(a, b).latency"
             )
     return Latencies(USUAL, named, place_of)
 
@@ -155,24 +155,28 @@ def _checked_places(places: Any, peers: Sequence[str]) -> dict[str, str]:
     if places is None:
         return {}
     if not isinstance(places, Mapping):
-        raise TypeError(f'places is a dict such as {{"east": ["a", "b"], "west": ["c"]}}, not {short_repr(places)}')
+        raise TypeError(
+            f'places must be a dict such as {{"east": ["a", "b"], "west": ["c"]}}, not {short_repr(places)}'
+        )
     place_of: dict[str, str] = {}
     for place, members in places.items():
         if not isinstance(place, str) or not place.strip() or len(place) > 40 or not place.isprintable():
-            raise ValueError(f"the name of a place is 1 to 40 printable characters, not {place!r}")
+            raise ValueError(
+                f"the name of a place must have 1 to 40 printable characters and must not be blank, not {place!r}"
+            )
         if place in peers:
-            raise ValueError(f"{place!r} is the name of a peer: give the place another name")
+            raise ValueError(f"{place!r} is already the name of a peer: choose another name for the place")
         if isinstance(members, str | bytes) or not isinstance(members, Iterable):
-            raise TypeError(f'places[{place!r}] is a list of peers such as ["a", "b"], not {short_repr(members)}')
+            raise TypeError(f'places[{place!r}] must be a list of peers such as ["a", "b"], not {short_repr(members)}')
         members = list(members)
         if not members:
-            raise ValueError(f"places[{place!r}] is empty: name its peers, or leave it out")
+            raise ValueError(f"places[{place!r}] is empty: list its peers, or omit it")
         for peer in members:
             if peer not in peers:
-                raise ValueError(f"places[{place!r}] names {peer!r}, but the peers are {', '.join(peers)}")
+                raise ValueError(f"places[{place!r}] contains {peer!r}, but the peers are {', '.join(peers)}")
             if peer in place_of:
                 raise ValueError(
-                    f"{peer!r} is named twice, in {place_of[peer]!r} and in {place!r}: a peer has one place"
+                    f"{peer!r} is listed twice, in {place_of[peer]!r} and in {place!r}: a peer can be in only one place"
                 )
             place_of[str(peer)] = str(place)
     return place_of
@@ -181,14 +185,17 @@ def _checked_places(places: Any, peers: Sequence[str]) -> dict[str, str]:
 def _checked_pair(key: Any, places: set[str], peers: Sequence[str]) -> tuple[str, str]:
     """Checks a key of the argument ``latency``. Returns its two names, sorted."""
     if not isinstance(key, tuple) or len(key) != 2 or not all(isinstance(name, str) for name in key):
-        raise TypeError(f'latency names two places or two peers, such as ("east", "west"), not {short_repr(key)}')
+        raise TypeError(
+            'each key of latency must be a pair of places or a pair of peers, such as ("east", "west"), not '
+            f"{short_repr(key)}"
+        )
     for name in key:
         if name not in places and name not in peers:
             choices = f"the places are {', '.join(sorted(places))}" if places else "there are no places (see places=)"
-            raise ValueError(f"latency names {name!r}, but {choices}, and the peers are {', '.join(peers)}")
+            raise ValueError(f"latency refers to {name!r}, but {choices}, and the peers are {', '.join(peers)}")
     a, b = map(str, key)
     if (a in places) != (b in places):
-        raise ValueError(f"latency names the place and the peer {key!r}: name two places or two peers")
+        raise ValueError(f"the latency key {key!r} mixes a place and a peer: use two places or two peers")
     if a == b and a in peers:
-        raise ValueError(f"{a!r} has no link to itself: name two peers")
+        raise ValueError(f"{a!r} has no link to itself: pass two different peers")
     return _pair(a, b)

@@ -65,9 +65,9 @@ async def test_each_link_has_the_latency_of_its_cell(cases):
 @virtual
 async def test_the_advice_for_two_directions_keeps_the_latencies(cells, advice, expected):
     frame = pd.DataFrame(cells, list("abc"), list("abc"))
-    with pytest.raises(ValueError, match="back") as refusal:
+    with pytest.raises(ValueError, match="in the opposite direction") as refusal:
         Cluster(3, latency=frame)
-    assert f"give {advice}." in str(refusal.value)
+    assert f"pass {advice}." in str(refusal.value)
     async with Cluster(3, latency=eval(advice)) as cluster:
         assert [cluster.link(a, b).latency[0] for a, b in ("ab", "ac", "bc")] == expected
 

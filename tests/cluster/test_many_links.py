@@ -94,7 +94,7 @@ async def test_a_square_frame_gives_the_latencies():
     assert settings(Cluster(4, places=places, latency=frame.rename(index=str.upper, columns=str.upper))) == expected
     with pytest.raises(ValueError, match="index_col=0"):
         Cluster(4, latency=frame.reset_index())
-    with pytest.raises(ValueError, match=r"1.0 from 'a' to 'b', but 0.02 back"):
+    with pytest.raises(ValueError, match=r"1.0 from 'a' to 'b', but 0.02 in the opposite direction"):
         Cluster(4, latency=triangle.fillna(1))
 
 

@@ -155,7 +155,7 @@ async def test_a_wrong_number_is_refused_with_its_fate_and_the_right_numbers() -
 
 
 WRONG: list[tuple[str, tuple[Any, ...], str]] = [
-    ("drop_message", ("a",), r"a message is named by its number, as in in_flight\(\) and timeline.mess.*, not 'a'"),
+    ("drop_message", ("a",), r"specified by its number, as shown by in_flight\(\) and timeline.mess.*, not 'a'"),
     ("drop_message", (True,), "not True"), ("drop_message", (1.0,), "not 1.0"), ("drop_message", (None,), "not None"),
     ("delay_message", (1, 0), r"delay_message\(number, seconds\) is a finite number of seconds, more than 0, not 0"),
     ("delay_message", (1, -1), "not -1"), ("delay_message", (1, math.inf), "not inf"),

@@ -116,28 +116,31 @@ async def test_protocols_of_ones_own_have_places_too() -> None:
 @pytest.mark.parametrize(
     ("options", "text"),
     [
-        ({"places": ["a"]}, 'places is a dict such as {"east": ["a", "b"], "west": ["c"]}, not [\'a\']'),
-        ({"places": {"east": "ab"}}, "places['east'] is a list of peers such as [\"a\", \"b\"], not 'ab'"),
-        ({"places": {"east": []}}, "places['east'] is empty: name its peers, or leave it out"),
-        ({"places": {"": ["a"]}}, "the name of a place is 1 to 40 printable characters, not ''"),
-        ({"places": {"a": ["b"]}}, "'a' is the name of a peer: give the place another name"),
-        ({"places": {"east": ["z"]}}, "places['east'] names 'z', but the peers are a, b, c, d, e"),
+        ({"places": ["a"]}, 'places must be a dict such as {"east": ["a", "b"], "west": ["c"]}, not [\'a\']'),
+        ({"places": {"east": "ab"}}, "places['east'] must be a list of peers such as [\"a\", \"b\"], not 'ab'"),
+        ({"places": {"east": []}}, "places['east'] is empty: list its peers, or omit it"),
+        (
+            {"places": {"": ["a"]}},
+            "the name of a place must have 1 to 40 printable characters and must not be blank, not ''",
+        ),
+        ({"places": {"a": ["b"]}}, "'a' is already the name of a peer: choose another name for the place"),
+        ({"places": {"east": ["z"]}}, "places['east'] contains 'z', but the peers are a, b, c, d, e"),
         (
             {"places": {"east": ["a"], "west": ["a"]}},
-            "'a' is named twice, in 'east' and in 'west': a peer has one place",
+            "'a' is listed twice, in 'east' and in 'west': a peer can be in only one place",
         ),
         (
             {"latency": {("east", "south"): 1}},
-            "latency names 'south', but the places are east, north, west, and the peers are a, b, c, d, e",
+            "latency refers to 'south', but the places are east, north, west, and the peers are a, b, c, d, e",
         ),
         (
             {"latency": {("a", "z"): 1}, "places": None},
-            "latency names 'z', but there are no places (see places=), and the peers are a, b, c, d, e",
+            "latency refers to 'z', but there are no places (see places=), and the peers are a, b, c, d, e",
         ),
         (
             {"latency": {("east", "west"): 1, ("west", "east"): 2}},
-            "the latency between 'east' and 'west' is given twice, as (1.0, 1.0) and (2.0, 2.0): it holds in both "
-            "directions, so give it once. For one direction set cluster.link(a, b).latency",
+            "the latency between 'east' and 'west' is specified twice, as (1.0, 1.0) and (2.0, 2.0): it applies to "
+            "both directions, so specify it only once. To change only one direction, set cluster.link(a, b).latency",
         ),
         ({"latency": {("a", "b"): "40ms"}}, "between 'a' and 'b': latency is a number of seconds, not '40ms' (str)"),
         (
@@ -146,10 +149,13 @@ async def test_protocols_of_ones_own_have_places_too() -> None:
         ),
         (
             {"latency": {("east", "c"): 1}},
-            "latency names the place and the peer ('east', 'c'): name two places or two peers",
+            "the latency key ('east', 'c') mixes a place and a peer: use two places or two peers",
         ),
-        ({"latency": {("a", "a"): 1}}, "'a' has no link to itself: name two peers"),
-        ({"latency": {"east": 1}}, 'latency names two places or two peers, such as ("east", "west"), not \'east\''),
+        ({"latency": {("a", "a"): 1}}, "'a' has no link to itself: pass two different peers"),
+        (
+            {"latency": {"east": 1}},
+            'each key of latency must be a pair of places or a pair of peers, such as ("east", "west"), not \'east\'',
+        ),
     ],
 )
 def test_mistakes_are_refused_by_name(options: dict[str, Any], text: str) -> None:

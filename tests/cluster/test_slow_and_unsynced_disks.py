@@ -124,7 +124,7 @@ async def test_mending_ends_a_long_write_but_not_a_freeze(own):
 def test_a_wrong_time_is_refused(seconds):
     cluster = Cluster(1)
     for verb in (cluster.slow_disk, cluster.unsynced_disk):
-        with pytest.raises((TypeError, ValueError), match="the time of a disk"):
+        with pytest.raises((TypeError, ValueError), match=r"the time of a disk is|seconds must be greater than 0"):
             verb("a", seconds)
     assert not cluster.recorder.inputs
 

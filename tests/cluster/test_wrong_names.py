@@ -64,8 +64,8 @@ def offered(thing):
         ("Group('a', 'b', 'c')", TypeError, "Cluster(3)"),
         ("Network().groups()", AttributeError, "network.peer(name).groups()"),
         ("c.partition([['a'], [c['c'], 'b']])", TypeError, "partition(['a'], ['b', 'c'])"),
-        ("c.partition(['a', c['a']])", ValueError, "'a' stands twice on one side"),
-        ("c.partition(['a'], [c['a']])", ValueError, "'a' stands on two sides"),
+        ("c.partition(['a', c['a']])", ValueError, "'a' appears twice on one side"),
+        ("c.partition(['a'], [c['a']])", ValueError, "'a' appears on two sides"),
         ("import groupkit; groupkit.Clustr", AttributeError, "Did you mean Cluster?"),
     ],
 )

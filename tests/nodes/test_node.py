@@ -526,7 +526,9 @@ def test_verbs_of_raft_say_so(verb: str) -> None:
     cluster = Cluster(3, node=Heartbeat, pace=math.inf)
     arguments: tuple[Any, ...] = () if verb.endswith("timers") else ("a",)
     for call in (getattr(cluster, verb), lambda *more: cluster.at(1, verb, *more)):
-        with pytest.raises(TypeError, match=rf"{verb} .*Raft.*; this cluster runs Heartbeat, a Node class"):
+        with pytest.raises(
+            TypeError, match=rf"{verb} .*Raft.*, but this cluster runs Heartbeat, which is a Node class"
+        ):
             call(*arguments)
 
 

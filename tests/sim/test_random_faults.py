@@ -88,7 +88,7 @@ def test_another_seed_takes_the_place_of_the_first_and_the_same_one_changes_noth
 
 def test_what_is_no_seed_is_refused_at_the_door() -> None:
     cluster = Cluster(3, seed=3)
-    with pytest.raises(TypeError, match="seed is a whole number, not 'x'"):
+    with pytest.raises(TypeError, match="seed must be an integer, not 'x'"):
         cluster.random_faults("x")  # type: ignore[arg-type]
     with pytest.raises(TypeError, match=r"end_random_faults\(\): too many positional arguments"):
         cluster.at(1.0, "end_random_faults", 3)
