@@ -140,14 +140,14 @@ class ConsensusConfig:
         check_switch(self.pipelining, "pipelining")
         if self.election_timeout <= self.heartbeat_interval:
             raise ValueError(
-                f"election_timeout ({self.election_timeout} s) must be above heartbeat_interval "
-                f"({self.heartbeat_interval} s), or followers give up on a healthy leader: "
-                "raise the one or lower the other"
+                f"election_timeout ({self.election_timeout} s) must be greater than heartbeat_interval "
+                f"({self.heartbeat_interval} s), or followers will give up on a healthy leader: increase "
+                "election_timeout or decrease heartbeat_interval"
             )
         # groupkit's own copies of a config always have a quorum, so only the user's original call warns.
         if self.quorum is None and self.election_timeout >= SUSPICIOUS_TIMEOUT:
             warnings.warn(
-                f"election_timeout={self.election_timeout:g} is in seconds; for milliseconds write "
+                f"election_timeout={self.election_timeout:g} is in seconds; if you meant milliseconds, write "
                 f"{self.election_timeout / 1000:g}",
                 ConfigWarning,
                 stacklevel=3,
@@ -169,7 +169,7 @@ class ConsensusConfig:
         else:
             put(self, "quorum", choice(Quorum, self.quorum))
         if self.voters is not None and self.quorum is Quorum.BONDED:
-            raise ValueError("voters are named, yet quorum is 'bonded': leave out one of the two")
+            raise ValueError("voters cannot be combined with quorum 'bonded': omit one of the two")
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         unnamed = OF_THE_CLUSTER - {"quorum"} if state.get("quorum_named") else OF_THE_CLUSTER
@@ -230,15 +230,15 @@ _IN_EVERY_ID: Final = frozenset(
 def _interval(value: object, name: str) -> float:
     length = seconds(value, name)
     if length < SHORTEST:
-        raise ValueError(f"{name} is at least {SHORTEST:g} s (a microsecond), not {value!r}: give it in seconds")
+        raise ValueError(f"{name} must be at least {SHORTEST:g} s (a microsecond), not {value!r}: pass it in seconds")
     return length
 
 
 def _at_least_one(value: object, name: str) -> int:
     if not is_whole(value):
-        raise TypeError(f"{name} is a whole number from 1, not {value!r} ({type(value).__name__})")
+        raise TypeError(f"{name} must be an integer of at least 1, not {value!r} ({type(value).__name__})")
     if value < 1:
-        raise ValueError(f"{name} is a whole number from 1, not {value!r}")
+        raise ValueError(f"{name} must be an integer of at least 1, not {value!r}")
     return int(value)
 
 
@@ -247,16 +247,16 @@ def _names(voters: object) -> tuple[PeerId, ...] | None:
     if voters is None:
         return None
     if isinstance(voters, str):
-        raise TypeError(f"voters is a list of names, not the text {voters!r}: write voters=({voters!r},)")
+        raise TypeError(f"voters must be a list of names, not the string {voters!r}: write voters=({voters!r},)")
     try:
         names = [str(getattr(voter, "id", voter)) for voter in voters]  # type: ignore[attr-defined]
     except TypeError:
-        raise TypeError(f"voters is a list of names, not {voters!r}") from None
+        raise TypeError(f"voters must be a list of names, not {voters!r}") from None
     if not names:
-        raise ValueError("voters is empty: name at least one peer, or leave it out for quorum 'bonded'")
+        raise ValueError("voters is empty: list at least one peer, or omit it to use quorum 'bonded'")
     for name in names:
         if not name or names.count(name) > 1:
-            raise ValueError(f"voters names {name!r} twice" if name else "voters has an empty name")
+            raise ValueError(f"voters contains {name!r} more than once" if name else "voters contains an empty name")
     return tuple(PeerId(name) for name in sorted(names))
 
 

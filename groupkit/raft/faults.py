@@ -107,7 +107,7 @@ def check_fail_disk(world: World, peer: Any, writes: Any = 0) -> tuple[str, int]
 
 
 VERBS: Final[dict[str, Verb]] = {
-    "timeout_now": Verb(timeout_now, check_peer, "makes a Raft peer stand for election", RaftHost),
+    "timeout_now": Verb(timeout_now, check_peer, "makes a Raft peer start an election", RaftHost),
     "align_timers": Verb(align_timers, check_nothing, "sets the election timers of Raft peers", RaftHost),
     "spread_timers": Verb(spread_timers, check_spread, "sets the election timers of Raft peers", RaftHost),
     "fail_disk": Verb(fail_disk, check_fail_disk, "makes the log storage of a Raft peer fail", RaftHost),

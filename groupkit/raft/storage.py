@@ -99,7 +99,7 @@ def ask(disk: LogStorage, call: str, *arguments: Any) -> Any:
 def checked_disk(disk: Any, taken: str) -> LogStorage:
     """Return ``disk`` if it implements ``LogStorage``, or raise a ``TypeError`` whose message starts with ``taken``."""
     if isinstance(disk, type):
-        raise TypeError(f"{taken}, not the class {disk.__name__}: write {disk.__name__}(...), with brackets")
+        raise TypeError(f"{taken}, not the class {disk.__name__}: write {disk.__name__}(...), with parentheses")
     if not all(callable(getattr(disk, name, None)) for name in vars(LogStorage) if not name.startswith("_")):
         raise TypeError(f"{taken}, not {disk!r}")
     return disk  # type: ignore[no-any-return]
@@ -156,7 +156,7 @@ class MemoryLog:
     def claim(self, owner: str) -> None:
         """Mark the disk as belonging to ``owner``. Raises ``ValueError`` if it belongs to another peer."""
         if self._owner not in (None, owner):
-            raise ValueError(f"{self!r} is the disk of {self._owner}, not of {owner}: give this peer one of its own")
+            raise ValueError(f"{self!r} is the disk of {self._owner}, not of {owner}: each peer needs its own disk")
         self._owner = owner
 
     def begin(self, least: int) -> int:
@@ -262,7 +262,7 @@ class SqliteLog:
 
     def __init__(self, path: str | os.PathLike[str], *, trusted: bool | None = None) -> None:
         if not isinstance(trusted, bool | None):
-            raise TypeError(f"trusted is True or False, not {trusted!r}")
+            raise TypeError(f"trusted must be True or False, not {trusted!r}")
         self._trusted = trusted
         if not isinstance(path, str | os.PathLike):
             raise TypeError(f"SqliteLog takes the path of a file, not {path!r}")
@@ -272,7 +272,7 @@ class SqliteLog:
         if self.path.is_dir() or (self.path.exists() and self.path.stat().st_size > 0):
             self._inspect()
         elif not self.path.parent.is_dir():
-            raise FileNotFoundError(f"the folder of {self.path} does not exist: make it first")
+            raise FileNotFoundError(f"the folder of {self.path} does not exist: create it first")
         self._db = self._open()
         weakref.finalize(self, self._db.close)  # otherwise Python 3.13 warns if a cluster is never closed
         hard = self._db.execute("SELECT * FROM hard").fetchone()
@@ -361,8 +361,8 @@ class SqliteLog:
             self._owner = owner
         elif self._owner != owner:
             raise DamagedLog(
-                f"{self.path} is the disk of {self._owner}, not of {owner}: give this peer a file of its own, or join "
-                "with the same name, key (a Cluster's comes from its seed), configuration and machine as before"
+                f"{self.path} is the disk of {self._owner}, not of {owner}: use a separate file for this peer, or join "
+                "with the same name, key, configuration and machine as before (a Cluster derives its key from its seed)"
             )
 
     def begin(self, least: int) -> int:
@@ -393,7 +393,9 @@ class SqliteLog:
         try:
             db = sqlite3.connect(self.path, isolation_level=None, check_same_thread=False, timeout=0)
         except sqlite3.Error as error:
-            raise OSError(f"{self.path} cannot be opened: {error}. Name a file that you may write") from error
+            raise OSError(
+                f"{self.path} cannot be opened: {error}. Choose a file that you have permission to write"
+            ) from error
         try:
             db.execute("PRAGMA locking_mode = EXCLUSIVE")
             db.execute("PRAGMA synchronous = FULL")
@@ -422,14 +424,16 @@ class SqliteLog:
         if not self.path.is_file():
             self._refuse("it is not a file")
         if _identity(self.path) in _in_use:  # check this first: opening and closing the file would release its lock
-            raise DamagedLog(f"{self.path} cannot be used: another peer of this notebook is using it, close that first")
+            raise DamagedLog(
+                f"{self.path} cannot be used: another peer of this notebook is using it. Close that peer's disk first"
+            )
         with self.path.open("rb") as file:
             head = file.read(72)
         # In SQLite's header, the page size is at byte 16. Bytes 18 and 19 are both 1 unless a write-ahead log is used.
         if head[:16] != MAGIC:
             self._refuse("it is not an SQLite file")
         if int.from_bytes(head[68:72], "big") != APPLICATION or head[18:20] != b"\1\1":
-            self._refuse("it is an SQLite file of something else")
+            self._refuse("it is an SQLite file, but not in groupkit's format")
         page, journal = int.from_bytes(head[16:18], "big"), Path(f"{self.path}-journal")
         if not journal.exists() and (not page or self.path.stat().st_size % page):
             self._refuse("it is damaged (cut off in the middle of a page)")
@@ -460,13 +464,16 @@ class SqliteLog:
         for table, table_rows in rows.items():
             for row in table_rows:
                 if row[-1] != _sum(row[:-1]):
-                    self._refuse(f"it is damaged (a row of {table!r} has another checksum than its content)")
+                    self._refuse(f"it is damaged (a row of {table!r} does not match its checksum)")
         if len(rows["hard"]) != 1 or len(rows["snapshot"]) > 1:
-            self._refuse("it is damaged (not one term and vote, and at most one snapshot)")
+            self._refuse("it is damaged (it must contain exactly one term and vote, and at most one snapshot)")
         [(_, _, _, last, _, _)] = rows["hard"]
         base = max([index for index, *_ in rows["snapshot"]], default=0)
         if [index for index, *_ in rows["entries"]] != list(range(base + 1, last + 1)):
-            self._refuse(f"entries are missing: there are {len(rows['entries'])} of those from {base + 1} to {last}")
+            self._refuse(
+                f"entries are missing: expected indexes {base + 1} to {last}, but the number of entries is "
+                f"{len(rows['entries'])}"
+            )
         for _, _, command, *_ in rows["entries"]:
             self._inspect_pickle("a command", command)
         for _, stamp, state, latest, _ in rows["snapshot"]:
@@ -484,16 +491,16 @@ class SqliteLog:
             pass  # the pickle refers to its state machine and cannot be loaded without one, but it is not damaged
         except NotData as error:
             raise DamagedLog(
-                f"{self.path} was not opened: {subject} in it has {error}, which is not plain data and could run code. "
-                "If you or your peers wrote the file, use SqliteLog(path, trusted=True)"
+                f"{self.path} was not opened: {subject} in it contains {error}, which is not plain data and could run "
+                "code. If you or your peers wrote the file, use SqliteLog(path, trusted=True)"
             ) from None
         except Exception as error:
             self._refuse(f"{subject} in it cannot be read ({short_repr(error)})")
 
     def _refuse(self, why: str) -> None:
         raise DamagedLog(
-            f"{self.path} cannot be a peer's disk: {why}. "
-            "It was left as it is; move it away to begin with an empty disk"
+            f"{self.path} cannot be a peer's disk: {why}. It has not been modified; move it elsewhere to start with an "
+            "empty disk"
         )
 
 

@@ -39,7 +39,9 @@ class GroupKey:
     def __init__(self, secret: bytes) -> None:
         if not isinstance(secret, bytes) or not secret:
             given = "nothing" if secret == b"" else type(secret).__name__
-            raise TypeError(f"a GroupKey is made by GroupKey.random() or GroupKey.from_secret(text), not from {given}")
+            raise TypeError(
+                f"a GroupKey must be created with GroupKey.random() or GroupKey.from_secret(text), not from {given}"
+            )
         self._secret = secret
 
     @classmethod
@@ -54,7 +56,8 @@ class GroupKey:
             raise TypeError(f"GroupKey.from_secret takes a str, not {type(text).__name__}")
         if not text:
             raise ValueError(
-                "GroupKey.from_secret('') would be known to everybody: give a text, or use GroupKey.random()"
+                "GroupKey.from_secret('') would create a key that anyone can guess: pass a non-empty string, or use "
+                "GroupKey.random()"
             )
         return cls(hashlib.sha256(b"groupkit key\0" + text.encode()).digest())
 

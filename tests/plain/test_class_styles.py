@@ -406,9 +406,9 @@ def test_what_cannot_work_is_refused_when_the_cluster_is_made():
         self.total = (n for n in range(3))
 
     for methods, text in [
-        ({"apply": waits}, "apply is async"),
-        ({"query": waits}, "query is async"),
-        ({"apply": yields}, "has a yield"),
+        ({"apply": waits}, "apply must not be async"),
+        ({"query": waits}, "query must not be async"),
+        ({"apply": yields}, "contains a yield"),
         ({"apply": lambda self, command: None}, "write def apply"),
         ({"__init__": with_generator}, "total cannot be kept in a snapshot"),
     ]:

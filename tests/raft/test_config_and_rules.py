@@ -36,21 +36,23 @@ def test_bad_times_are_refused_by_name(name: str, bad: Any) -> None:
 
 @pytest.mark.parametrize(("timeout", "interval"), [(0.5, 0.5), (0.3, 0.5)])
 def test_the_election_timeout_is_above_the_heartbeat_interval(timeout: float, interval: float) -> None:
-    with pytest.raises(ValueError, match=r"election_timeout \(0\.\d s\) must be above heartbeat_interval \(0\.5 s\)"):
+    with pytest.raises(
+        ValueError, match=r"election_timeout \(0\.\d s\) must be greater than heartbeat_interval \(0\.5 s\)"
+    ):
         ConsensusConfig(election_timeout=timeout, heartbeat_interval=interval)
 
 
 @pytest.mark.parametrize("bad", [0, -1, 1.5, True, "3"])
 def test_counts_begin_at_one(bad: Any) -> None:
     for name in ("max_missed_heartbeats", "snapshot_every"):
-        with pytest.raises((ValueError, TypeError), match=f"{name} is a whole number from 1"):
+        with pytest.raises((ValueError, TypeError), match=f"{name} must be an integer of at least 1"):
             ConsensusConfig(**{name: bad})
 
 
 @pytest.mark.parametrize("name", ["heartbeat_interval", "election_timeout", "forward_timeout", "query_timeout"])
 @pytest.mark.parametrize("bad", [5e-324, 1e-300, 9.9e-7])
 def test_time_does_not_crawl_through_intervals_below_a_microsecond(name: str, bad: float) -> None:
-    with pytest.raises(ValueError, match=rf"{name} is at least 1e-06 s \(a microsecond\), not {bad!r}"):
+    with pytest.raises(ValueError, match=rf"{name} must be at least 1e-06 s \(a microsecond\), not {bad!r}"):
         ConsensusConfig(**{name: bad})
     assert ConsensusConfig(heartbeat_interval=1e-6, forward_timeout=1e-6).heartbeat_range == (5e-7, 1e-6)
 
@@ -65,11 +67,11 @@ def test_a_number_that_no_float_holds_is_refused_by_name() -> None:
 
 def test_voters_are_names() -> None:
     assert ConsensusConfig(voters=["b", "a"]).voters == ("a", "b")  # type: ignore[arg-type]
-    for bad, text in [("ab", "not the text 'ab'"), (("a", "a"), "'a' twice"), ((), "is empty"), (("",), "empty name"),
-                      (3, "not 3")]:  # fmt: skip
+    for bad, text in [("ab", "not the string 'ab'"), (("a", "a"), "'a' more than once"), ((), "is empty"),
+                      (("",), "empty name"), (3, "not 3")]:  # fmt: skip
         with pytest.raises((ValueError, TypeError), match=text):
             ConsensusConfig(voters=bad)  # type: ignore[arg-type]
-    with pytest.raises(ValueError, match="leave out one of the two"):
+    with pytest.raises(ValueError, match="omit one of the two"):
         ConsensusConfig(voters=("a",), quorum="bonded")
     with pytest.raises(ValueError, match="Quorum is one of 'members', 'bonded', not 'all'"):
         ConsensusConfig(quorum="all")

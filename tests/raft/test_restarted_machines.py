@@ -94,7 +94,7 @@ def test_a_pool_that_has_no_machine_for_the_ties_of_a_restart_gets_a_warning():
     async def main():
         await restart_all(Cluster(3, machine=[Hall() for _ in range(3)].pop, seed=1), [0])
 
-    with pytest.warns(MachineWarning, match="attributes of its Hall, which are no longer tied"):
+    with pytest.warns(MachineWarning, match="attributes of its Hall, and copying breaks the references"):
         run(main)
 
 

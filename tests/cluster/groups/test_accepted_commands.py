@@ -88,7 +88,7 @@ async def test_a_check_that_answers_instead_of_raising_is_named() -> None:
             return isinstance(command, Deposit)
 
     cluster, leader = await led(3, machine=Wrong)
-    with pytest.raises(TypeError, match=r"^Wrong\.check_command returned False for 3: let it raise an error"):
+    with pytest.raises(TypeError, match=r"^Wrong\.check_command returned False for 3: it must raise an exception"):
         cluster[leader].group.execute(3)
 
 
@@ -103,7 +103,7 @@ async def test_a_class_that_was_defined_again_is_distinguished() -> None:
 
     cluster, leader = await led(3, machine=Bank)
     with pytest.raises(
-        TypeError, match=r"another class of that name: .* run the cell that defines Bank, too, and make"
+        TypeError, match=r"different class with the same name\. .* the cell that defines Bank, and create"
     ):
         cluster[leader].group.execute(again())
 
@@ -113,7 +113,9 @@ def test_commands_that_are_no_classes_are_refused_when_the_cluster_is_made(wrong
     class Typo(Anything):
         commands = wrong
 
-    with pytest.raises(TypeError, match=r"^Typo\.commands is a class or a tuple of classes, such as \(Deposit, Tr"):
+    with pytest.raises(
+        TypeError, match=r"^Typo\.commands must be a class or a tuple of classes, such as \(Deposit, Tr"
+    ):
         Cluster(3, machine=Typo)
 
 

@@ -163,7 +163,7 @@ async def test_given_one_disk_for_two_peers_then_the_second_is_refused(tmp_path:
     network = Network(seed=1)
     for disk in (MemoryLog(), SqliteLog(tmp_path / "one.db")):
         join(network, f"first of {type(disk).__name__}", storage=disk)
-        with pytest.raises(ValueError, match="give each peer its own"):
+        with pytest.raises(ValueError, match="each peer needs its own disk"):
             join(network, f"second of {type(disk).__name__}", storage=disk)
     await network.close()
 
@@ -179,7 +179,7 @@ def test_given_a_cluster_that_was_refused_for_a_disk_then_the_others_are_free_ag
         Cluster(3, seed=1, storage=file)
     (tmp_path / "c.db").unlink()
     Cluster(3, seed=1, storage=file).close()
-    with pytest.raises(DamagedLog, match=r"a\.db is the disk of a in group .* comes from its seed"):
+    with pytest.raises(DamagedLog, match=r"a\.db is the disk of a in group .* derives its key from its seed"):
         Cluster(3, seed=2, storage=file)
     Cluster(3, seed=1, storage=file).close()
     assert kept.value is not None

@@ -71,8 +71,8 @@ def one_command_changed(whole: bytes) -> bytes:
         (another_kind, "not an SQLite file"),
         (page_of_zeros, "it is damaged"),
         (page_of_noise, "it is damaged"),
-        (other_application, "SQLite file of something else"),
-        (one_command_changed, "another checksum"),
+        (other_application, "SQLite file, but not in groupkit's format"),
+        (one_command_changed, "does not match its checksum"),
     ],
 )
 def test_given_a_damaged_file_then_it_is_refused_with_path_and_reason_and_left_untouched(
@@ -152,12 +152,12 @@ def test_given_a_folder_or_a_missing_one_then_the_path_is_named(tmp_path: Path) 
 @pytest.mark.further
 def test_given_a_file_in_use_then_it_is_refused_here_and_in_other_processes(written: Path) -> None:
     holder = SqliteLog(written)
-    assert_refused(written, "close that first")
+    assert_refused(written, "Close that peer's disk first")
     other = f"from groupkit import SqliteLog; SqliteLog({str(written)!r})"
     for _ in range(2):  # the attempt here must not have let go of the lock
         run = subprocess.run([sys.executable, "-c", other], capture_output=True, text=True, cwd=ROOT, timeout=600)
         assert run.returncode == 1 and "DamagedLog" in run.stderr and str(written) in run.stderr
-        assert_refused(written, "close that first")
+        assert_refused(written, "Close that peer's disk first")
     holder.write(9, "c", [], None)
     holder.close()
     again = SqliteLog(written)

@@ -169,7 +169,7 @@ def test_a_file_causes_no_import() -> None:
 
 def test_a_trusted_file_may_hold_anything(tmp_path: Path) -> None:
     path = written(tmp_path, data=to_bytes(partial(max, 3)))
-    with pytest.raises(DamagedLog, match=r"the snapshot in it has a call of functools.partial"):
+    with pytest.raises(DamagedLog, match=r"the snapshot in it contains a call of functools.partial"):
         SqliteLog(path, trusted=False)
     assert read(path, trusted=True)[1](2) == 3
 
