@@ -145,8 +145,9 @@ class Errors:
         now = self._world.now
         what = str(cause) if isinstance(cause, Stopped) else f"{type(cause).__name__} ended it in the midst of an event"
         self.failure = (
-            f"the simulation stopped at {now:.3f} s: {what}. That stays half done, so this cluster cannot go on. Its "
-            "timeline is still there, and fork(cluster.timeline) gives a cluster in the state just before"
+            f"the simulation stopped at {now:.3f} s: {what}. That work was left unfinished, so this cluster cannot "
+            "continue. Its timeline is still available, and fork(cluster.timeline) returns a cluster in the state just "
+            "before the interruption"
         )
         self.ended_by = RuntimeError(self.failure)
         for recorder in self._world.recorders:
@@ -175,7 +176,10 @@ def other_thread_error(call: str, verbs: Collection[str]) -> RuntimeError:
     """
     inside_groupkit_run = run_seed.get() is not None
     if inside_groupkit_run and running_loop() is not None:
-        hint = "groupkit.run and sweep have a thread and a loop of their own, so make the cluster inside, too"
+        hint = (
+            "groupkit.run and sweep use their own thread and event loop, so create the cluster inside the function "
+            "that you pass to them"
+        )
     else:
         verb = call.partition("(")[0]
         post = f"network.post({verb!r}, ...)" if verb in verbs else "network.post(function, ...)"

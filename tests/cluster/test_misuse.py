@@ -228,7 +228,7 @@ async def test_another_thread_gets_a_way_out_that_works() -> None:
         await cluster.when().leader_elected()
 
     with pytest.raises(
-        RuntimeError, match=r"groupkit.run and sweep have a thread and a loop of their own, so make the"
+        RuntimeError, match=r"groupkit.run and sweep use their own thread and event loop, so create the"
     ):
         groupkit.run(inside)
 
@@ -236,11 +236,9 @@ async def test_another_thread_gets_a_way_out_that_works() -> None:
 @virtual
 async def test_run_and_run_sync_say_what_they_take() -> None:
     cluster, _ = await led()
-    with pytest.raises(TypeError, match=r"not <Wait for .*: in a cell, write await in front of that"):
+    with pytest.raises(TypeError, match=r"not <Wait for .*: in a cell, await it directly"):
         groupkit.run(cluster.when().leader_elected())  # type: ignore[arg-type]
-    with pytest.raises(
-        TypeError, match=r"run_sync takes something that can be awaited, not .*: call it, with brackets"
-    ):
+    with pytest.raises(TypeError, match=r"run_sync takes an awaitable, not .*: add parentheses to call it"):
         run_sync(cluster.when().leader_elected)  # type: ignore[arg-type]
 
 

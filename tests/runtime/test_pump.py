@@ -181,9 +181,7 @@ def test_pause_and_resume() -> None:
 def test_step_runs_the_next_events_while_paused() -> None:
     async def main(loop: WallLoop) -> None:
         cluster = await paced(3)
-        with pytest.raises(
-            RuntimeError, match=r"step\(1\) needs a clock that stands still: call clock.pause\(\) first"
-        ):
+        with pytest.raises(RuntimeError, match=r"step\(1\) requires a paused clock: call clock.pause\(\) first"):
             cluster.clock.step()
         cluster.clock.pause()
         before, events = cluster.clock.now, cluster._world.events
@@ -231,7 +229,7 @@ def test_from_fast_to_real_time_and_back() -> None:
         await cluster.clock.sleep(100)
         assert loop.time() - wall < 0.1 and cluster.clock.now - began == pytest.approx(101, abs=0.1)
         for bad in (0, -1, math.nan, "1", True, None):
-            with pytest.raises((ValueError, TypeError), match="pace is a number above 0"):
+            with pytest.raises((ValueError, TypeError), match="pace must be a number greater than 0"):
                 cluster.clock.pace = bad  # type: ignore[assignment]
 
     in_wall_time(main)

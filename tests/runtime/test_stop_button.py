@@ -84,11 +84,13 @@ def test_after_a_second_press_the_cluster_says_so_and_refuses_to_go_on(wait, cap
     with pytest.raises(KeyboardInterrupt) as interrupt:
         wait(lambda: cluster.clock.advance(600))
     (said,) = [*caplog.messages, *getattr(interrupt.value, "__notes__", ())]
-    assert "in the midst of" in said and "this cluster cannot go on" in said
+    assert "in the midst of" in said and "this cluster cannot continue" in said
     for call in (lambda: cluster.clock.advance(1), lambda: cluster["a"].group.execute(INC()), cluster.client):
-        with pytest.raises(RuntimeError, match=r"stopped at 5\.\d+ s: .* half done, so this cluster cannot go on"):
+        with pytest.raises(
+            RuntimeError, match=r"stopped at 5\.\d+ s: .* left unfinished, so this cluster cannot continue"
+        ):
             call()
-    assert "half done" in cluster.view()["ended"] and cluster.violations == []
+    assert "left unfinished" in cluster.view()["ended"] and cluster.violations == []
 
     cluster.timeline.save(tmp_path / "torn.jsonl.gz")
     whole = busy_cluster(0)
@@ -109,9 +111,9 @@ def test_a_handler_that_hangs_inside_a_call_is_named(caplog):
     with pytest.raises(KeyboardInterrupt):
         cluster["a"].request(1)
     assert "the stop button ended it in the midst of Endless.on_client_request" in caplog.messages[0]
-    with pytest.raises(RuntimeError, match="cannot go on"):
+    with pytest.raises(RuntimeError, match="cannot continue"):
         cluster.kill("a")
-    with pytest.raises(ValueError, match="in its first moment, so nothing can be played again"):
+    with pytest.raises(ValueError, match="interrupted at its very start, so there is nothing to replay"):
         fork(cluster.timeline)
 
 

@@ -69,7 +69,9 @@ class VirtualTime:
     def __post_init__(self) -> None:
         for name, value in vars(self).items():
             if value is not None and not (is_number(value) and math.isfinite(value)):
-                raise ValueError(f"{name} is a number of seconds, such as time.{name}() returns, not {value!r}")
+                raise ValueError(
+                    f"{name} must be a finite number of seconds, like the result of time.{name}(), not {value!r}"
+                )
 
     def __repr__(self) -> str:
         given = [f"{name}={value!r}" for name, value in vars(self).items() if value is not None]

@@ -59,7 +59,7 @@ class UnreadErrors:
         if raised:
             asyncio_internals.check_names()
         if raised and asyncio_internals.FAILED_TASKS.lost:
-            loss = f"a task has raised {raised[0]!r}, and it is not known whether the test has seen that"
+            loss = f"a task raised {raised[0]!r}, and groupkit cannot tell whether the test noticed it"
             raise RuntimeError(asyncio_internals.FAILED_TASKS.text(loss))
         if raised:  # ``gather`` marks its tasks' exceptions as retrieved, so check the future of the ``gather`` too.
             futures += [holder for holder in gc.get_referrers(*raised) if asyncio.isfuture(holder)]
@@ -189,7 +189,10 @@ class Oversights:
             yield text
         for wait, call in self._waits:
             if _is_dropped(wait):
-                yield f"{call} had not ended when the test did: await it, or use run_sync(...) in a test without async"
+                yield (
+                    f"{call} had not finished when the test ended: await it, or use run_sync(...) in a test that is "
+                    "not async"
+                )
         for conditions in self._conditions:
             yield from conditions.warnings()
 

@@ -105,7 +105,7 @@ class StuckWaits:
                 text = f"{wait.what} cannot end, since the clock is paused: call clock.resume() before you await"
                 wait.fail(RuntimeError(f"{text}. A command that was submitted stays submitted"))
             return
-        way_out = "clock.resume(), clock.step() or clock.advance(seconds) lets time go on"
+        way_out = "call clock.resume(), clock.step() or clock.advance(seconds) to let time pass"
         self._count_for_hint(pump, "paused", ", and the clock is paused", lambda wait: way_out)
 
     def check_idle(self) -> None:
@@ -113,12 +113,12 @@ class StuckWaits:
         pump = self._pump()
         if pump is None or not pump.waiters.awaited:
             return
-        idle = f"no message is under way, no timer is set, and no fault is planned after {pump.world.now:.3f} s"
+        idle = f"no message is in flight, no timer is set, and no fault is scheduled after {pump.world.now:.3f} s"
         if _nothing_can_happen(pump.loop, self._older_threads):
             for wait in list(pump.waiters.awaited):
                 wait.fail(RuntimeError(f"{wait.what} cannot end, since nothing more can happen: {wait.why() or idle}"))
             return
-        self._count_for_hint(pump, pump.world.events, ", and nothing happens any more", lambda wait: wait.why() or idle)
+        self._count_for_hint(pump, pump.world.events, ", and no events are left", lambda wait: wait.why() or idle)
 
     def check_stuck(self) -> None:
         """Checks the awaited futures after a turn whose events woke no task. In a script, this may fail them."""
@@ -145,9 +145,9 @@ class StuckWaits:
         if state is None or state != self._state:
             self._state, self._state_since = state, now
         elif now - max([self._state_since, *awaited.values()]) > OVERDUE:
-            text = f"the group has not changed, and nothing is planned. {_faults_in_force(pump.world)}"
+            text = f"the group has not changed, and nothing is scheduled. {_faults_in_force(pump.world)}"
             for wait in list(awaited):
-                wait.fail(RuntimeError(f"{wait.what} {AN_HOUR}: {text}. To wait longer, give timeout="))
+                wait.fail(RuntimeError(f"{wait.what} {AN_HOUR}: {text}. To wait longer, pass timeout="))
 
     def _log_overdue(self, pump: Pump) -> None:
         """In a script, logs a warning about the main task's waits that have no timeout and have lasted an hour."""
@@ -159,7 +159,7 @@ class StuckWaits:
             overdue = [wait for wait in overdue if mains.intersection(asyncio_internals.all_waiting_for(wait))]
         if overdue and in_script() and not silenced():
             self._named.update(overdue)
-            text = "still waiting for %s after an hour of virtual time. %s. timeout= sets a limit"
+            text = "still waiting for %s after an hour of virtual time. %s. To set a limit, pass timeout="
             _log.warning(text, first_few([wait.what for wait in overdue], text=str), _faults_in_force(pump.world))
 
     def check_waiting(self) -> None:
@@ -184,7 +184,9 @@ class StuckWaits:
             _fail_if_stuck(pump, AN_HOUR, Wait._overdue)
             if not pump.waiters.awaited:
                 return
-        otherwise = "an hour of virtual time has passed; timeout= sets a limit" if overdue and not in_script() else ""
+        otherwise = (
+            "an hour of virtual time has passed; to set a limit, pass timeout=" if overdue and not in_script() else ""
+        )
         reason_of = Wait._overdue if self._longest_wait(pump) > OVERDUE else Wait.stuck
         self._count_for_hint(pump, "stuck", "", lambda wait: wait.why() or reason_of(wait) or otherwise)
 
@@ -236,7 +238,7 @@ def _faults_in_force(world: World) -> str:
             history.take(row)
     texts = [sentence((fault.start, "fault", fault.peer, fault.verb, fault.args)) for fault in history.lasting]
     if world.random_faults is not None:
-        texts.insert(0, "random faults go on")
+        texts.insert(0, "random faults are active")
     text = f"Faults in force: {first_few(texts, MOST_FAULTS, str)}" if texts else "No fault is in force"
     return text + unusual_latencies(world)
 

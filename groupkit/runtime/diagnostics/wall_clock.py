@@ -91,11 +91,10 @@ class WallClockWarnings:
             self._plan_check(loop)
             return
         _log.warning(
-            "virtual time stands still at %.3f s: at pace inf it passes only while something of the cluster is "
-            "awaited, and %s. Use await cluster.clock.sleep(seconds) instead",
+            "virtual time is stuck at %.3f s: at pace inf, it advances only while your code awaits a cluster "
+            "operation, and %s. Use await cluster.clock.sleep(seconds) instead",
             now,
-            # Both texts continue the sentence: the sleep "is not" something of the cluster.
-            "apps and bindings do not count" if waits_for_apps else "asyncio.sleep(...) is not",
+            "apps and bindings do not count" if waits_for_apps else "asyncio.sleep(...) does not count",
         )
 
     # -- an app that waits in wall time
@@ -134,7 +133,7 @@ class WallClockWarnings:
         self._warned = True
         _log.warning(
             "%s was cancelled at %.3f s of virtual time: asyncio.wait_for(...) and asyncio.timeout(...) count seconds "
-            "of real time. Most calls of groupkit take timeout=, in virtual seconds",
+            "of real time. Most groupkit calls accept timeout=, which is in virtual seconds",
             wait.what,
             pump.world.now,
         )

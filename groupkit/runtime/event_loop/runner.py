@@ -63,10 +63,10 @@ def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int 
         hint = ""
         if asyncio.iscoroutine(main):
             main.close()
-            hint = " (leave out the brackets: run(main), not run(main()))"
+            hint = " (omit the parentheses: run(main), not run(main()))"
         elif asyncio.isfuture(main):
-            hint = ": in a cell, write await in front of that; elsewhere run_sync(...) waits for it"
-        raise TypeError(f"run takes a function made by 'async def', not {main!r}{hint}")
+            hint = ": in a cell, await it directly; elsewhere, use run_sync(...) to wait for it"
+        raise TypeError(f"run takes a function defined with 'async def', not {main!r}{hint}")
     main = partial(main, *arguments)
     nesting.show_tasks()
     with _less_garbage_collection(), pending_errors() as errors:
@@ -98,7 +98,7 @@ async def _as_main_task(main: Callable[[], Coroutine[Any, Any, T]]) -> T:
     """Registers the current task as a main task (see ``pending_errors.py``), and awaits ``main()``."""
     coroutine = main()
     if not asyncio.iscoroutine(coroutine):
-        raise ValueError(f"run takes a function made by 'async def', not one that returns {coroutine!r}")
+        raise ValueError(f"run takes a function defined with 'async def', not one that returns {coroutine!r}")
     main_tasks.add(asyncio.current_task())
     return await coroutine
 

@@ -163,8 +163,8 @@ def run_sync(awaitable: Awaitable[T]) -> T:
     PeerId('a')
     """
     if not hasattr(awaitable, "__await__"):
-        hint = ": call it, with brackets" if callable(awaitable) else ""
-        raise TypeError(f"run_sync takes something that can be awaited, not {awaitable!r}{hint}")
+        hint = ": add parentheses to call it" if callable(awaitable) else ""
+        raise TypeError(f"run_sync takes an awaitable, not {awaitable!r}{hint}")
     wait = SyncWait(awaitable)
     loop = asyncio_internals.running_loop()
     if loop is None:
@@ -174,7 +174,10 @@ def run_sync(awaitable: Awaitable[T]) -> T:
     if pyodide.IN_BROWSER:
         raise RuntimeError("run_sync cannot wait inside a browser: use await instead")
     if type(loop).__module__.split(".")[0] == "uvloop":
-        raise RuntimeError("run_sync cannot nest in uvloop: use await, or run the notebook on asyncio's own loop")
+        raise RuntimeError(
+            "run_sync cannot be used inside a running uvloop: use await, or run the notebook on asyncio's own event "
+            "loop"
+        )
     nesting.apply(loop)
     due = asyncio_internals.due_count(loop) or 0
     try:

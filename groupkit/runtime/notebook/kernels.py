@@ -49,10 +49,10 @@ from groupkit.runtime.notebook.cells import called_by_cell
 from groupkit.runtime.stop_button import StopButton, Stopped
 
 CLICKS: Final = PrivateNameGuard(
-    "ipykernel", "while a cell awaits, clicks and sliders may be late, or run on another thread"
+    "ipykernel", "while a cell awaits, clicks and slider changes may be handled late or on another thread"
 )
 INLINE: Final = PrivateNameGuard("matplotlib_inline", "a click may show the unfinished figure of a cell that awaits")
-IPYMPL: Final = PrivateNameGuard("ipympl", "a click may take the figure of a cell that awaits")
+IPYMPL: Final = PrivateNameGuard("ipympl", "a click may take over the figure of a cell that awaits")
 Message = dict[str, Any]  # A message of the Jupyter protocol.
 OnOpen = Callable[[Any], None]  # Called with a widget's comm.
 AroundCallbacks = Callable[[Any], AbstractContextManager[None]]  # Also called with a widget's comm.

@@ -48,7 +48,7 @@ def test_a_command_behind_a_one_way_cut_fails_with_the_faults_in_force(record, c
         await cluster.clock.advance(2 * HOUR)
         cluster.cut(follower, leader, one_way=True)
         began = cluster.clock.now
-        with pytest.raises(RuntimeError, match=r"has not ended within an hour .* give timeout=") as caught:
+        with pytest.raises(RuntimeError, match=r"has not ended within an hour .* pass timeout=") as caught:
             await asyncio.gather(*[cluster[follower].group.execute(INC()) for _ in range(5)])
         assert HOUR < cluster.clock.now - began < 2 * HOUR
         faults = f"Faults in force: the link from {follower} to {leader} was cut."

@@ -148,7 +148,9 @@ async def test_a_query_has_the_clock_of_its_peer_and_apply_the_real_one():
     assert (await group.query(None, "weak")).result == pytest.approx(1200)
     assert (await cluster.clock.call(group.execute, None)).result == pytest.approx(real_time(), abs=60)
     assert seen == sorted(seen) and seen[-1] == pytest.approx(1000 + cluster.clock.now, abs=1e-4)
-    with pytest.raises(ValueError, match=r"time is a number of seconds, such as time\.time\(\) returns, not 'noon'"):
+    with pytest.raises(
+        ValueError, match=r"time must be a finite number of seconds, like .* time\.time\(\), not 'noon'"
+    ):
         VirtualTime("noon")
 
 

@@ -224,7 +224,7 @@ async def test_an_app_that_replaces_another_one_says_so(make):
     for _ in range(2):  # as a cell that runs twice
         cluster.on_each_peer(make("x"))
         await cluster.clock.sleep(1)
-    with pytest.warns(RuntimeWarning, match=r'replaces another one .* name="client 2"'):
+    with pytest.warns(RuntimeWarning, match=r'replaces another app .* name="client 2"'):
         cluster.on_each_peer(make("y"))
     cluster.on_each_peer(make("x"), name="x")
     cluster.on_leader(name="z")(make("z"))
@@ -470,7 +470,7 @@ def test_a_notebook_shows_an_unread_exception_and_survives_sys_exit(tmp_path):
         page.run("await cluster.clock.advance(2)")
         page.wait_text(cell, "KeyError: 'lost'")
         shown = page.text_of_tasks(cell)
-        assert "app on a has not read this exception" in shown and "tasks.py" not in shown
+        assert "app on a has not yet retrieved this exception" in shown and "tasks.py" not in shown
         page.run("app.stop()\nasync def work(): sys.exit()")
         page.wait_text(page.finish(page.start(CELL)), "it raised SystemExit")
         page.run("async def client(key, group): pass")

@@ -155,7 +155,7 @@ async def test_what_cannot_be_simulated_is_named(what, monkeypatch):
     with pytest.warns(RuntimeWarning, match=f"an app uses {what}.*cannot be simulated"):
         await cluster.clock.sleep(1)
     event.set()
-    with pytest.raises(ValueError, match='app_time is "real" or "virtual", not True'):
+    with pytest.raises(ValueError, match='app_time must be "real" or "virtual", not True'):
         Cluster(1, app_time=True)
 
 

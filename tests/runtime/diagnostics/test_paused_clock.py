@@ -91,8 +91,8 @@ def test_who_sleeps_on_the_wall_clock_at_pace_inf_gets_one_hint(pause: float, ca
             if not pause:
                 loop.block(0.01)  # such a loop computes all the time
         assert hints(caplog) == [
-            "virtual time stands still at 0.000 s: at pace inf it passes only while something of the cluster is "
-            "awaited, and asyncio.sleep(...) is not. Use await cluster.clock.sleep(seconds) instead"
+            "virtual time is stuck at 0.000 s: at pace inf, it advances only while your code awaits a cluster "
+            "operation, and asyncio.sleep(...) does not count. Use await cluster.clock.sleep(seconds) instead"
         ]
         await cluster.close()
 

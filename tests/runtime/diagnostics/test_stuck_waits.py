@@ -224,7 +224,7 @@ def test_timeouts_of_asyncio_count_real_seconds_and_a_hint_says_so(caplog: pytes
         run(main, wait)
         assert [re.sub(r"[\d.]+ s", "… s", text) for text in caplog.messages] == [
             "sleep(1e+09) was cancelled at … s of virtual time: asyncio.wait_for(...) and asyncio.timeout(...) count "
-            "seconds of real time. Most calls of groupkit take timeout=, in virtual seconds"
+            "seconds of real time. Most groupkit calls accept timeout=, which is in virtual seconds"
         ]
 
 

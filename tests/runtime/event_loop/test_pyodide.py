@@ -78,7 +78,7 @@ def test_a_wait_for_nothing_is_reported() -> None:
         cluster.clock.pause()
         await cluster.when().leader_elected()
 
-    with pytest.raises(RuntimeError, match="this run cannot end: it awaits something from outside"):
+    with pytest.raises(RuntimeError, match="this run cannot end: it awaits an external event"):
         in_a_cell(lambda: run(forgotten))
     with pytest.raises(RuntimeError, match="cannot end, since the clock is paused"):
         in_a_cell(lambda: run(paused))

@@ -103,7 +103,7 @@ def test_a_second_press_ends_an_apply_that_hangs(front, cell):
     front.interrupt_until_idle(request)
     assert "the stop button ended it in the midst of Own.apply" in front.text(request)
     refused = front.finish(front.start("Own.hangs = False\nawait cluster.clock.advance(1)"))
-    assert "this cluster cannot go on" in front.text(refused)
+    assert "this cluster cannot continue" in front.text(refused)
     front.run("again = fork(cluster.timeline)\nawait again.clock.advance(1)\nassert again.violations == []")
 
 
