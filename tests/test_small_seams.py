@@ -43,7 +43,7 @@ def test_a_partial_of_an_async_invariant_gets_its_sentence():
     async def sound(limit, nodes):
         pass
 
-    with pytest.raises(TypeError, match="sound has to be a plain function of the nodes"):
+    with pytest.raises(TypeError, match="sound must be a plain function of the nodes"):
         Cluster(1, invariants=[partial(sound, 3)])
 
 

@@ -93,4 +93,4 @@ def _log_if_unread(cell: cells.Cell, future: asyncio.Future[Any]) -> None:
     error = future.exception()  # This marks it as retrieved, so asyncio does not log it again.
     if SHOWN not in vars(error):  # One error in the simulation can end every task that is waiting for it.
         vars(error)[SHOWN] = True
-        cell.run(partial(_log.error, "a task in the background has failed", exc_info=error))
+        cell.run(partial(_log.error, "a background task failed", exc_info=error))

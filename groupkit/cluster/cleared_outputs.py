@@ -24,7 +24,7 @@ from groupkit.runtime.notebook.interrupts import jupyter_shell
 
 # This module relies on ipywidgets internals, which may change. ``with IPYWIDGETS_GUARD`` turns any exception into a
 # single warning with this message.
-IPYWIDGETS_GUARD = PrivateNameGuard("ipywidgets", "a binding, plot or client goes on after its Output was cleared")
+IPYWIDGETS_GUARD = PrivateNameGuard("ipywidgets", "a binding, plot or client keeps running after its Output is cleared")
 VIEW = "application/vnd.jupyter.widget-view+json"
 _shown: weakref.WeakKeyDictionary[Any, list[str]] = weakref.WeakKeyDictionary()  # Output -> the ids of its widgets
 _listeners: dict[Callable[[Cleared], None], None] = {}  # an ordered set

@@ -154,9 +154,9 @@ class Peer(HelpfulHandle):
 def checked_name(name: object) -> PeerId:
     """Returns ``name`` as a ``PeerId``. Raises an error unless it is a string of 1 to 40 printable characters."""
     if not isinstance(name, str):
-        raise TypeError(f"a peer's name is text, not {name!r} ({type(name).__name__})")
+        raise TypeError(f"a peer's name must be a string, not {name!r} ({type(name).__name__})")
     if not name.strip() or len(name) > 40 or not name.isprintable():
-        raise ValueError(f"a peer's name is 1 to 40 printable characters, not {name!r}")
+        raise ValueError(f"a peer's name must have 1 to 40 printable characters and must not be blank, not {name!r}")
     return PeerId(name)
 
 
@@ -171,16 +171,16 @@ def checked_peers(peers: Any) -> list[str]:
     """Validate the ``peers`` argument of a new cluster, which is a count or a list, and return the sorted names."""
     if is_whole(peers):
         if not 1 <= peers <= MOST_PEERS:
-            raise ValueError(f"peers is a count from 1 to {MOST_PEERS} or a list of names, not {peers!r}")
+            raise ValueError(f"peers must be a count from 1 to {MOST_PEERS} or a list of names, not {peers!r}")
         return peer_names(int(peers))
     if isinstance(peers, str | bytes) or not isinstance(peers, Iterable):
-        raise TypeError(f"peers is a count from 1 to {MOST_PEERS} or a list of names, not {peers!r}")
+        raise TypeError(f"peers must be a count from 1 to {MOST_PEERS} or a list of names, not {peers!r}")
     names = [str(checked_name(name)) for name in peers]
     if not names:
         raise ValueError(f"peers is empty: a cluster needs 1 to {MOST_PEERS} peers")
     if len(names) > MOST_PEERS:
-        raise ValueError(f"a cluster has at most {MOST_PEERS} peers, not {len(names)}")
+        raise ValueError(f"a cluster can have at most {MOST_PEERS} peers, not {len(names)}")
     for name in names:
         if names.count(name) > 1:
-            raise ValueError(f"the name {name!r} is given twice: each peer needs its own")
+            raise ValueError(f"the name {name!r} appears more than once: each peer needs a unique name")
     return sorted(names)

@@ -33,7 +33,7 @@ from groupkit.runtime.notebook.interrupts import jupyter_shell
 
 SWITCH: Final = "GROUPKIT_ADAPT_KERNEL"  # set this environment variable to "0" to leave the kernel unmodified
 GRACE: Final = 0.1  # seconds of wall time that a task gets to retrieve the error of a failed future
-OUTPUT: Final = PrivateNameGuard("ipykernel", "what a task of a widget prints or raises may not appear")
+OUTPUT: Final = PrivateNameGuard("ipykernel", "output and exceptions from a widget's tasks may not be shown")
 _log = logging.getLogger("groupkit")
 
 
@@ -108,7 +108,7 @@ def _print_below(cell: cells.Cell, task: asyncio.Task[Any]) -> None:
         # their absence only from version 7 on.
         parents = [variable for variable in cell.context if "parent" in variable.name]
         if not parents and sys.modules["ipykernel"].version_info >= (7,):
-            OUTPUT.lose("its context variables have other names")
+            OUTPUT.lose("its context variables have been renamed")
         for variable in parents:
             context.run(variable.set, cell.context[variable])
 

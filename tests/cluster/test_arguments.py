@@ -41,11 +41,11 @@ class Watching(Counter):
         (0, ValueError, "a count from 1 to 100 or a list of names, not 0"),
         (101, ValueError, "not 101"), (-1, ValueError, "not -1"), (True, TypeError, "not True"),
         ("3", TypeError, "not '3'"), (3.0, TypeError, "not 3.0"), (None, TypeError, "not None"),
-        ([], ValueError, "peers is empty"), (["a", "a"], ValueError, "the name 'a' is given twice"),
-        (["a", ""], ValueError, "a peer's name is 1 to 40 printable characters, not ''"),
+        ([], ValueError, "peers is empty"), (["a", "a"], ValueError, "the name 'a' appears more than once"),
+        (["a", ""], ValueError, "a peer's name must have 1 to 40 printable characters and must not be blank, not ''"),
         (["a", "  "], ValueError, "not '  '"), (["a", "b\n"], ValueError, "printable"),
         (["x" * 41], ValueError, "1 to 40"),
-        (["a", 3], TypeError, "a peer's name is text, not 3"),
+        (["a", 3], TypeError, "a peer's name must be a string, not 3"),
         ([str(n) for n in range(101)], ValueError, "at most 100 peers, not 101"),
     ],
 )  # fmt: skip
@@ -62,22 +62,22 @@ def test_peers(peers: Any, error: type[Exception], text: str) -> None:
         ({"latency": (0.2, 0.1)}, ValueError, "lower bound above its upper one: swap"),
         ({"latency": (1, 2, 3)}, ValueError, r"seconds or \(low, high\), not \(1, 2, 3\)"),
         ({"latency": "1"}, TypeError, "not '1'"), ({"latency": True}, TypeError, "not True"),
-        ({"pace": 0}, ValueError, "to stop time, pause"), ({"pace": -1}, ValueError, "not -1"),
+        ({"pace": 0}, ValueError, "to stop time, call pause"), ({"pace": -1}, ValueError, "not -1"),
         ({"pace": math.nan}, ValueError, "not nan"), ({"pace": "1"}, TypeError, "not '1'"),
         ({"pace": True}, TypeError, "True"), ({"pace": 10**400}, ValueError, "not 1000"),
-        ({"seed": 1.5}, TypeError, "seed is a whole number, not 1.5"), ({"seed": "x"}, TypeError, "not 'x'"),
+        ({"seed": 1.5}, TypeError, "seed must be an integer, not 1.5"), ({"seed": "x"}, TypeError, "not 'x'"),
         ({"seed": True}, TypeError, "not True"),
-        ({"machine": Counter()}, TypeError, "takes the class Counter, without brackets"),
+        ({"machine": Counter()}, TypeError, "pass Counter without parentheses"),
         ({"machine": 3}, TypeError, "not 3"), ({"machine": int}, TypeError, "not <class 'int'>"),
-        ({"machine": lambda: 3}, TypeError, "made 3"),
+        ({"machine": lambda: 3}, TypeError, "returned 3"),
         ({"machine": Watching}, ValueError, "all peers are observers"),
-        ({"config": {"election_timeout": 1}}, TypeError, "config takes a ConsensusConfig, not {'election"),
-        ({"config": ConsensusConfig(voters=("zoe",))}, ValueError, "voters names 'zoe', which is no peer .* a, b, c"),
+        ({"config": {"election_timeout": 1}}, TypeError, "config must be a ConsensusConfig, not {'election"),
+        ({"config": ConsensusConfig(voters=("zoe",))}, ValueError, "contains 'zoe', which is not a peer .* a, b, c"),
         ({"quorum": "all"}, ValueError, "Quorum is one of 'members', 'bonded', not 'all'"),
-        ({"rules": {"pre_vote": False}}, TypeError, r"rules takes Rules\(\.\.\.\)"),
-        ({"storage": "disk.db"}, TypeError, "storage takes a function of a peer's name .* not 'disk.db'"),
+        ({"rules": {"pre_vote": False}}, TypeError, "rules must be an instance of Rules"),
+        ({"storage": "disk.db"}, TypeError, "must be a function that takes a peer's name .* not 'disk.db'"),
         ({"storage": MemoryLog}, TypeError, r"such as lambda name: MemoryLog\(\); <class .* does not fit: too many"),
-        ({"storage": lambda name: 5}, TypeError, "for 'a' storage takes a function of a peer's name .* not 5"),
+        ({"storage": lambda name: 5}, TypeError, "for 'a', storage must be a function that takes .* not 5"),
         ({"storage": lambda name: MemoryLog}, TypeError, r"not the class MemoryLog: write MemoryLog\(\.\.\.\)"),
     ],
 )  # fmt: skip
@@ -105,12 +105,12 @@ def test_an_unknown_peer_is_refused_by_every_verb_now_and_later(verb: str, argum
 
 
 BAD: list[tuple[str, tuple[Any, ...], str]] = [
-    ("cut", ("a", "a"), "'a' cannot be cut from itself: name two peers"),
-    ("heal", ("a",), r"heal\('a'\) names one peer: name two, or none to heal everything"),
-    ("heal", ("a", "a"), "'a' cannot be healed with itself"),
+    ("cut", ("a", "a"), "'a' cannot be cut from itself: pass two different peers"),
+    ("heal", ("a",), r"heal\('a'\) got only one peer: pass two peers, or none to heal all links"),
+    ("heal", ("a", "a"), "'a' has no link to itself to heal"),
     ("partition", (), "a side of the partition is empty"), ("partition", ({"a"}, set()), "is empty"),
-    ("partition", ({"a"}, {"a", "b"}), "'a' stands on two sides of the partition"),
-    ("partition", ("ab", {"c"}), "a side of a partition is a set of peers, such as"),
+    ("partition", ({"a"}, {"a", "b"}), "'a' appears on two sides of the partition"),
+    ("partition", ("ab", {"c"}), "each side of a partition must be a set of peers, such as"),
     ("drift", ("a", 0), "a finite rate above 0"), ("drift", ("a", -1), "not -1"), ("drift", ("a", math.nan), "not nan"),
     ("drift", ("a", math.inf), "not inf"), ("drift", ("a", "2"), "not '2'"), ("drift", ("a", True), "not True"),
     ("drop", (3,), "drop takes a predicate, a function of a message, not 3"), ("kill", (3,), "not 3"),
@@ -143,7 +143,9 @@ def test_times_are_finite_and_not_negative(bad: Any) -> None:
 
 def test_at_knows_its_verbs() -> None:
     cluster = Cluster(3)
-    with pytest.raises(ValueError, match=r"at\(\.\.\.\) knows no verb 'explode'; it knows kill, restart, freeze"):
+    with pytest.raises(
+        ValueError, match=r"at\(\.\.\.\) got the unknown verb 'explode'; the valid verbs are kill, restart, freeze"
+    ):
         cluster.at(1, "explode", "a")
     with pytest.raises(TypeError, match=r"kill\(peer\): missing a required argument: 'peer'"):
         cluster.at(1, "kill")
@@ -155,9 +157,9 @@ FUNCTIONS: dict[str, tuple[Any, str]] = {
     "post": (lambda c, f: c.post(f), "post(function, ...) calls it with the arguments that follow"),
     "drop": (lambda c, f: c.drop(f), "drop takes a predicate, a function of a message"),
     "holds": (lambda c, f: c.when().holds(f), "holds takes a function of the nodes, such as lambda nodes: ..."),
-    "invariants": (lambda c, f: Cluster(3, invariants=[f]), "an invariant is a function of the nodes"),
-    "machine": (lambda c, f: Cluster(3, machine=f), "machine takes a StateMachine class, or a function without arg"),
-    "storage": (lambda c, f: Cluster(3, storage=f), "storage takes a function of a peer's name that gives its disk"),
+    "invariants": (lambda c, f: Cluster(3, invariants=[f]), "an invariant must be a function of the nodes"),
+    "machine": (lambda c, f: Cluster(3, machine=f), "machine must be a StateMachine class, or a function that"),
+    "storage": (lambda c, f: Cluster(3, storage=f), "storage must be a function that takes a peer's name and"),
     "authorize": (lambda c, f: Network().peer("x").groups().authorize(f), "authorize takes a function of a PeerId"),
 }
 
@@ -171,7 +173,7 @@ def test_functions_are_checked_at_the_call(name: str) -> None:
         call(cluster, lambda x, y, z: True)
     text = str(caught.value)
     assert text.startswith(what) and "<lambda>> does not fit: missing a required argument: '" in text
-    with pytest.raises(TypeError, match=r"takes? .*not \[1, 2\]$|is a function of the nodes, not \[1, 2\]$"):
+    with pytest.raises(TypeError, match=r"takes? .*not \[1, 2\]$|must be a function of the nodes, not \[1, 2\]$"):
         call(cluster, [1, 2])
     assert [1, 2] not in cluster and [1, 2] not in cluster["a"].group.bonds()
 
@@ -321,7 +323,7 @@ def test_the_builder_says_what_it_needs() -> None:
         builder.join()
     for call, text in [
         (lambda: builder.with_key("secret"), "with_key takes a GroupKey"),  # type: ignore[arg-type]
-        (lambda: builder.with_state_machine(Counter), r"write Counter\(\), with brackets"),  # type: ignore[arg-type]
+        (lambda: builder.with_state_machine(Counter), r"write Counter\(\), with parentheses"),  # type: ignore[arg-type]
         (lambda: builder.with_state_machine(3), "takes a StateMachine, not 3"),  # type: ignore[arg-type]
         (lambda: builder.with_consensus_config(3), "takes a ConsensusConfig, not 3"),  # type: ignore[arg-type]
         (lambda: builder.with_log_storage(3), "takes a MemoryLog"),  # type: ignore[arg-type]
@@ -333,9 +335,9 @@ def test_the_builder_says_what_it_needs() -> None:
     machine, key = Counter(), GroupKey.from_secret("k")
     group = builder.with_key(key).with_state_machine(machine).join()
     assert builder.join() is group, "joining twice gives the same handle"
-    with pytest.raises(ValueError, match="this Counter belongs to alice already: give each its own"):
+    with pytest.raises(ValueError, match="this Counter already belongs to alice: each peer needs its own"):
         network.peer("bob").groups().with_key(key).with_state_machine(machine).join()
-    with pytest.raises(ValueError, match="quorum 'members' needs to know them: name the voters"):
+    with pytest.raises(ValueError, match="quorum 'members' requires a list of voters"):
         config = ConsensusConfig(quorum="members")
         network.peer("bob").groups().with_key(key).with_consensus_config(config).join()
 
@@ -352,11 +354,11 @@ def test_run_and_run_sync_say_what_they_take() -> None:
         return 3
 
     assert run(main) == 3
-    with pytest.raises(TypeError, match=r"leave out the brackets: run\(main\), not run\(main\(\)\)"):
+    with pytest.raises(TypeError, match=r"omit the parentheses: run\(main\), not run\(main\(\)\)"):
         run(main())  # type: ignore[arg-type]
-    with pytest.raises(TypeError, match="run takes a function made by 'async def', not 3"):
+    with pytest.raises(TypeError, match="run takes a function defined with 'async def', not 3"):
         run(3)  # type: ignore[arg-type]
-    with pytest.raises(TypeError, match="run_sync takes something that can be awaited, not 3"):
+    with pytest.raises(TypeError, match="run_sync takes an awaitable, not 3"):
         run_sync(3)  # type: ignore[arg-type]
 
 

@@ -6,7 +6,7 @@ from tests.front_end import KEEPS_CELLS, front_end
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(not KEEPS_CELLS, reason="this kernel prints below the last cell")]
 
-REPORT = "a task in the background has failed"
+REPORT = "a background task failed"
 SETUP = """
 import asyncio, gc, ipywidgets, groupkit
 from groupkit.cluster.background_tasks import GRACE

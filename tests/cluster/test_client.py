@@ -122,11 +122,11 @@ async def test_wrong_arguments_are_refused_and_start_nothing():
     counter, bank, mixed = Cluster(3, machine=Counter), Cluster(1, machine=Bank), Cluster({"a": Silent, "b": Even})
     for call, error, text in [
         (lambda: counter.client(0), ValueError, "every is a finite number of seconds, more than 0"),
-        (lambda: counter.client(1e-9), ValueError, "every is at least 0.000001 seconds"),
+        (lambda: counter.client(1e-9), ValueError, "every must be at least 0.000001 seconds"),
         (lambda: counter.client(timeout=-1), ValueError, "timeout is a finite number"),
         (lambda: counter.client(peer="z"), LookupError, "'z'"),
         (lambda: counter.client(command="x"), TypeError, "Counter does not take 'x'"),
-        (lambda: bank.client(command=lambda: 1), TypeError, "start a client for each command"),
+        (lambda: bank.client(command=lambda: 1), TypeError, "start a separate client for each command"),
         (bank.client, TypeError, r"no example command for Bank: give one, client\(command=...\)"),
         (mixed.client, TypeError, "no example request for Even"),
         (lambda: mixed.client(peer="a", command=2), TypeError, "Silent takes no requests"),

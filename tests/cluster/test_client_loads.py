@@ -235,12 +235,12 @@ async def test_an_exception_of_a_query_is_raised_once_in_the_code_that_waits():
 async def test_wrong_rates_and_reads_are_refused_and_start_nothing():
     cluster = Cluster(3, machine=Counter)
     for options, error, text in [
-        ({"every": 0.2, "rate": 5}, ValueError, "every=0.2 and rate=5 exclude each other: keep every="),
-        ({"rate": "5"}, TypeError, "rate is a number of calls per second, not '5'"),
-        ({"rate": True}, TypeError, "rate is a number of calls per second, not True"),
+        ({"every": 0.2, "rate": 5}, ValueError, "every=0.2 and rate=5 are mutually exclusive: pass every="),
+        ({"rate": "5"}, TypeError, "rate must be a number of requests per second, not '5'"),
+        ({"rate": True}, TypeError, "rate must be a number of requests per second, not True"),
         *[({"rate": rate}, ValueError, "from 0.000001 to 1,000,000") for rate in (0, -1, 1e7, np.inf, np.nan)],
         ({"reads": 50}, ValueError, "reads is a fraction from 0 to 1, not 50"),
-        ({"query": Counter.Value()}, ValueError, "would never ask .* such as reads=0.5"),
+        ({"query": Counter.Value()}, ValueError, "would never send the query .* such as reads=0.5"),
         ({"reads": 1, "query": "x"}, TypeError, r"Counter has no query 'x'; it has Value\(\)"),
         ({"reads": 1, "query": Counter.Value}, TypeError, r"make one of it, Counter.Value\(...\)"),
         ({"reads": 1, "command": "x"}, TypeError, "Counter does not take 'x'"),

@@ -104,7 +104,7 @@ async def test_a_verb_from_its_cause_to_its_undo(verb, protocol, tmp_path):
     loaded = Timeline.load(tmp_path / "run.jsonl")
     assert row in loaded.recorder.rows and not loaded.faults()["open"].any()
     if verb == "drop":
-        with pytest.raises(ValueError, match="its predicate is code"):
+        with pytest.raises(ValueError, match="whose predicate is code"):
             replay(loaded, **protocol)
     else:
         assert replay(loaded, **protocol).timeline.digest() == cluster.timeline.digest()

@@ -268,7 +268,7 @@ async def test_a_predicate_that_raises_is_reported_and_switched_off() -> None:
         warnings.simplefilter("always")
         assert await cluster[leader].group.execute(INC()) == 1
     assert not rule.active
-    assert any("oops" in str(w.message) and "the rule is switched off" in str(w.message) for w in caught)
+    assert any("oops" in str(w.message) and "the rule has been switched off" in str(w.message) for w in caught)
 
 
 @virtual
@@ -338,7 +338,7 @@ async def test_post_does_a_verb_from_anywhere() -> None:
     assert cluster[leader].alive
     await cluster.when().leader_changed()
     assert not cluster[leader].alive
-    with pytest.raises(ValueError, match=r"post\(\.\.\.\) knows no verb 'explode'"):
+    with pytest.raises(ValueError, match=r"post\(\.\.\.\) got the unknown verb 'explode'"):
         cluster.post("explode")
 
 
@@ -350,7 +350,7 @@ async def test_a_link_can_be_set_later_too_and_the_run_is_played_again() -> None
     await cluster.clock.advance(2)
     assert (cluster.link("a", "b").loss, cluster.link("a", "b").latency) == (0.5, (0.1, 0.1))
     assert replay(cluster.timeline).timeline.digest() == cluster.timeline.digest()
-    with pytest.raises(ValueError, match="a link has latency, loss, duplicate and reorder, not 'los'"):
+    with pytest.raises(ValueError, match="a link setting must be latency, loss, duplicate or reorder, not 'los'"):
         cluster.at(1.0, "link", "a", "b", "los", 0.5)
 
 
@@ -358,7 +358,7 @@ def test_a_rule_that_begins_later_cannot_be_played_again_either() -> None:
     cluster = Cluster(3)
     cluster.at(1.0, "drop", lambda message: False)
     assert cluster.recorder.inputs[-1][2:] == ("at", 1.0, "drop", "<lambda>"), "a recording holds data, not code"
-    with pytest.raises(ValueError, match="this run had a drop rule: its predicate is code"):
+    with pytest.raises(ValueError, match="this run had a drop rule, whose predicate is code"):
         replay(cluster.timeline)
 
 
@@ -371,7 +371,7 @@ class Ring:
 @pytest.mark.parametrize(
     ("verb", "arguments", "purpose"),
     [
-        ("timeout_now", ("a",), "makes a Raft peer stand for election"),
+        ("timeout_now", ("a",), "makes a Raft peer start an election"),
         ("align_timers", (), "sets the election timers of Raft peers"),
         ("fail_disk", ("a",), "makes the log storage of a Raft peer fail"),
     ],
@@ -383,7 +383,7 @@ def test_verbs_of_raft_are_refused_where_another_protocol_runs(
     network.peer("a")
     network._world.processes["a"].hosts["ring"] = Ring()
     for call in (getattr(network, verb), partial(network.at, 1.0, verb)):
-        with pytest.raises(TypeError, match=f"{verb} {purpose}; this cluster runs TokenRing"):
+        with pytest.raises(TypeError, match=f"{verb} {purpose}, but this cluster runs TokenRing"):
             call(*arguments)
 
 

@@ -62,7 +62,7 @@ async def test_it_does_what_the_longer_calls_do(tried: str) -> None:
         ("c.isolate('a', 'b')", TypeError, "partition(['a', 'b'])"),
         ("c.kill('a', 'zoe')", UnknownPeer, "no peer 'zoe'"),
         ("c.at(1, 'kill', 'a', 'zoe')", UnknownPeer, "no peer 'zoe'"),
-        ("c.at(1, c.heal())", TypeError, "A call with brackets is made at once"),
+        ("c.at(1, c.heal())", TypeError, "With parentheses, the function is called immediately"),
         ("c['a'].group.bonds()['a']", KeyError, "there is no bond with a"),
         ("c['a'].group.bonds()[2]", IndexError, "no bond at position 2"),
     ],
@@ -129,7 +129,7 @@ def test_a_peer_equals_its_name_and_with_names_async_with():
         leader = await cluster.when().leader_elected()
         assert [peer.id for peer in cluster if peer != leader] == [name for name in "abc" if name != leader]
         assert leader == cluster[leader] and cluster["a"] in {"a"} and cluster["a"] != other["a"]
-        with pytest.raises(TypeError, match=r"write async with Cluster\("), cluster:
+        with pytest.raises(TypeError, match=r"use 'async with Cluster\("), cluster:
             pass
 
     run(main)

@@ -331,7 +331,7 @@ ARGUMENTS: list[tuple[tuple[Any, ...], dict[str, Any], type[Exception], str]] = 
             (3,),
             {"node": Voter, name: value},
             TypeError,
-            f"{name} belongs to groupkit's own Raft: a cluster with node= or a dict of classes has none",
+            f"{name} applies only to groupkit's own Raft: omit it if you pass node= or a dict of classes",
         )
         for name, value in [
             ("machine", Counter),
@@ -342,7 +342,7 @@ ARGUMENTS: list[tuple[tuple[Any, ...], dict[str, Any], type[Exception], str]] = 
         ]
     ],
     ((3,), {"node": Voter, "sed": 1}, TypeError, "Cluster.__init__() got an unexpected keyword argument 'sed'"),
-    (({"a": Voter},), {"node": Voter}, TypeError, "peers names the class of each peer already: leave out node="),
+    (({"a": Voter},), {"node": Voter}, TypeError, "peers already specifies the class of each peer: omit node="),
     (
         ({"a": 5},),
         {},
@@ -360,13 +360,13 @@ ARGUMENTS: list[tuple[tuple[Any, ...], dict[str, Any], type[Exception], str]] = 
         ({"a": Voter, "store": {"b": Voter}},),
         {},
         TypeError,
-        "peers is a dict of classes, or a dict of groups that are dicts of classes, not a mixture",
+        "peers must be either a dict of classes or a dict of groups (each a dict of classes), not a mixture",
     ),
     (
         ({"one": {"a": Voter}, "two": {"a": Voter}},),
         {},
         ValueError,
-        "'a' is in two groups: give each peer a name of its own",
+        "'a' is in two groups: each peer needs a unique name",
     ),
     (
         (2,),
@@ -628,5 +628,5 @@ def test_handlers_that_never_let_time_pass() -> None:
 @virtual
 async def test_a_cluster_of_nodes_refuses_new_peers() -> None:
     cluster = Cluster(2, node=Node)
-    with pytest.raises(TypeError, match=r"named when the cluster is made: Cluster\(4, node=\.\.\.\)"):
+    with pytest.raises(TypeError, match=r"all peers are created with the cluster: Cluster\(4, node=\.\.\.\)"):
         cluster.add_peer()

@@ -215,8 +215,8 @@ async def test_strict_raises_a_violation() -> None:
 
 def test_mistakes_in_invariants() -> None:
     for wrong, text in (
-        (below_three, r"^invariants takes a list of functions: write invariants=\[below_three\]$"),
-        ([5], r"^an invariant is a function of the nodes, not 5$"),
+        (below_three, r"^invariants must be a list of functions: write invariants=\[below_three\]$"),
+        ([5], r"^an invariant must be a function of the nodes, not 5$"),
         ([lambda nodes: nodes[0].second], r"no attribute 'second'"),
     ):
         with pytest.raises((TypeError, AttributeError), match=text):
@@ -294,7 +294,7 @@ def test_a_wait_ends_when_nothing_more_can_happen() -> None:
 
     async def main() -> None:
         cluster = Cluster(2, node=Silent)
-        why = "no message is under way, no timer is set, and no fault is planned after 0.000 s"
+        why = "no message is in flight, no timer is set, and no fault is scheduled after 0.000 s"
         with pytest.raises(RuntimeError) as caught:
             await cluster["a"].request(5)
         assert str(caught.value) == f"request(5) to a cannot end, since nothing more can happen: {why}"

@@ -44,7 +44,7 @@ def test_an_old_disk_opens_and_warns_where_releases_differ(release, tmp_path):
     folder = shutil.copytree(DATA / f"corners-{release}", tmp_path / "copy")
     with pytest.warns(OldDiskWarning, match=r"entry 2 of .*swap\.db is Register\.CompareAndSet.* it is \['ann'\]"):
         assert run(value_on, folder, "swap") == ("ann", "bob")
-    with pytest.warns(OldDiskWarning, match="write quorum='bonded'"):
+    with pytest.warns(OldDiskWarning, match="pass quorum='bonded'"):
         assert run(value_on, folder, "replaced") == ["ann"]
     assert run(value_on, folder, "delay") == ["ann"]
 

@@ -43,7 +43,7 @@ async def test_the_given_state_holds_for_the_first_life_and_down_is_down():
     cluster.kill("b")
     cluster.restart("b", wipe=True)
     assert cluster["b"].node.log == []
-    with pytest.raises(ValueError, match="the situation has the peers a, b, c, not peers=5"):
+    with pytest.raises(ValueError, match=r"the situation's peers \(a, b, c\), but got peers=5"):
         Cluster(5, node=given)
 
 
@@ -64,7 +64,7 @@ async def test_forks_and_saved_runs(node, tmp_path):
         ([1], "follower", False),
     ]
     if node is not Raft:
-        with pytest.raises(ValueError, match=r"began with given logs: give its subclass .*node=LongestLog"):
+        with pytest.raises(ValueError, match=r"started from given logs: pass the subclass .*node=LongestLog"):
             replay(loaded)
 
 

@@ -138,8 +138,9 @@ class Bonds(Handle):
         if bond is None:
             ends = f"{self._group._host.id!r}, {self._group._member.name(peer)!r}"
             raise KeyError(
-                f"there is no bond with {peer} in {self!r}. A bond needs two running peers and whole links; for the "
-                f"links, use cluster.cut({ends}) and cluster.heal({ends})"
+                f"there is no bond with {peer} in {self!r}. A bond requires that both peers are running and that the "
+                f"links between them are not cut. To control the links, use cluster.cut({ends}) and "
+                f"cluster.heal({ends})"
             )
         return bond
 

@@ -45,14 +45,16 @@ class GroupBuilder(Handle):
     def with_key(self, key: GroupKey) -> GroupBuilder:
         """Set the secret that all members of the group share."""
         if not isinstance(key, GroupKey):
-            raise TypeError(f"with_key takes a GroupKey, made by GroupKey.from_secret(text), not {key!r}")
+            raise TypeError(f"with_key takes a GroupKey, such as GroupKey.from_secret(text), not {key!r}")
         self._key = key
         return self
 
     def with_state_machine(self, machine: StateMachine) -> GroupBuilder:
         """Set the state machine to replicate. The default is ``NoOp()``. Each peer needs its own instance."""
         if isinstance(machine, type):
-            raise TypeError(f"with_state_machine takes an instance: write {machine.__name__}(), with brackets")
+            raise TypeError(
+                f"with_state_machine takes an instance, not a class: write {machine.__name__}(), with parentheses"
+            )
         if not isinstance(machine, StateMachine):
             raise TypeError(f"with_state_machine takes a StateMachine, not {machine!r}")
         copied_attributes(machine)  # fail early if the machine cannot be copied
@@ -106,7 +108,7 @@ class GroupBuilder(Handle):
             raise ValueError("a group needs a key: call with_key(GroupKey.from_secret('...')) before join()")
         protocol.run.pump.check_caller(f"{name} joins")
         if config.voters is None and not config.bonded:
-            raise ValueError("quorum 'members' needs to know them: name the voters, ConsensusConfig(voters=[...])")
+            raise ValueError("quorum 'members' requires a list of voters: pass ConsensusConfig(voters=[...])")
         machine = self._machine if self._machine is not None else NoOp()
         id = group_id(key, config, self._rules, machine)
         host = protocol.hosts.get((name, id))
@@ -131,7 +133,7 @@ def _checked_predicate(predicate: Callable[[PeerId], bool]) -> Callable[[str], b
         try:
             return bool(predicate(PeerId(name)))
         except Exception as error:
-            text = f"authorize(predicate) raised {short_repr(error)} for {name!r}: it is not let in"
+            text = f"authorize(predicate) raised {short_repr(error)} for {name!r}, so that peer is not authorized"
             warnings.warn(text, PredicateWarning, stacklevel=2)
             return False
 

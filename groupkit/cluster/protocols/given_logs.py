@@ -57,7 +57,7 @@ class GivenLogs:
         logs = {}
         for name, peer in self._peers.items():
             if peer.log is None:
-                raise ValueError(f'the log of {name} is "?", which only past() can use: give its entries')
+                raise ValueError(f'the log of {name} is "?", which only past() accepts: specify its entries')
             logs[name] = peer.log
         return logs
 
@@ -69,7 +69,9 @@ class GivenLogs:
         """Returns the class of each peer. ``peers`` is the argument of ``Cluster``, and must name the same peers."""
         names = sorted(self._known_logs())
         if not isinstance(peers, list | tuple) or sorted(peers) != names:
-            raise ValueError(f"the situation has the peers {', '.join(names)}, not peers={short_repr(peers)}")
+            raise ValueError(
+                f"peers must match the situation's peers ({', '.join(names)}), but got peers={short_repr(peers)}"
+            )
         return dict.fromkeys(names, self.node)
 
     def _start(self, node: Raft) -> None:
@@ -145,7 +147,8 @@ def recorded_logs(meta: Mapping[str, Any], node: Any) -> Any:
         given = GivenLogs(peers, node)
     else:
         raise ValueError(
-            f"the recording began with given logs: give its subclass of textbook.Raft, node={meta['protocol']}"
+            "the recording started from given logs: pass the subclass of textbook.Raft that it used, as in "
+            f"node={meta['protocol']}"
         )
     given._recorded_refusals = meta.get("refusals", ())  # up to version 0.6, every peer was assumed to have voted
     return given
@@ -158,7 +161,7 @@ def peers_and_node(peers: Any, node: Any, default: Any = None) -> tuple[Any, Any
     """
     if isinstance(peers, GivenLogs):
         if node is not None:
-            raise TypeError("a situation has the class of its peers: write Situation(logs, node=...)")
+            raise TypeError("pass node= to the Situation instead: Situation(logs, node=...)")
         peers, node = default, peers
     # ``peers`` was omitted, or is the correct number, as in ``Cluster(3, node=given)``. ``_classes`` validates any
     # other value.

@@ -116,8 +116,8 @@ def _find_omissions(original: Timeline, calls: list[Call], without: Any, at: flo
     left_out = omissions.given_faults(original, calls, without)
     if at is not None and left_out.first < at - SAME:
         raise ValueError(
-            f"at={at:g} s is after a fault that is to be left out, at {left_out.first:.6g} s: fork earlier, or leave "
-            "out at="
+            f"at={at:g} s is later than a fault that you want to leave out, at {left_out.first:.6g} s: fork earlier, "
+            "or omit at="
         )
     return left_out
 

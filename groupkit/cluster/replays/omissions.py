@@ -78,14 +78,14 @@ def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissi
     given = [fault for fault in selected if fault.verb != "stall"]
     if selected and not given:
         raise ValueError(
-            f"{_listed(selected)} cannot be left out: a stall is no fault, it only says that the notebook was busy. "
-            f"Choose the row by its verb, as in {HOW_TO_PICK_A_ROW}"
+            f"{_listed(selected)} cannot be left out: a stall is not a fault, and only records that the notebook was "
+            f"busy. Select the row by its verb, as in {HOW_TO_PICK_A_ROW}"
         )
     if timeline.dropped.rows and (older := [fault for fault in given if fault.start <= timeline.start]):
         raise ValueError(
             f"{_listed(older)} cannot be left out: it began earlier, and the recorder has dropped the row with its "
-            f'time. fork(timeline, at=..., without="all") leaves out every fault from a time on, also before '
-            f"{timeline.start:.4g} s"
+            'start time. Use fork(timeline, at=..., without="all") to leave out every fault from a given time onwards, '
+            f"even a time before {timeline.start:.4g} s"
         )
     by_verb = defaultdict(list)
     for place, call in enumerate(calls):
@@ -102,9 +102,11 @@ def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissi
         left_out.append(fault)
     if effects and not left_out:
         raise ValueError(
-            f"{_listed(effects)} cannot be left out: it was no call, but followed from an earlier fault, from the end "
-            "of random faults, or from an exception. Leave out the row of its cause"
-            + (". For a peer of down=, make a Situation without it" if "given" in timeline.meta else "")
+            (
+                f"{_listed(effects)} cannot be left out: it was not caused by a call, but by an earlier fault, the end "
+                "of random faults, or an exception. Leave out the row of its cause instead"
+            )
+            + (". If the peer is in down=, remove it from down= in the Situation" if "given" in timeline.meta else "")
         )
     omissions.places.update(_without_effect(given, recorded, calls, timeline.end))
     omissions.first = omissions.differs_from = min((fault.start for fault in left_out), default=math.inf)
@@ -127,12 +129,13 @@ def _faults_in(timeline: Timeline, recorded: list[Fault], rows: Any) -> list[Fau
     for row in rows:
         if not all(hasattr(row, column) for column in COLUMNS):
             raise TypeError(
-                f'without takes rows of timeline.faults(), such as {HOW_TO_PICK_A_ROW}, or "all"; not {short_repr(row)}'
+                f'without must be "all" or rows of timeline.faults(), such as {HOW_TO_PICK_A_ROW}, not '
+                f"{short_repr(row)}"
             )
         equal = places.get(_key(row))
         if not equal:
             raise ValueError(
-                f"this run has no {row.verb} like that at {row.time:.6g} s: take the row from the whole run's faults()"
+                f"this run has no matching {row.verb} at {row.time:.6g} s: take the row from faults() of the whole run"
             )
         # Two simultaneous faults can be equal in all ``COLUMNS``. We then use the row's pandas index to tell them
         # apart, which is ``name`` for a Series and ``Index`` for a row from ``itertuples``. If the index matches none

@@ -238,7 +238,7 @@ async def test_an_empty_batch_is_refused() -> None:
         with pytest.raises(NoCommands, match="has nothing to do: hand in at least one command"):
             call([])
     for bad in ("abc", b"abc", {"a": 1}, 3, None):
-        with pytest.raises(TypeError, match="several commands are handed in as a list, not as"):
+        with pytest.raises(TypeError, match="commands must be a list of commands, not"):
             group.execute_many(bad)  # type: ignore[arg-type]
 
 

@@ -210,7 +210,7 @@ async def test_peers_are_names_peers_or_groups() -> None:
     assert len({cluster["a"], cluster["a"]}) == 1
     with pytest.raises(UnknownPeer, match="the peers are: a, b, c"):
         cluster["zoe"]
-    with pytest.raises(TypeError, match="a peer is given by its name, PeerId or Peer, not 3"):
+    with pytest.raises(TypeError, match="a peer must be specified by its name, PeerId or Peer, not 3"):
         cluster[3]
 
 
@@ -236,5 +236,5 @@ async def test_what_is_closed_says_so() -> None:
 
 
 def test_a_network_without_a_group_has_no_timeline_and_says_how_to_get_one() -> None:
-    with pytest.raises(LookupError, match=r"nobody has joined a group here yet.*with_key\(key\)\.join\(\)"):
+    with pytest.raises(LookupError, match=r"no peer has joined a group yet.*with_key\(key\)\.join\(\)"):
         Network().timeline

@@ -59,7 +59,7 @@ async def test_given_wrong_things_when_handed_to_the_builder_then_each_is_named(
     builder = Network(seed=1).peer("alice").groups()
     with pytest.raises(TypeError, match="'a text'"):
         builder.with_key("a text")  # type: ignore[arg-type]
-    with pytest.raises(TypeError, match=r"Counter\(\), with brackets"):
+    with pytest.raises(TypeError, match=r"Counter\(\), with parentheses"):
         builder.with_state_machine(Counter)  # type: ignore[arg-type]
     with pytest.raises(TypeError, match="ConsensusConfig"):
         builder.with_consensus_config({"election_timeout": 2})  # type: ignore[arg-type]
@@ -216,7 +216,8 @@ async def test_given_a_predicate_that_raises_then_no_peer_is_accepted_and_a_warn
     alice = network.peer("alice").groups().with_key(KEY).authorize(broken).join()
     network.peer("bob").groups().with_key(KEY).join()
     with pytest.warns(
-        RuntimeWarning, match=r"authorize\(predicate\) raised KeyError\('bob'\) for 'bob': it is not let in"
+        RuntimeWarning,
+        match=r"authorize\(predicate\) raised KeyError\('bob'\) for 'bob', so that peer is not authorized",
     ):
         await network.clock.advance(5)
     assert co_members(alice) == []

@@ -116,11 +116,13 @@ async def test_wrong_changes_are_refused_by_name() -> None:
     new = cluster.add_peer()
     with pytest.raises(ChangeFailed, match="c has no vote"):
         group.remove_voter(new)
-    with pytest.raises(ValueError, match=r"change_voters\(\) has nothing to do: name the peers to add or to remove"):
+    with pytest.raises(
+        ValueError, match=r"change_voters\(\) has nothing to do: pass at least one peer to add or remove"
+    ):
         group.change_voters()
-    with pytest.raises(ValueError, match="is to add and to remove 'b': name it once"):
+    with pytest.raises(ValueError, match="cannot both add and remove 'b': list it only once"):
         group.change_voters(add=["b"], remove=["b"])
-    with pytest.raises(TypeError, match=r"add takes a list of peers, such as add=\['c'\], not 'c'"):
+    with pytest.raises(TypeError, match=r"add must be a list of peers, such as add=\['c'\], not 'c'"):
         group.change_voters(add="c")
     with pytest.raises(TypeError, match=r"such as add=\['c'\], not <Peer c"):
         group.change_voters(add=new)

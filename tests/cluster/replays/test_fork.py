@@ -354,15 +354,19 @@ async def test_wrong_arguments_are_refused():
     network.peer("a").groups().with_key(GroupKey.from_secret("x")).join()
     for call, error, text in [
         (lambda: fork(cluster), TypeError, "fork takes a Timeline"),
-        (lambda: fork(network.timeline), ValueError, "not made by Cluster"),
+        (lambda: fork(network.timeline), ValueError, "not created by Cluster"),
         (lambda: fork(recording, 3), ValueError, "at=3 s is after the end of the recording, 2 s"),
-        (lambda: fork(recording, 1.5, without=faults.iloc[0]), ValueError, "after a fault that is to be left out"),
-        (lambda: fork(recording, without="freeze"), TypeError, "without takes rows of timeline.faults"),
-        (lambda: fork(recording, without=faults.assign(time=0.5)), ValueError, "has no freeze like that at 0.5 s"),
+        (
+            lambda: fork(recording, 1.5, without=faults.iloc[0]),
+            ValueError,
+            "later than a fault that you want to leave out",
+        ),
+        (lambda: fork(recording, without="freeze"), TypeError, 'must be "all" or rows of timeline.faults'),
+        (lambda: fork(recording, without=faults.assign(time=0.5)), ValueError, "has no matching freeze at 0.5 s"),
         (lambda: fork(recording, without=faults.iloc[1]), ValueError, "the kill of a at 1 s cannot be left out"),
-        (lambda: fork(recording, seed="x"), TypeError, "seed is a whole number"),
-        (lambda: fork(recording, rules=Rules()), TypeError, "rules belongs to groupkit's own Raft"),
-        (lambda: fork(recording, node=textbook.Raft), ReplayDiverged, "parts from the recording"),
+        (lambda: fork(recording, seed="x"), TypeError, "seed must be an integer"),
+        (lambda: fork(recording, rules=Rules()), TypeError, "rules applies only to groupkit's own Raft"),
+        (lambda: fork(recording, node=textbook.Raft), ReplayDiverged, "diverges from the recording"),
     ]:
         with pytest.raises(error, match=text):
             call()

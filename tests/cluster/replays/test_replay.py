@@ -103,7 +103,7 @@ async def test_a_machine_of_ones_own_is_played_again_out_of_a_file_with_its_comm
     cluster.timeline.save(tmp_path / "run.gz")
     loaded = Timeline.load(tmp_path / "run.gz")
     with pytest.raises(
-        ValueError, match=r"is of a machine 'Wall', which is not here: give its class, replay\(\.\.\., m"
+        ValueError, match=r"machine 'Wall', which is not available: pass its class, as in replay\(\.\.\., m"
     ):
         replay(loaded)
     again = replay(loaded, machine=Wall)
@@ -188,7 +188,7 @@ async def test_a_machine_that_depends_on_more_than_its_commands_is_found_out() -
     cluster, leader = await led(machine=Moody)
     await cluster[leader].group.query(Counter.Value())
     with pytest.raises(
-        ReplayDiverged, match=rf"parts from the recording: from .* s on the first run has '{leader} answered 0'"
+        ReplayDiverged, match=rf"diverges from the recording: from .* s on the first run has '{leader} answered 0'"
     ):
         replay(cluster.timeline)
     try:
@@ -201,21 +201,23 @@ async def test_a_machine_that_depends_on_more_than_its_commands_is_found_out() -
 async def test_what_cannot_be_played_again_is_refused_by_what_to_do() -> None:
     cluster, _ = await led()
     for until in (cluster.clock.now + 0.001, 99):
-        with pytest.raises(ValueError, match=f"until={until:g} s is after the end of the recording, .* and advance$"):
+        with pytest.raises(
+            ValueError, match=f"until={until:g} s is after the end of the recording, .* advance the clock$"
+        ):
             replay(cluster.timeline, until=until)
     rule = cluster.drop(lambda message: False)
-    with pytest.raises(ValueError, match="this run had a drop rule: its predicate is code"):
+    with pytest.raises(ValueError, match="this run had a drop rule, whose predicate is code"):
         replay(cluster.timeline)
     rule.remove()
     before = Timeline(cluster.recorder)
     before.recorder.inputs[:] = [(0, 0.0, "dance", "a")]
     with pytest.raises(
-        ValueError, match="an input 'dance' that this groupkit does not know: use the one that wrote it"
+        ValueError, match="input 'dance', which this version of groupkit does not support: use the version that wrote"
     ):
         replay(before)
     network = Network(seed=1)
     group = network.peer("a").groups().with_key(GroupKey.from_secret("k")).join()
-    with pytest.raises(ValueError, match=r"was not made by Cluster\(\.\.\.\), whose peers all join at the start"):
+    with pytest.raises(ValueError, match=r"was not created by Cluster\(\.\.\.\), whose peers all join at the start"):
         replay(group.timeline)
 
 
@@ -232,7 +234,7 @@ async def test_a_run_that_began_with_a_full_disk_cannot_be_played_again(tmp_path
     await first.close()
     second = Cluster(3, machine=Counter, seed=3, storage=disk)
     await second.when().leader_elected()
-    with pytest.raises(ValueError, match="it cannot be played again"):
+    with pytest.raises(ValueError, match="this run cannot be replayed"):
         replay(second.timeline)
     await second.close()
 
@@ -309,7 +311,7 @@ async def test_a_protocol_of_ones_own_is_played_again_live_and_out_of_a_file(tmp
     timeline.save(tmp_path / "run.gz")
     loaded = Timeline.load(tmp_path / "run.gz")
     assert loaded.digest() == timeline.digest() and loaded.events().equals(timeline.events())
-    with pytest.raises(ValueError, match=r"of a protocol 'Votes', which is not here: give its class, .*node=\.\.\."):
+    with pytest.raises(ValueError, match=r"protocol 'Votes', which is not available: pass its class, .*node=\.\.\."):
         replay(loaded)
     again = replay(loaded, node=Votes)
     assert again.violations == [], "a file has no invariants"
@@ -349,12 +351,12 @@ async def test_a_run_of_several_protocols_takes_the_dict_of_its_cluster(tmp_path
     loaded = Timeline.load(tmp_path / "run.gz")
     for again in (replay(cluster.timeline), replay(loaded, node=peers)):
         assert again.timeline.digest() == cluster.timeline.digest()
-    with pytest.raises(ValueError, match=r"the recording has the peers a, b, c, and node= has a, b"):
+    with pytest.raises(ValueError, match=r"the recording has the peers a, b, c, but node= has a, b"):
         replay(loaded, node={"a": Votes, "b": Votes})
-    with pytest.raises(TypeError, match=r"this run is one of .*Votes, which has no state machine: leave out machine="):
+    with pytest.raises(TypeError, match=r"this run used .*Votes, which has no state machine: omit machine="):
         replay(loaded, machine=Counter)
     raft, _ = await led()
-    with pytest.raises(TypeError, match="this run is one of groupkit's own Raft: leave out node="):
+    with pytest.raises(TypeError, match="this run used groupkit's own Raft: omit node="):
         replay(raft.timeline, node=Votes)
 
 

@@ -302,5 +302,5 @@ async def test_save_writes_what_the_name_says_or_refuses(tmp_path):
     timeline = await finished(Cluster(1), 1)
     timeline.save(tmp_path / "run.html")
     assert (tmp_path / "run.html").read_text(encoding="utf-8").lower().startswith("<!doctype html")
-    with pytest.raises(ValueError, match=r"save\(\) writes no .png file: use timeline.plot\(\).figure.savefig"):
+    with pytest.raises(ValueError, match=r"save\(\) cannot write a .png file: use timeline.plot\(\).figure.savefig"):
         timeline.save(tmp_path / "run.png")

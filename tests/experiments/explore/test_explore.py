@@ -652,7 +652,7 @@ async def test_the_cluster_can_be_continued():
         assert len(cluster.timeline.messages()) > sent
         assert len(result.timeline.messages()) == sent
     assert raft.cluster.leader() is not None
-    with pytest.raises(ValueError, match="it cannot be played again"):
+    with pytest.raises(ValueError, match="this run cannot be replayed"):
         replay(raft.timeline)
 
 

@@ -63,7 +63,7 @@ def test_more_than_the_run_is_all_of_it_and_a_part_is_not_replayed():
     assert whole.last(1000).digest() == whole.digest()
     with pytest.raises(ValueError, match=r"last\(duration\).*-1"):
         whole.last(-1)
-    with pytest.raises(ValueError, match="lacks the beginning of its run; replay the whole one"):
+    with pytest.raises(ValueError, match=r"missing the beginning of its run: pass the whole timeline.* to replay"):
         replay(whole.last(5))
 
 
