@@ -120,7 +120,10 @@ def _lines(recorder: Recorder) -> Iterator[str]:
     if len(line) > LONGEST_HEADER and WINDOW in recorder.meta:
         # ``load`` would reject such a long header. Without ``WINDOW``, the loaded excerpt derives its outages from its
         # own rows.
-        _log.info("the excerpt has too many outages and waits to save them; save the whole run to keep them exact")
+        _log.info(
+            "the excerpt has too many outages and waits to store in the file; save the whole run to preserve them "
+            "exactly"
+        )
         line = json_line({**header, "meta": {key: value for key, value in recorder.meta.items() if key != WINDOW}})
     yield line
     for events, time, verb, *arguments in recorder.inputs:
@@ -195,7 +198,9 @@ def load(path: str | os.PathLike[str]) -> Recorder:
     except (gzip.BadGzipFile, zlib.error, UnicodeDecodeError) as error:
         reader.refuse(f"the file is damaged ({error}); get another copy, or save the run again")
     except _NoTimeline:
-        reader.refuse("this is no groupkit timeline, which is gzip-compressed JSON; timeline.save(path) writes one")
+        reader.refuse(
+            "this is not a groupkit timeline: expected gzip-compressed JSON, as written by timeline.save(path)"
+        )
     except _TooLarge as error:
         reader.refuse(str(error))
 
@@ -223,8 +228,8 @@ class _TooLarge(Exception):
 
     def __str__(self) -> str:
         return (
-            f"the file expands to more than {LARGEST:,} bytes and {DENSEST} times its size, so it is not read; "
-            "if you trust it, set groupkit.timeline.files.LARGEST to a larger number first"
+            f"the file expands to more than {LARGEST:,} bytes and more than {DENSEST} times its size, so it was not "
+            "loaded; if you trust it, set groupkit.timeline.files.LARGEST to a larger number first"
         )
 
 
@@ -249,7 +254,7 @@ def _check_sizes(path: str | os.PathLike[str], room: int) -> None:
 
 def _over_limit_text(subject: str, limit: int, name: str) -> str:
     return (
-        f"{subject} more than {limit:,} bytes, so it is not read; if you trust the file, set "
+        f"{subject} more than {limit:,} bytes, so it was not loaded; if you trust the file, set "
         f"groupkit.timeline.files.{name} to a larger number first"
     )
 
@@ -334,7 +339,7 @@ class _FileReader:
                 readers[name](*values)
             except WRONG_VALUE_ERRORS as error:
                 problem = f"{text[:60].rstrip()!r} ({type(error).__name__}: {error})"
-                self.refuse(f"this is no line of a timeline: {problem}")
+                self.refuse(f"this is not a valid line of a timeline: {problem}")
             if self.totals is not None:
                 self.finish(self.totals)
                 self.read_checksum(lines, checksum.hexdigest())
@@ -349,10 +354,10 @@ class _FileReader:
             raw = next(lines, None) or self.cut_short()
             self.line += 1
             if self.parse(raw.decode()) != ["checksum", expected]:
-                self.refuse("the checksum differs: the file was changed after it was saved, or is damaged")
+                self.refuse("the checksum does not match: the file was changed after it was saved, or is damaged")
         if next(lines, None):
             self.line += 1
-            self.refuse("there is more after the last line: this is not what timeline.save(path) wrote")
+            self.refuse("there is extra data after the last line: this is not what timeline.save(path) wrote")
 
     def parse(self, text: str) -> Any:
         """Returns the JSON value of a line."""
@@ -367,21 +372,23 @@ class _FileReader:
                 json.dumps(data, ensure_ascii=False).encode()
             return data
         except RecursionError:
-            self.refuse(f"this is no groupkit timeline: {text[:60].rstrip()!r} is nested too deeply")
+            self.refuse(f"this is not a groupkit timeline: {text[:60].rstrip()!r} is nested too deeply")
         except ValueError:
             if self.line > 1 and not text.endswith("\n"):
                 self.cut_short()
-            self.refuse(f"this is no groupkit timeline: {text[:60].rstrip()!r} is not JSON")
+            self.refuse(f"this is not a groupkit timeline: {text[:60].rstrip()!r} is not JSON")
 
     def read_header(self, data: Any) -> None:
         if not isinstance(data, dict) or data.get("format") != FORMAT:
-            self.refuse('this is no groupkit timeline: its first line has no "format": "groupkit timeline"')
+            self.refuse(
+                'this is not a groupkit timeline: its first line does not contain "format": "groupkit timeline"'
+            )
         version = data.get("version")
         if type(version) is not int or not 1 <= version <= NEWEST_VERSION:
             self.refuse(
-                f"the file has version {version!r} of the format, written by groupkit "
-                f"{data.get('groupkit')}; this groupkit reads version 1 to {NEWEST_VERSION}: "
-                "use that groupkit, or a newer one"
+                f"the file has format version {version!r} and was written by groupkit {data.get('groupkit')}, but "
+                f"this installation reads only format versions 1 to {NEWEST_VERSION}: use the release that wrote the "
+                "file, or a newer one"
             )
         self.version = version
         try:
@@ -394,15 +401,16 @@ class _FileReader:
             self.end_time, self.peers = end, frozenset(self.recorder.meta.get("peers", ()))
             self.protocol = recorded(self.recorder)
         except KeyError as error:
-            self.refuse(f"the header is not complete: it has no {error}")
+            self.refuse(f"the header is incomplete: {error} is missing")
         except WRONG_VALUE_ERRORS as error:
-            self.refuse(f"the header is wrong: {error}")
+            self.refuse(f"the header is invalid: {error}")
 
     def checked_time(self, time: Any) -> float:
         """Validates and returns the time of a row or message. Times must be in order, and not after the run's end."""
         if not self.previous_time <= value_checks.seconds(time) <= self.end_time:
             raise ValueError(
-                f"{time} s is not between the line before, {self.previous_time} s, and the end, {self.end_time} s"
+                f"{time} s is not between the time of the previous line, {self.previous_time} s, and the end of the "
+                f"run, {self.end_time} s"
             )
         self.previous_time = time
         return time  # type: ignore[no-any-return]
@@ -462,7 +470,7 @@ class _FileReader:
         if not self.recorder.sent:
             self.previous_time = 0.0  # the messages follow the rows, so the times start again
         if value_checks.whole(number) <= self.previous_number:
-            raise ValueError(f"message {number} stands behind message {self.previous_number}")
+            raise ValueError(f"message {number} is out of order: it follows message {self.previous_number}")
         self.previous_number = number
         if arrival is not None and value_checks.seconds(arrival) < sent:
             raise ValueError(f"message {number} arrives at {arrival} s, before it was sent")
@@ -480,7 +488,7 @@ class _FileReader:
 
     def read_waits(self, peer: str, factor: float, times: list[float]) -> None:
         if len(times) % 2:
-            raise ValueError(f"times come in pairs, not {len(times)} of them")
+            raise ValueError(f"times must come in pairs, but their number is {len(times)}")
         pairs = array("d", value_checks.listed(times))
         if pairs:
             value_checks.seconds(min(pairs)), value_checks.seconds(max(pairs))
@@ -493,7 +501,7 @@ class _FileReader:
 
     def read_end(self, *counts: Any) -> None:
         if len(counts) != (5 if self.version == 2 else 4):
-            raise ValueError(f"version {self.version} has no such last line")
+            raise ValueError(f"the last line has the wrong number of values for format version {self.version}")
         self.totals = list(counts)
 
     def finish(self, totals: list[Any]) -> None:
@@ -505,11 +513,11 @@ class _FileReader:
         written_digest = written_waits.pop(0) if self.version < 3 else None
         counts, waits = [len(recorder.rows), len(recorder.sent), len(recorder.fates)], _count_waits(recorder)
         if counts != written:
-            self.refuse(f"{written} rows, messages and fates were written, {counts} are there: lines are missing")
+            self.refuse(f"{written} rows, messages and fates were written, but {counts} were found: lines are missing")
         if [waits] != (written_waits or [0]):  # version 1 has no timers
-            self.refuse(f"{written_waits[0]} times of timers were written, {waits} are there: lines are missing")
+            self.refuse(f"{written_waits[0]} timer values were written, but {waits} were found: lines are missing")
         if written_digest is not None and digest(recorder) != written_digest:
-            self.refuse("the digest differs: the file was changed after it was saved, or is damaged")
+            self.refuse("the digest does not match: the file was changed after it was saved, or is damaged")
         if self.version < 4:
             translate(recorder)
         if self.version < 8:

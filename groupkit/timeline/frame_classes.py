@@ -48,8 +48,8 @@ class _FrameOverTime(_Frame):
             if self.index.dtype != "float64" or "on" in options:
                 raise
             raise type(error)(
-                "resample does not work on this index of seconds. For rows at equal distances, write "
-                'timeline.committed(every="1s"); log(), status() and leadership() take every=, too'
+                "resample does not work here, because the index is in seconds. For evenly spaced rows, use "
+                'timeline.committed(every="1s"); log(), status() and leadership() also accept every='
             ) from None
 
 

@@ -168,8 +168,8 @@ class Violation(BrokenProperty):
 
         if self.recorder is None:
             raise LookupError(
-                f"this run was not recorded, so the events that led to {self!r} are not known: "
-                "make the cluster with record=True and run the same seed again"
+                f"this run was not recorded, so the events that led to {self!r} are not known: create the cluster with "
+                "record=True and run the same seed again"
             )
         return Timeline(self.recorder)
 

@@ -80,7 +80,9 @@ def check_switch(value: object, name: str) -> None:
         is_time = isinstance(value, timedelta | np.timedelta64)
     if is_time:
         text = short_repr(value)
-        raise TypeError(f"{name} is True or False, not {text}; for the time between the rows, write every={text}")
+        raise TypeError(
+            f"{name} must be True or False, not {text}; to set the interval between rows, pass every={text}"
+        )
 
 
 def _in_seconds(every: Every) -> float:
@@ -92,7 +94,9 @@ def _in_seconds(every: Every) -> float:
         with suppress(ValueError, OverflowError):
             length = pd.Timedelta(every) / pd.Timedelta(seconds=1)
     if not length > 0:
-        raise ValueError(f'every is a number of seconds, or a time above 0 such as "500ms" or "1.5min", not {every!r}')
+        raise ValueError(
+            f'every must be a number of seconds, or a positive duration such as "500ms" or "1.5min", not {every!r}'
+        )
     return length
 
 

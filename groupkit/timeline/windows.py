@@ -24,7 +24,7 @@ def _time(value: object, name: str) -> float:
     if isinstance(value, tuple | list):
         raise TypeError(f"between takes two numbers, not {value!r}; for a pair, write between(*window)")
     if not is_number(value):
-        raise TypeError(f"the {name} of between() is a number of seconds or None, not {value!r}")
+        raise TypeError(f"the {name} of between() must be a number of seconds or None, not {value!r}")
     if math.isnan(value):
-        raise ValueError(f"the {name} of between() is a number of seconds or None, not nan")
+        raise ValueError(f"the {name} of between() must be a number of seconds or None, not nan")
     return float(value)

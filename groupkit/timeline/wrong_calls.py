@@ -61,4 +61,6 @@ def check_suffix(suffix: str, path: str) -> None:
         way = f"timeline.commands().{TABLES[suffix]}({path!r})"
     else:
         return
-    raise ValueError(f'save() writes no {suffix} file: use {way}, or a name such as "run.jsonl.gz" for the whole run')
+    raise ValueError(
+        f'save() cannot write a {suffix} file: use {way}, or a name such as "run.jsonl.gz" to save the whole run'
+    )

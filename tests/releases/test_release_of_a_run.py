@@ -32,7 +32,7 @@ async def test_a_run_of_a_later_release_is_replayed_by_the_rules_of_today_and_no
     assert release_of(replay(timeline).timeline.meta) == TODAY
     timeline.meta["rules_of"] = "new"
     timeline.save(tmp_path / "run")
-    with pytest.raises(TimelineFileError, match="the header is wrong"):
+    with pytest.raises(TimelineFileError, match="the header is invalid"):
         Timeline.load(tmp_path / "run")
 
 

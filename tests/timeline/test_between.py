@@ -96,11 +96,11 @@ def test_wrong_arguments_name_the_way_out():
         whole.between(9, 4)
     with pytest.raises(TypeError, match=r"not \(4, 9\); for a pair, write between\(\*window\)"):
         whole.between((4, 9))
-    with pytest.raises(TypeError, match=r"the end of between\(\) is a number of seconds or None, not '9s'"):
+    with pytest.raises(TypeError, match=r"the end of between\(\) must be a number of seconds or None, not '9s'"):
         whole.between(4, "9s")
     with pytest.raises(ValueError, match="not nan"):
         whole.between(nan, 9)
-    with pytest.raises(ValueError, match="lacks the beginning of its run; replay the whole one"):
+    with pytest.raises(ValueError, match=r"missing the beginning of its run: pass the whole timeline.* to replay"):
         replay(whole.between(4, 9))
 
 

@@ -241,7 +241,7 @@ async def test_a_damaged_window_in_a_file_is_refused(key, value, problem, tmp_pa
     else:
         part.meta[key] = value
     part.save(tmp_path / "part.jsonl.gz")
-    with pytest.raises(files.TimelineFileError, match=f"line 1: the header is wrong: .*{problem}"):
+    with pytest.raises(files.TimelineFileError, match=f"line 1: the header is invalid: .*{problem}"):
         Timeline.load(tmp_path / "part.jsonl.gz")
 
 

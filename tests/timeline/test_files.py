@@ -195,12 +195,12 @@ def test_no_file(tmp_path: Path) -> None:
 def test_foreign_files_are_refused(tmp_path: Path) -> None:
     path = tmp_path / "x"
     for content, what in (
-        (b"hello", "no groupkit timeline, which is gzip-compressed"),
+        (b"hello", "not a groupkit timeline: expected gzip-compressed"),
         (b"", "the file is empty"),
         (gzip.compress(b""), "the file is empty"),
         (gzip.compress(b"hello\nyou\n"), "'hello' is not JSON"),
-        (gzip.compress(b'{"format": "music"}\n'), "its first line has no"),
-        (gzip.compress(b"[1]\n"), "its first line has no"),
+        (gzip.compress(b'{"format": "music"}\n'), "its first line does not contain"),
+        (gzip.compress(b"[1]\n"), "its first line does not contain"),
         (gzip.compress(b"\xff\xfe\n"), "damaged"),
     ):
         path.write_bytes(content)
@@ -213,12 +213,12 @@ def test_another_version_is_refused_with_the_way_out(story: Make, tmp_path: Path
     full(story).timeline.save(path)
     first, *rest = lines_of(path)
     write(path, [first.replace('"version":9', '"version":11'), *rest])
-    with pytest.raises(TimelineFileError, match=r"version 11 of the format.*reads version 1 to 10"):
+    with pytest.raises(TimelineFileError, match=r"format version 11 .*reads only format versions 1 to 10"):
         Timeline.load(path)
     header = json.loads(first)
     del header["end"]
     write(path, [json.dumps(header) + "\n", *rest])
-    with pytest.raises(TimelineFileError, match="line 1: the header is not complete"):
+    with pytest.raises(TimelineFileError, match="line 1: the header is incomplete"):
         Timeline.load(path)
 
 
@@ -246,13 +246,19 @@ def test_a_changed_file_is_refused(story: Make, tmp_path: Path) -> None:
     whole, lines = path.read_bytes(), lines_of(path)
     middle = next(i for i, line in enumerate(lines) if '"committed","a",2' in line)
     for change, what in (
-        ([*lines[:middle], lines[middle].replace(",2]", ",3]"), *lines[middle + 1 :]], "the checksum differs"),
+        ([*lines[:middle], lines[middle].replace(",2]", ",3]"), *lines[middle + 1 :]], "the checksum does not match"),
         ([*lines[:middle], *lines[middle + 1 :]], "lines are missing"),
-        ([*lines[:middle], '["song",1]\n', *lines[middle:]], f"line {middle + 1}: this is no line of a timeline"),
-        ([*lines[:middle], '["row","x"]\n', *lines[middle:]], f"line {middle + 1}: this is no line of a timeline"),
-        ([*lines[:middle], "{}\n", *lines[middle:]], f"line {middle + 1}: this is no line of a timeline"),
+        (
+            [*lines[:middle], '["song",1]\n', *lines[middle:]],
+            f"line {middle + 1}: this is not a valid line of a timeline",
+        ),
+        (
+            [*lines[:middle], '["row","x"]\n', *lines[middle:]],
+            f"line {middle + 1}: this is not a valid line of a timeline",
+        ),
+        ([*lines[:middle], "{}\n", *lines[middle:]], f"line {middle + 1}: this is not a valid line of a timeline"),
         ([*lines[:middle], "hello\n", *lines[middle:]], f"line {middle + 1}: .*is not JSON"),
-        ([*lines, lines[-2]], "there is more after the last line"),
+        ([*lines, lines[-2]], "there is extra data after the last line"),
     ):
         write(path, change)
         with pytest.raises(TimelineFileError, match=what):
@@ -288,7 +294,7 @@ def test_timers_come_back_and_a_file_from_before_they_were_written_is_read(tmp_p
     assert Timeline.load(path).recorder.waits == waits and all(len(one.times) > 2 for one in waits.values())
     lines = lines_of(path)
     write(path, [line for line in lines if not line.startswith('["waits"')])
-    with pytest.raises(TimelineFileError, match="times of timers were written, 0 are there: lines are missing"):
+    with pytest.raises(TimelineFileError, match="timer values were written, but 0 were found: lines are missing"):
         Timeline.load(path)
     write(path, as_version(1, timeline, lines))
     old = Timeline.load(path)
@@ -297,8 +303,8 @@ def test_timers_come_back_and_a_file_from_before_they_were_written_is_read(tmp_p
     old = Timeline.load(path)
     assert old.digest() == timeline.digest() and old.recorder.waits == waits
     write(path, [line.replace('"follower",0', '"observer",0') for line in as_version(2, timeline, lines)])
-    with pytest.raises(TimelineFileError, match="the digest differs"):
+    with pytest.raises(TimelineFileError, match="the digest does not match"):
         Timeline.load(path)
     write(path, [*lines[:-2], '["waits","a",1.0,[1.0]]\n', *lines[-2:]])
-    with pytest.raises(TimelineFileError, match="times come in pairs, not 1 of them"):
+    with pytest.raises(TimelineFileError, match="times must come in pairs, but their number is 1"):
         Timeline.load(path)

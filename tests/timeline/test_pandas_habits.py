@@ -81,7 +81,7 @@ def test_each_way_to_write_half_a_second_is_read_as_that_or_refused(timeline, na
     with warnings.catch_warnings(action="ignore", category=DeprecationWarning):  # numpy 2.5 asks for a unit
         without_unit = np.timedelta64(5)
     for every in ["0,5s", ",5s", "0, 5s", "0 5s", "0.5.0s", "1+2s", "PT0,5S", "0,500s", without_unit]:
-        with pytest.raises(ValueError, match="every is a number of seconds, or a time above 0 such as"):
+        with pytest.raises(ValueError, match="every must be a number of seconds, or a positive duration such as"):
             frame(every=every)
 
 
@@ -90,7 +90,7 @@ def test_each_way_to_write_half_a_second_is_read_as_that_or_refused(timeline, na
 )
 def test_a_time_in_the_place_of_a_switch_is_refused(timeline, length):
     for call in (timeline.committed, timeline.log, lambda second: timeline.log(False, second)):
-        with pytest.raises(TypeError, match=r"is True or False, not .*write every="):
+        with pytest.raises(TypeError, match=r"must be True or False, not .*pass every="):
             call(length)
 
 
@@ -225,8 +225,8 @@ def test_elections_that_are_not_recorded_are_not_shown_as_none(timeline, own_tim
         assert frame.empty and list(frame) == list(getattr(timeline, name)())
         assert "timeline.roles()" in repr(frame) and "recorded only" in frame._repr_html_()
         assert "recorded" not in repr(getattr(timeline.until(0), name)())
-    assert "plain tuples" in repr(own_timeline.until(0).entries())
-    assert "plain tuples" not in repr(own_timeline.entries()) + repr(timeline.until(0).entries())
+    assert "plain (term, command) tuples" in repr(own_timeline.until(0).entries())
+    assert "plain (term, command) tuples" not in repr(own_timeline.entries()) + repr(timeline.until(0).entries())
     with pytest.raises(ValueError, match=r"recorded only .* timeline\.roles\(\)"):
         plot.elections(own_timeline)
 

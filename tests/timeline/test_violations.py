@@ -170,7 +170,9 @@ def test_without_a_record_it_says_that_no_timeline_is_kept() -> None:
         violation = cluster.violations[0]
         assert violation.property == "Election Safety" and violation.time > 0
         for look in (lambda: violation.events, lambda: violation.timeline, violation.plot):
-            with pytest.raises(LookupError, match=r"this run was not recorded, .*: make the cluster with record=True"):
+            with pytest.raises(
+                LookupError, match=r"this run was not recorded, .*: create the cluster with record=True"
+            ):
                 look()
         assert "This run was not recorded (record=False)" in violation._repr_html_()
 
