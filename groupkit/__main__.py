@@ -16,8 +16,8 @@ COMMANDS = {
     "lessons": ("groupkit.lessons", "copy the lessons into a folder"),
     "storm": ("groupkit.experiments.storm.command", "run your protocol or state machine with random faults"),
     "check": ("groupkit.check.__main__", "check whether a recorded history is linearizable"),
-    "exercises": ("groupkit.exercises.__main__", "grade a solution of an exercise, or write a notebook with its task"),
-    "demo": ("groupkit.demo", "a cluster in the terminal that loses its leader"),
+    "exercises": ("groupkit.exercises.__main__", "grade a solution to an exercise, or create a notebook with its task"),
+    "demo": ("groupkit.demo", "watch a cluster lose its leader, in the terminal"),
 }
 
 
@@ -37,7 +37,7 @@ def main(arguments: list[str]) -> int:
             f"groupkit {__version__}: run, watch and break a Raft cluster.\n",
             "usage: groupkit COMMAND ...\n",
             *lines,
-            "\nEach has --help. In a notebook or a script: from groupkit import Cluster",
+            "\nEach command accepts --help. In a notebook or a script: from groupkit import Cluster",
         ]
     )
     if name in ("", "-h", "--help"):

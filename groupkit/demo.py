@@ -279,11 +279,11 @@ async def play(console: Console, seed: int) -> tuple[Timeline, list[Moment]]:
 def main(words: Sequence[str] | None = None) -> int:
     """Runs the command line, and returns the exit status."""
     parser = argparse.ArgumentParser(prog="groupkit demo", description="A Raft cluster in the terminal.")
-    parser.add_argument("--seed", type=int, default=7, help="seed of all random numbers (default 7)")
+    parser.add_argument("--seed", type=int, default=7, help="the random seed (default 7)")
     parser.add_argument("--png", type=Path, default=PNG, help=f"file for the commit plot (default {PNG})")
     options = parser.parse_args(words)
     if options.png.is_dir() or not options.png.absolute().parent.is_dir():
-        parser.error(f"--png {options.png}: name a file in a folder that exists")
+        parser.error(f"--png {options.png}: the path must be a file in an existing folder")
     if hasattr(sys.stdout, "reconfigure"):
         sys.stdout.reconfigure(errors="replace")  # print "?" for characters that the terminal cannot encode
     console = Console(highlight=False)
@@ -293,8 +293,8 @@ def main(words: Sequence[str] | None = None) -> int:
     try:
         draw(timeline, options.png)
     except OSError as error:
-        parser.exit(2, f"{options.png} cannot be written ({error.strerror}): name another file with --png\n")
-    console.print(f"The commit plot: {options.png}", soft_wrap=True, markup=False)
+        parser.exit(2, f"{options.png} cannot be written ({error.strerror}): choose another file with --png\n")
+    console.print(f"Saved the commit plot to {options.png}", soft_wrap=True, markup=False)
     return 0
 
 

@@ -46,21 +46,21 @@ def main(arguments: list[str]) -> int:
         "A file that you have changed is never overwritten.",
     )
     parser.add_argument("folder", nargs="?", default="my-lessons", metavar="FOLDER", help="default: my-lessons")
-    parser.add_argument("--teacher", action="store_true", help="add README.md with plans for a course, and answers.md")
+    parser.add_argument("--teacher", action="store_true", help="also copy README.md (course plans) and answers.md")
     options = parser.parse_args(arguments)
     folder, package = Path(os.path.expanduser(options.folder)), Path(__file__).resolve().parent
     root = package / PACKAGED if (package / PACKAGED).is_dir() else package.parent
     lessons = sorted(root.glob("notebooks/*.ipynb"))
     if not lessons:
-        parser.error(f"there are no lessons in {root}: install groupkit again")
+        parser.error(f"there are no lessons in {root}: reinstall groupkit")
     if folder.resolve() in (root, root / "notebooks"):
-        parser.error(f"{folder} has the originals of the lessons: name another folder")
+        parser.error(f"{folder} contains the original lessons: choose another folder")
     if folder.is_file():
-        parser.error(f"{folder} is a file: name a folder")
+        parser.error(f"{folder} is a file: choose a folder")
     try:
         written = copy(root, folder, print, options.teacher)
     except OSError as error:
-        parser.error(f"the lessons cannot be copied to {folder} ({error}): name another folder")
+        parser.error(f"the lessons cannot be copied to {folder} ({error}): choose another folder")
     print(f"{folder} has {len(lessons)} lessons. New or corrected files: {written}.")
     print(f'Open {lessons[0].name} in Jupyter, for example with: jupyter lab "{folder}"')
     return 0
@@ -77,10 +77,16 @@ def copy(root: Path, folder: Path, say: Callable[[str], object], teacher: bool =
             if newest in (copied, now):
                 continue
             if copied is None:
-                say(f"Another file is called {name}, and it stays. Rename it to get both.")
+                say(
+                    f"A different file named {name} already exists, and was kept. Rename it and run this command "
+                    "again to get both."
+                )
                 continue
             if copied != now:
-                say(f"{name} has a new version. You have changed your copy, so it stays. Rename it to get both.")
+                say(
+                    f"{name} has a new version, but you have changed your copy, so it was kept. Rename it and run "
+                    "this command again to get both."
+                )
                 continue
         _write(folder / name, content)
         written += 1
@@ -99,11 +105,11 @@ def _clear_former_names(folder: Path, say: Callable[[str], object]) -> None:
         copied, now = _digests(former, (folder / former).read_bytes(), {})
         if copied == now:
             (folder / former).unlink()
-            say(f"{former} is replaced by {name}. You had not changed your copy, so it is removed.")
+            say(f"{former} has been replaced by {name}. You had not changed your copy, so it was removed.")
         elif copied is not None:
-            say(f"{former} is replaced by {name}. You have changed your copy, so it stays.")
+            say(f"{former} has been replaced by {name}. You have changed your copy, so it was kept.")
         else:
-            say(f"{former} is replaced by {name}. Your file is no copy that groupkit has made, so it stays.")
+            say(f"{former} has been replaced by {name}. Your file was not created by groupkit, so it was kept.")
 
 
 def _read_record(folder: Path) -> dict[str, str]:

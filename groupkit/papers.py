@@ -177,9 +177,11 @@ def split_probability(latency: float, able: int = 4, servers: int = 5) -> float:
         The total number of servers.
     """
     if not 0 <= latency <= 1:
-        raise ValueError(f"latency is in units of the range of timeouts, from 0 to 1, not {latency!r}")
+        raise ValueError(
+            f"latency must be from 0 to 1, as a fraction of the width of the timeout range, not {latency!r}"
+        )
     if not servers // 2 < able <= servers:
-        raise ValueError(f"able={able} of servers={servers} is no majority, so no leader can be elected")
+        raise ValueError(f"able={able} must be a majority of servers={servers}, or no leader can be elected")
     needed = able - servers // 2 + 1
     return sum(math.comb(able, k) * latency**k * (1 - latency) ** (able - k) for k in range(needed - 1, able + 1))
 
@@ -259,7 +261,8 @@ async def crash(
     """
     if not 0 <= drift < 1 / 3:
         raise ValueError(
-            f"drift={drift!r}: must be below 1/3, or the fastest clock times out between the heartbeats of the slowest"
+            f"drift must be at least 0 and less than 1/3, not {drift!r}. From 1/3 upwards, the fastest clock times out "
+            "between the heartbeats of the slowest"
         )
     draw = Random(f"crash {seed}")
     async with raft(low, high, seed=seed, latency=latency) as cluster:
@@ -500,7 +503,7 @@ def divide(cluster: Cluster, shape: str) -> None:
         for other in others:
             cluster.cut(leader, other, one_way=True)
     else:
-        raise ValueError(f"there is no shape {shape!r}; there are: {', '.join(SHAPES)}")
+        raise ValueError(f"there is no shape {shape!r}; the shapes are: {', '.join(SHAPES)}")
 
 
 class _Client:

@@ -118,7 +118,9 @@ class Schedule:
             Virtual seconds per real second. Ignored if you pass ``cluster``.
         """
         if cluster is not None and not isinstance(cluster, Cluster):
-            raise TypeError(f"a schedule is played on a Cluster, made by its cluster(), not on {cluster!r}")
+            raise TypeError(
+                f"a schedule must be played on a Cluster created by its cluster() method, not on {cluster!r}"
+            )
         chosen = cluster if cluster is not None else self.cluster(rule=rule, pace=pace)
         harm = await self.act(chosen)
         return Played(chosen, harm or (str(chosen.violations[0]) if chosen.violations else ""))

@@ -87,7 +87,7 @@ def test_a_pipe_gets_plain_text_both_tables_and_the_picture(tmp_path):
     text = first.stdout.decode()
     assert "\x1b" not in text and not first.stderr
     assert "timeline.leadership()" in text and "timeline.committed()" in text
-    assert text.endswith("The commit plot: groupkit-demo.png\n")
+    assert text.endswith("Saved the commit plot to groupkit-demo.png\n")
     assert (tmp_path / "groupkit-demo.png").read_bytes().startswith(PNG)
     again = by_hand(tmp_path, "--png", "other.png", hash_seed="1")
     assert again.stdout.decode() == text.replace("groupkit-demo.png", "other.png")
@@ -105,8 +105,8 @@ def test_a_terminal_without_these_letters(tmp_path):
     ("words", "says"),
     [
         (["--seed", "x"], "invalid int value: 'x'"),
-        (["--png", "no/such/folder/a.png"], "name a file in a folder that exists"),
-        (["--png", "."], "name a file in a folder that exists"),
+        (["--png", "no/such/folder/a.png"], "must be a file in an existing folder"),
+        (["--png", "."], "must be a file in an existing folder"),
     ],
 )
 def test_bad_arguments_are_refused_at_once(words, says, capsys):

@@ -25,9 +25,9 @@ def test_the_formula_gives_the_published_probabilities(latency, published):
 
 
 def test_the_formula_refuses_what_it_does_not_hold_for():
-    with pytest.raises(ValueError, match="from 0 to 1, not 2"):
+    with pytest.raises(ValueError, match=r"from 0 to 1, .*, not 2"):
         papers.split_probability(2)
-    with pytest.raises(ValueError, match="able=2 of servers=5 is no majority"):
+    with pytest.raises(ValueError, match="able=2 must be a majority of servers=5"):
         papers.split_probability(0.1, able=2)
 
 
@@ -96,7 +96,7 @@ def test_loss_asymmetry_drift_and_differing_terms():
 
 
 def test_a_drift_that_no_leader_could_live_with_is_refused():
-    with pytest.warns(UserWarning, match="drift=0.4: must be below 1/3"):
+    with pytest.warns(UserWarning, match="drift must be at least 0 and less than 1/3, not 0.4"):
         quiet(papers.crash, {"low": [0.1], "high": [0.2], "drift": [0.4]}, 1)
 
 
@@ -111,7 +111,7 @@ def test_members_lose_nothing_and_wait_bonded_lose_and_do_not_wait():
 
 
 def test_an_unknown_shape_lists_those_there_are():
-    with pytest.warns(UserWarning, match="there is no shape 'round'; there are: leader alone, "):
+    with pytest.warns(UserWarning, match="there is no shape 'round'; the shapes are: leader alone, "):
         quiet(papers.divided, {"shape": ["round"], "quorum": ["members"]}, 1)
 
 

@@ -102,12 +102,10 @@ def test_marks_that_would_not_do_what_they_say_are_refused(tmp_path: Path) -> No
         (tmp_path / f"test_{name}.py").write_text(text, encoding="utf-8")
     printed = pytest_in(tmp_path)
     assert re.search(r"ERROR test_hidden.py - Failed: rename the fixture seed in \S+conftest.py", printed)
-    assert "ERROR test_count.py - Failed: say how many seeds to try" in printed
+    assert "ERROR test_count.py - Failed: pass the number of seeds to try" in printed
     assert "2 errors" in printed
     printed = pytest_in(tmp_path, "test_free.py", "test_shared.py")
-    assert (
-        "the cluster of the fixture cluster would have the same seed in all runs: leave out scope='module'" in printed
-    )
+    assert "the cluster from the fixture cluster would have the same seed in all runs: remove scope='module'" in printed
     assert "1 passed, 1 error" in printed
 
 
@@ -127,7 +125,7 @@ async def test_it(seed, kind):
 def test_the_summary_names_a_test_whose_seeds_make_no_difference(tmp_path: Path) -> None:
     (tmp_path / "test_own.py").write_text(SAME_SEED, encoding="utf-8")
     printed = pytest_in(tmp_path, "-W", "error")
-    assert re.findall(r"\[(\w+)\]: all 3 seeds had the same simulation: leave out seed=", printed) == ["fixed"]
+    assert re.findall(r"\[(\w+)\]: all 3 seeds produced the same simulation: omit seed=", printed) == ["fixed"]
     assert "4 passed" in printed
 
 
@@ -271,8 +269,8 @@ def test_what_a_test_never_looked_at_is_reported(tmp_path: Path) -> None:
     printed = pytest_in(tmp_path)
     assert "...F..." in printed and "test_right" not in printed
     for text in (
-        "write assert storm(...)", "advance(10) had not ended", "this assert checks nothing",
-        "in a task that the test did not await", "a task raised KeyError('wrong')", "or ask group.status()",
+        "write assert storm(...)", "advance(10) had not finished", "this assert checks nothing",
+        "in a task that the test did not await", "a task raised KeyError('wrong')", "or check group.status()",
     ):  # fmt: skip
         assert text in printed
 

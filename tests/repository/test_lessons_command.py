@@ -56,7 +56,7 @@ def test_data_and_linked_pages_come_along_and_changed_ones_stay(tmp_path):
         (tmp_path / name).write_bytes(b"new")
     assert lessons.copy(tmp_path, mine, said.append) == 1
     assert (mine / "data/calls.csv").read_bytes() == b"mine" and (mine / "docs/a.md").read_bytes() == b"new"
-    assert len(said) == 1 and said[0].startswith("data/calls.csv has a new version.")
+    assert len(said) == 1 and said[0].startswith("data/calls.csv has a new version,")
 
 
 def test_an_old_folder_loses_only_the_unchanged_copies_under_former_names(tmp_path):
@@ -80,8 +80,8 @@ def test_an_old_folder_loses_only_the_unchanged_copies_under_former_names(tmp_pa
     assert {path.name for path in folder.glob("*.ipynb")} == course | set(kept)
     assert {name: (folder / name).read_bytes() for name in kept} == kept
     assert set(lessons.FORMER_NAMES.values()) <= course
-    assert "10_paxos.ipynb is replaced by 17_paxos.ipynb. You have changed your copy, so it stays." in said
-    assert sum(line.endswith("it is removed.") for line in said) == len(lessons.FORMER_NAMES) - 3 == len(said) - 2
+    assert "10_paxos.ipynb has been replaced by 17_paxos.ipynb. You have changed your copy, so it was kept." in said
+    assert sum(line.endswith("it was removed.") for line in said) == len(lessons.FORMER_NAMES) - 3 == len(said) - 2
 
 
 def test_a_page_that_was_copied_once_follows_the_lessons(tmp_path):
@@ -98,7 +98,11 @@ def test_a_page_that_was_copied_once_follows_the_lessons(tmp_path):
 
 @pytest.mark.parametrize(
     "folder, message",
-    [("dev.py", "is a file: name a folder"), ("dev.py/a", "cannot be copied"), ("notebooks", "has the originals")],
+    [
+        ("dev.py", "is a file: choose a folder"),
+        ("dev.py/a", "cannot be copied"),
+        ("notebooks", "contains the original lessons"),
+    ],
 )
 def test_a_wrong_folder_is_refused(folder, message, capsys):
     with pytest.raises(SystemExit):

@@ -81,7 +81,8 @@ def test_a_changed_copy_is_never_overwritten(course, capsys):
         course.start()
         assert course.copy() == ["print('mine')"]
         assert capsys.readouterr().err == (
-            f"dev.py: {LESSON} has a new version. You have changed your copy, so it stays. Rename it to get both.\n"
+            f"dev.py: {LESSON} has a new version, but you have changed your copy, so it was kept. "
+            "Rename it and run this command again to get both.\n"
         )
     (course.copies / LESSON).rename(course.copies / "mine.ipynb")
     course.start()
