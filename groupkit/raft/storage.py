@@ -425,7 +425,8 @@ class SqliteLog:
             self._refuse("it is not a file")
         if _identity(self.path) in _in_use:  # check this first: opening and closing the file would release its lock
             raise DamagedLog(
-                f"{self.path} cannot be used: another peer of this notebook is using it. Close that peer's disk first"
+                f"{self.path} cannot be used: another peer of this notebook is using it. Close that peer's cluster or "
+                "SqliteLog first"
             )
         with self.path.open("rb") as file:
             head = file.read(72)

@@ -488,7 +488,7 @@ class _FileReader:
 
     def read_waits(self, peer: str, factor: float, times: list[float]) -> None:
         if len(times) % 2:
-            raise ValueError(f"times must come in pairs, but their number is {len(times)}")
+            raise ValueError(f"times come in pairs, so their count must be even, not {len(times)}")
         pairs = array("d", value_checks.listed(times))
         if pairs:
             value_checks.seconds(min(pairs)), value_checks.seconds(max(pairs))

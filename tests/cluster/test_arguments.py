@@ -107,7 +107,7 @@ def test_an_unknown_peer_is_refused_by_every_verb_now_and_later(verb: str, argum
 BAD: list[tuple[str, tuple[Any, ...], str]] = [
     ("cut", ("a", "a"), "'a' cannot be cut from itself: pass two different peers"),
     ("heal", ("a",), r"heal\('a'\) got only one peer: pass two peers, or none to heal all links"),
-    ("heal", ("a", "a"), "'a' has no link to itself to heal"),
+    ("heal", ("a", "a"), "'a' has no link to itself: pass two different peers"),
     ("partition", (), "a side of the partition is empty"), ("partition", ({"a"}, set()), "is empty"),
     ("partition", ({"a"}, {"a", "b"}), "'a' appears on two sides of the partition"),
     ("partition", ("ab", {"c"}), "each side of a partition must be a set of peers, such as"),
@@ -335,7 +335,7 @@ def test_the_builder_says_what_it_needs() -> None:
     machine, key = Counter(), GroupKey.from_secret("k")
     group = builder.with_key(key).with_state_machine(machine).join()
     assert builder.join() is group, "joining twice gives the same handle"
-    with pytest.raises(ValueError, match="this Counter already belongs to alice: each peer needs its own"):
+    with pytest.raises(ValueError, match="this Counter already belongs to alice: each group member needs its own"):
         network.peer("bob").groups().with_key(key).with_state_machine(machine).join()
     with pytest.raises(ValueError, match="quorum 'members' requires a list of voters"):
         config = ConsensusConfig(quorum="members")

@@ -268,7 +268,7 @@ async def test_a_predicate_that_raises_is_reported_and_switched_off() -> None:
         warnings.simplefilter("always")
         assert await cluster[leader].group.execute(INC()) == 1
     assert not rule.active
-    assert any("oops" in str(w.message) and "the rule has been switched off" in str(w.message) for w in caught)
+    assert any("oops" in str(w.message) and "the rule is switched off" in str(w.message) for w in caught)
 
 
 @virtual

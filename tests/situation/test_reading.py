@@ -76,7 +76,7 @@ def test_logs_without_names():
         ("S1 | 1 2 | 3\nS2 | 1 | 3", {}, "a column with several terms, and another one"),
         ("| Server | 1 | 2 |\n|-|-|-|\n|1|1|1|\n|2|1||", {}, "can be a name or a term"),
         ("| | 1 | 2 |\n|-|-|-|\n|1|1|1|\n|2|1||", {}, "can be a name or a term"),
-        ("S1: 1\nS1: 1 2", {}, "'S1' is given twice"),
+        ("S1: 1\nS1: 1 2", {}, "'S1' appears more than once"),
         ("    0 1 2\nS1: 3\nS2: 3 3 4", {}, "they count up from 1 or a later index"),
         ("    10 11 12\nS1: 3\nS2: 3 3 4", {"first": 9}, "first=9, but the indexes above the logs begin with 10"),
         (["1", "1"], {"first": 0}, "first is an index from 1"),
@@ -100,7 +100,7 @@ def test_what_is_refused(logs, options, text):
 @pytest.mark.parametrize(
     "ask, text",
     [
-        (lambda: Situation(["1", "?"]).elections(), "only past() can use"),
+        (lambda: Situation(["1", "?"]).elections(), "only past() accepts"),
         (lambda: Situation(["2 1", "2"]).entries(), "Raft cannot arrive at these logs. The term falls"),
         (lambda: Situation(["1", "2", ""]).overwrite(1), "give term=1 or term=2"),
         (lambda: Situation(["1", "1"]).overwrite(0), "indexes count from 1"),

@@ -306,5 +306,5 @@ def test_timers_come_back_and_a_file_from_before_they_were_written_is_read(tmp_p
     with pytest.raises(TimelineFileError, match="the digest does not match"):
         Timeline.load(path)
     write(path, [*lines[:-2], '["waits","a",1.0,[1.0]]\n', *lines[-2:]])
-    with pytest.raises(TimelineFileError, match="times must come in pairs, but their number is 1"):
+    with pytest.raises(TimelineFileError, match="times come in pairs, so their count must be even, not 1"):
         Timeline.load(path)

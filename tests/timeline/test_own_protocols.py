@@ -140,9 +140,7 @@ def lacking(shows: tuple[str, ...] = (), **attributes: Any) -> Timeline:
 @pytest.mark.parametrize("attributes", [{}, {"term": 1}, {"role": "backup"}])
 def test_outages_warns_if_the_nodes_show_no_leader(attributes: dict[str, Any]) -> None:
     timeline = lacking(**attributes)
-    with pytest.warns(
-        NodeWarning, match=r"not show a leader in `role` or `leader`\. Use outages\(clients=True\)"
-    ) as caught:
+    with pytest.warns(NodeWarning, match=r"no leader in `role` or `leader`\. outages\(clients=True\)") as caught:
         assert timeline.outages().empty
     assert [warning.filename for warning in caught] == [__file__]
     assert timeline.outages(clients=True).empty and timeline._repr_html_()  # without a warning

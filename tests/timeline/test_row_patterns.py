@@ -260,7 +260,7 @@ def check_readers(timeline: Timeline) -> None:
         check_shape(row)
 
     with warnings.catch_warnings():
-        warnings.filterwarnings("ignore", r"outages\(\) cannot detect outages")  # some nodes have no leader
+        warnings.filterwarnings("ignore", r"outages\(\) finds no outage of these nodes")  # some have no leader
         frames = {name: getattr(timeline, name)() for name in FRAMES}
     assert frames["events"]["kind"].tolist() == [kind for kind in kinds if kind not in schema.UNCOUNTED]
     assert frames["events"]["text"].str.len().all()

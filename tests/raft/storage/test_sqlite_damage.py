@@ -152,12 +152,12 @@ def test_given_a_folder_or_a_missing_one_then_the_path_is_named(tmp_path: Path) 
 @pytest.mark.further
 def test_given_a_file_in_use_then_it_is_refused_here_and_in_other_processes(written: Path) -> None:
     holder = SqliteLog(written)
-    assert_refused(written, "Close that peer's disk first")
+    assert_refused(written, "Close that peer's cluster or SqliteLog first")
     other = f"from groupkit import SqliteLog; SqliteLog({str(written)!r})"
     for _ in range(2):  # the attempt here must not have let go of the lock
         run = subprocess.run([sys.executable, "-c", other], capture_output=True, text=True, cwd=ROOT, timeout=600)
         assert run.returncode == 1 and "DamagedLog" in run.stderr and str(written) in run.stderr
-        assert_refused(written, "Close that peer's disk first")
+        assert_refused(written, "Close that peer's cluster or SqliteLog first")
     holder.write(9, "c", [], None)
     holder.close()
     again = SqliteLog(written)
