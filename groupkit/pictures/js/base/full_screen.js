@@ -1,13 +1,16 @@
-// Shows a picture on the full screen, for a lecture hall.
+// Shows a widget in full-screen mode, for example in a lecture hall.
 //
-// It has the layout of a wide cell, enlarged by one CSS zoom. So lengths inside the picture stay as they are, and only the
-// pointer, `getBoundingClientRect` and the pixels of a canvas need `zoomOf`.
+// The widget keeps the layout that it has in a wide notebook cell, and is enlarged with a single CSS zoom. Lengths
+// inside the widget therefore do not change. Only pointer coordinates, `getBoundingClientRect` and canvas pixels have
+// to be corrected with `zoomOf` (drawing.js).
 
 import { h } from "./drawing.js";
 
-const [WIDTH, HEIGHT] = [768, 432]; // the least room of the layout: on 1920 × 1080, type of 13 pixels gets 32.5
+// The minimum size of the layout, in pixels. On a 1920 × 1080 screen the zoom is 2.5, so 13 px text becomes 32.5 px.
+const [WIDTH, HEIGHT] = [768, 432];
 
-// A frame may forbid the full screen. Browsers that do not report a zoom also measure differently under it.
+// Whether full-screen mode is available. An iframe may forbid it. Browsers that lack `currentCSSZoom` are excluded too,
+// because they measure zoomed elements differently.
 export const hasFullScreen = () => document.fullscreenEnabled && "currentCSSZoom" in document.body;
 
 /** @param {HTMLElement} root */
@@ -23,14 +26,14 @@ export function toggleFullScreen(root) {
     root.style.setProperty("--gk-zoom", String(Math.max(1, Math.min(innerWidth / WIDTH, innerHeight / HEIGHT))));
   root.onfullscreenchange = () => {
     if (isFullScreen(root))
-      addEventListener("resize", fit); // the window grows later
+      addEventListener("resize", fit); // the window is resized later
     else removeEventListener("resize", fit);
     fit();
   };
   root.requestFullscreen();
 }
 
-// For a picture that has no menu.
+// Creates a full-screen button, for a widget that has no menu.
 export function fullScreenButton() {
   const button = h("button", {
     type: "button",

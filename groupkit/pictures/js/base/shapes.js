@@ -1,22 +1,31 @@
-// The shapes of which the chart of a run consists, its scales, and how a canvas paints them.
+// The drawing primitives of the charts: shapes (areas, lines and labels), scales, and painting on a canvas.
+//
+// Chart code returns shapes as plain data, and `paint` draws them. Coordinates are in pixels. A colour is either a key
+// of the palette (palette.js), such as "ink", or a name returned by `colourOfTerm`.
 
 import { ROUNDS_TO_ZERO } from "./constants.js";
 import { NO_TERM, clamp } from "./drawing.js";
 import { DARK, LIGHT } from "./palette.js";
 
 /** @typedef {[x: number, y: number]} Point */
-/** @typedef {(text: string, size: number) => number} Measure the width of a text in a font size */
+/** @typedef {(text: string, size: number) => number} Measure Returns the width of `text` at this font size. */
 /** @typedef {"left" | "center" | "right"} Align */
-/** @typedef {{kind: "area", points: Point[], colour: string, opacity: number, radii: number[]}} Area `radii`: of its corners, if they are round */
+/**
+ * A filled polygon. `radii` holds the radius of each corner, and is empty if no corner is rounded.
+ * @typedef {{kind: "area", points: Point[], colour: string, opacity: number, radii: number[]}} Area
+ */
 /** @typedef {{kind: "line", points: Point[], colour: string, width: number, dashed: boolean}} Line */
 /** @typedef {{kind: "label", text: string, x: number, y: number, colour: string, align: Align, size: number, bold: boolean}} Label */
 /** @typedef {Area | Line | Label} Shape */
-/** @typedef {{top: number, bottom: number}} Strip a rectangle of a chart. Its left and right are those of the time scale */
+/**
+ * A horizontal strip of a chart. Its left and right edges are those of the time scale.
+ * @typedef {{top: number, bottom: number}} Strip
+ */
 /** @typedef {{start: number, end: number}} Period */
 
-export const SIZE = 11; // of all text, in pixels
+export const SIZE = 11; // the default font size, in pixels
 const ARROW_HEAD = 7;
-export const BOLD = 1.1; // how much wider bold text is
+export const BOLD = 1.1; // the factor by which bold text is wider than regular text
 
 /** @type {(points: Point[], colour: string, opacity?: number, radii?: number[]) => Area} */
 export const area = (points, colour, opacity = 1, radii = []) => ({ kind: "area", points, colour, opacity, radii });
@@ -73,22 +82,31 @@ export const rectangle = (left, top, right, bottom) => [
 export const pill = (left, top, right, bottom, colour, opacity = 1, radius = 3) =>
   area(rectangle(left, top, right, bottom), colour, opacity, Array(4).fill(radius));
 
-/** @type {(left: number, top: number, right: number, bottom: number) => Iterable<Shape>} the sign of a frozen peer */
+/**
+ * Yields the stripes that mark a frozen peer.
+ * @type {(left: number, top: number, right: number, bottom: number) => Iterable<Shape>}
+ */
 export function* stripes(left, top, right, bottom) {
   for (let x = left + 1; x + 2 < right; x += 4) yield area(rectangle(x, top, x + 2, bottom), "amber", 0.3);
 }
 
-/** @type {(x: number, y: number, width: number) => Shape[]} covers the stripes behind a text */
+/** @type {(x: number, y: number, width: number) => Shape[]} Returns a patch that hides the stripes behind a label. */
 export const plainPatch = (x, y, width) =>
   ["paper", "amber"].map((colour, place) =>
     pill(x - width / 2 - 2, y - 7, x + width / 2 + 2, y + 7, colour, place ? 0.3 : 1),
   );
 
-/** @type {(x: number, y: number, radius: number, colour: string) => Shape[]} with a rim of the background */
+/**
+ * Returns a dot with a rim in the background colour.
+ * @type {(x: number, y: number, radius: number, colour: string) => Shape[]}
+ */
 export const dot = (x, y, radius, colour) =>
   [radius + 1.5, radius].map((r, place) => pill(x - r, y - r, x + r, y + r, place ? colour : "paper", 1, r));
 
-/** @type {(x: number, top: number, end: number) => Shape[]} the red arrow of a committed index that goes back */
+/**
+ * Returns the red arrow that marks a drop in the commit index.
+ * @type {(x: number, top: number, end: number) => Shape[]}
+ */
 export function arrowDown(x, top, end) {
   const tip = Math.max(end, top + ARROW_HEAD);
   return [
@@ -105,7 +123,8 @@ export function arrowDown(x, top, end) {
 }
 
 /**
- * The labels with the duration in them. See `Bar.texts` in groupkit/timeline/content/bars/bar.py.
+ * Returns a bar's labels with its duration filled in. "0 ms" is avoided if possible. This mirrors `Bar.texts` in
+ * groupkit/timeline/content/bars/bar.py.
  * @type {(bar: {start: number, end: number, labels: string[]}) => string[]}
  */
 export function textsOf({ start, end, labels }) {
@@ -113,7 +132,10 @@ export function textsOf({ start, end, labels }) {
   return (chosen.length ? chosen : labels).map((text) => text.replace("{duration}", durationText(end - start)));
 }
 
-/** @type {(texts: string[], width: number, measure: Measure, size?: number) => string} */
+/**
+ * Returns the first of `texts` that fits in `width`, or "" if none does.
+ * @type {(texts: string[], width: number, measure: Measure, size?: number) => string}
+ */
 export const fitting = (texts, width, measure, size = SIZE) => texts.find((text) => measure(text, size) <= width) ?? "";
 
 /** @param {Period} period */
@@ -122,7 +144,7 @@ export const lengthOf = ({ start, end }) => end - start;
 /** @param {number | null} term */
 export const colourOfTerm = (term) => `term${((term || NO_TERM) - 1) % LIGHT.deep.length}`;
 
-// Maps the values from `low` to `high` to the pixels from `first` to `last`.
+// A linear scale that maps values from `low` to `high` onto pixels from `first` to `last`.
 export class Scale {
   /**
    * @param {number} low
@@ -135,7 +157,7 @@ export class Scale {
     this.high = high;
     this.first = first;
     this.last = last;
-    this.unit = (high - low) / Math.max(1, Math.abs(last - first)); // the difference of two values one pixel apart
+    this.unit = (high - low) / Math.max(1, Math.abs(last - first)); // the change in value per pixel
   }
 
   /** @param {number} value */
@@ -148,12 +170,16 @@ export class Scale {
     return this.pixel(clamp(value, this.low, this.high));
   }
 
-  /** @type {(low: number, high: number) => number} */
+  /** @type {(low: number, high: number) => number} Returns the signed distance from `low` to `high`, in pixels. */
   apart(low, high) {
     return (high - low) / this.unit;
   }
 
-  /** @type {(apart: number, least?: number) => number[]} */
+  /**
+   * Returns round values for an axis, about `apart` pixels or more from each other. `least` is the smallest step in
+   * value.
+   * @type {(apart: number, least?: number) => number[]}
+   */
   ticks(apart, least = 0) {
     return roundValues(Math.max(0, this.low), this.high, Math.max(least, apart * this.unit), least);
   }
@@ -170,7 +196,7 @@ function roundValues(low, high, rough, least) {
   return values.length ? values : middles.filter((middle) => low <= middle && middle <= high).slice(0, 1);
 }
 
-/** @type {(first: number, end: number) => number[]} the whole numbers from `first` on that are below `end` */
+/** @type {(first: number, end: number) => number[]} Returns the integers from `first` up to, but excluding, `end`. */
 export function range(first, end) {
   const numbers = [];
   for (let number = first; number < end; number++) numbers.push(number);
@@ -192,12 +218,12 @@ export function durationText(seconds) {
   return `${seconds.toFixed(seconds < 99.95 ? 1 : 0)} s`;
 }
 
-// -- On a canvas -----------------------------------------------------------------------------------------------------
+// -- Painting on a canvas --------------------------------------------------------------------------------------------
 
 /** @typedef {{dark: boolean, font: string}} Theme */
 
 const MOST_WIDTHS = 5000;
-/** @type {Map<string, number>} of the texts that were measured: most labels are the same in the next drawing */
+/** @type {Map<string, number>} A cache of text widths. Most labels are the same from one redraw to the next. */
 const widths = new Map();
 
 /** @type {(context: CanvasRenderingContext2D, theme: Theme) => Measure} */
@@ -217,13 +243,14 @@ export function paint(context, theme, shapes) {
   /** @type {Record<string, any>} */
   const colours = { ...(theme.dark ? DARK : LIGHT) };
   for (const [number, colour] of colours.deep.entries()) colours[`term${number}`] = colour;
-  let font = ""; // to set one takes long
+  let font = ""; // setting `context.font` is slow, so it is set only when the font changes
   context.save();
   context.lineJoin = "round";
   context.textBaseline = "alphabetic";
   for (const shape of shapes) {
     context[shape.kind === "line" ? "strokeStyle" : "fillStyle"] = colours[shape.colour];
-    context.globalAlpha = shape.kind !== "area" ? 1 : shape.opacity * (theme.dark && shape.opacity < 0.2 ? 1.4 : 1); // a tint needs more on black
+    // Faint tints need more opacity on a dark background.
+    context.globalAlpha = shape.kind !== "area" ? 1 : shape.opacity * (theme.dark && shape.opacity < 0.2 ? 1.4 : 1);
     if (shape.kind === "label") {
       const wanted = `${shape.bold ? "600 " : ""}${shape.size}px ${theme.font}`;
       if (wanted !== font) context.font = font = wanted;

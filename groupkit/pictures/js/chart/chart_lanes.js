@@ -1,7 +1,11 @@
-// The named lanes of the chart: leaders, outages, stuck clients, and faults. A lane is one row of labelled pieces.
+// Builds and draws the lanes of the chart: leaders, outages, stuck clients and faults.
 //
-// No lane is empty, and each keeps its place. Each kind of fault has a lane of its own while there is room, and the other kinds share the last one.
-// Faults that overlap in one lane are cut into pieces, so that each piece names all that holds during it.
+// A *lane* is a named horizontal strip, and a *piece* is a labelled box in a lane. chart_layout.js defines the other
+// terms, and decides the order of the lanes. The functions here return only lanes that contain a piece.
+//
+// Each kind of fault gets its own lane as long as there is space, and the remaining kinds share the last lane. Faults
+// that overlap in one lane are split into pieces, so that each piece represents all the faults that are active during
+// it.
 
 import {
   SIZE,
@@ -19,13 +23,25 @@ import {
 /** @import {Band, Bar, Span} from "./chart_layout.js" */
 /** @import {View} from "./chart_view.js" */
 /** @import {Point, Scale, Shape, Strip} from "../base/shapes.js" */
-/** @typedef {[fill: string, opacity: number, inkOnIt: string, inkBesideIt?: string]} Tone */
 /**
- * `texts` are alternatives, the longest first. `bars` are the faults that it shows. One that `lasts` has an arrowhead.
- * The text of a sequel may stand close to the pieces before it.
+ * The colours of a piece: its fill, and the colour of a label on it or next to it. Without `inkBesideIt`, no label is
+ * placed next to the piece.
+ * @typedef {[fill: string, opacity: number, inkOnIt: string, inkBesideIt?: string]} Tone
+ */
+/**
+ * A labelled box in a lane.
+ *
+ * - `texts`: alternative labels, longest first.
+ * - `bars`: the faults or marks that the piece represents.
+ * - `lasts`: the piece has not ended, and gets an arrowhead if there is space.
+ * - `isSequel`: the piece continues the one before it, so its label may be placed close to earlier pieces.
  * @typedef {{start: number, end: number, tone: Tone, texts: string[], bars: Bar[], lasts?: boolean, isStriped?: boolean, isSequel?: boolean}} Piece
  */
-/** @typedef {{name: string, pieces: Piece[], look?: string, key?: string, hasRoomForTexts?: boolean}} Lane `look`: what it shows, such as the look of its bands. `key` tells lanes of one look apart */
+/**
+ * `look` is the kind of content, such as the `look` of the lane's bands. `key` distinguishes lanes with the same
+ * `look`. With `hasRoomForTexts`, labels may be placed next to pieces, however many pieces there are.
+ * @typedef {{name: string, pieces: Piece[], look?: string, key?: string, hasRoomForTexts?: boolean}} Lane
+ */
 
 /** @type {Record<string, Tone>} */
 const TONES = {
@@ -36,15 +52,16 @@ const TONES = {
   lastingFault: ["amber", 0.5, "ink", "amber_text"],
   violation: ["red", 0.95, "paper", "red"],
 };
-const JOINED = 24; // pixels: waits that are closer are one piece
-const APART = 14; // pixels between a text and another piece
-const HEAD = 6; // pixels of an arrowhead
-const [NARROW, TOUCHING] = [6, 3]; // pixels: the width of a fault, and its distance from the next one
-const MOST_NAMES = 3; // in a text; more are counted
-export const MOST_LISTED = 6; // faults in a text or a menu
-const MOST_BESIDE = 6; // in a lane with more pieces, no text stands beside one
+const JOINED = 24; // waits that are at most this many pixels apart are merged into one piece
+const APART = 14; // the minimum gap between a label and another piece, in pixels
+const HEAD = 6; // the length of an arrowhead, in pixels
+const [NARROW, TOUCHING] = [6, 3]; // in pixels: faults narrower than NARROW are merged if closer than TOUCHING
+const MOST_NAMES = 3; // a label lists up to this many peers or links; above that, it shows a count
+export const MOST_LISTED = 6; // the maximum number of faults listed in a label or a menu
+const MOST_BESIDE = 6; // in a lane with more pieces than this, no labels are placed next to pieces
 
-// The names of lanes, by the subject of their bars. Below such a name, a piece only needs to say who, or how much.
+// Lane names, keyed by the `subject` of the lane's bars. Because the name says what kind of fault it is, a piece only
+// needs to say who is affected (BY_MEMBERS) or by how much (BY_VALUE).
 /** @type {Record<string, string>} */
 const BY_MEMBERS = { down: "Down", frozen: "Frozen", isolated: "Isolated", cut: "Cut links" };
 /** @type {Record<string, string>} */
@@ -55,12 +72,12 @@ const BY_VALUE = {
   duplicate: "Duplicates",
   reorder: "Reordering",
 };
-/** @type {Record<string, string>} The pieces in these lanes have their whole labels. */
+/** @type {Record<string, string>} Pieces in these lanes keep their full labels. */
 const BY_DEVICE = { "slow disk": "Disks", "unsynced disk": "Disks", "fail disk": "Disks", drift: "Clocks" };
-export const OLD_LEADER = "Old leader"; // the name, and so the key, of the lane of leaders without a majority
+export const OLD_LEADER = "Old leader"; // the name, and also the key, of the lane for leaders without a majority
 
 /**
- * A lane for one row of leaders' bars. Those that lead at the same time have further rows.
+ * Returns the lane for one row of `View.leaderRows`. Peers that lead at the same time are in different rows.
  * @type {(bars: Bar[], row: number) => Lane}
  */
 export function leaderLane(bars, row) {
@@ -83,7 +100,7 @@ function leaderText({ look, leader, term, labels: [fullest] }) {
 }
 
 /**
- * The lanes of the outages and of the stuck clients.
+ * Returns a lane for the outages and a lane for the clients' waits, omitting either if it is empty.
  * @type {(bands: Band[], time: Scale) => Lane[]}
  */
 export function harmLanes(bands, time) {
@@ -104,7 +121,7 @@ export function harmLanes(bands, time) {
 
 /** @type {(band: Band, tone: Tone) => Piece} */
 function pieceOfBand(band, tone) {
-  const atLeast = band.began_earlier ? "≥ " : ""; // the recording lacks its beginning
+  const atLeast = band.began_earlier ? "≥ " : ""; // it started before the recording does
   return {
     start: band.start,
     end: band.end,
@@ -116,7 +133,8 @@ function pieceOfBand(band, tone) {
 }
 
 /**
- * Waits that are close together are one piece, with their count and their lengths.
+ * Returns the pieces for clients' waits. Waits that are close together are merged into one piece, which is labelled
+ * with their number and durations.
  * @type {(waits: Band[], time: Scale) => Piece[]}
  */
 function waitPieces(waits, time) {
@@ -132,9 +150,9 @@ function waitPieces(waits, time) {
     const longest = chain.reduce((one, other) => (lengthOf(other) > lengthOf(one) ? other : one));
     const piece = pieceOfBand(longest, TONES.stuck);
     const [start, end] = [chain[0].start, Math.max(...chain.map((wait) => wait.end))];
-    if (time.apart(lengthOf(longest), end - start) < 1) return piece; // the others lie within it
+    if (time.apart(lengthOf(longest), end - start) < 1) return piece; // the longest wait covers the others
     const count = `${chain.length} waits`;
-    // The shortest tells the reader from which length on a wait is counted.
+    // The shortest duration shows the reader how long a wait has to be in order to be counted.
     const [least, most] = [durationText(Math.min(...chain.map(lengthOf))), piece.texts[0]];
     const range = least === most ? `${most} each` : `${least} to ${most}`;
     return {
@@ -148,7 +166,8 @@ function waitPieces(waits, time) {
 }
 
 /**
- * At most `room` lanes for the faults and marks, but at least one. The kinds that began first come first.
+ * Returns the lanes for faults and marks, ordered by when each kind first occurs. The number of lanes is limited to
+ * `room`, or to one if `room` is smaller than that.
  * @type {(bars: Bar[], time: Scale, room: number) => Lane[]}
  */
 export function faultLanes(bars, time, room) {
@@ -174,13 +193,15 @@ function laneName({ look, subject }) {
 }
 
 /**
- * `isNamed`: the name of the lane says what kind these faults are.
+ * Splits the bars of one lane into pieces. `isNamed` is true if the lane's name already says what kind of fault they
+ * are.
  * @type {(bars: Bar[], time: Scale, isNamed: boolean) => Piece[]}
  */
 function faultPieces(bars, time, isNamed) {
   const [periods, instants] = [bars.filter((bar) => lengthOf(bar) > 0), bars.filter((bar) => lengthOf(bar) <= 0)];
   const moments = [...new Set(periods.flatMap(({ start, end }) => [start, end]))].sort((a, b) => a - b);
-  const waiting = periods.toSorted((one, other) => other.start - one.start); // the next one is the last
+  // latest first, so the next to start is at the end
+  const waiting = periods.toSorted((one, other) => other.start - one.start);
   const stretches = instants.map((bar) => ({ start: bar.start, end: bar.end, bars: [bar] }));
   /** @type {Bar[]} */
   let during = [];
@@ -189,7 +210,7 @@ function faultPieces(bars, time, isNamed) {
     while (waiting.at(-1)?.start === start) during.push(...waiting.splice(-1));
     if (during.length) stretches.push({ start, end: moments[place + 1], bars: [...during] });
   }
-  // Narrow stretches that touch each other are one piece.
+  // Merge narrow intervals that touch each other into one piece.
   /** @type {(typeof stretches[0] & {isNarrow: boolean})[]} */
   const joined = [];
   for (const stretch of stretches.sort((one, other) => one.start - other.start)) {
@@ -230,8 +251,10 @@ function faultTexts(bars, isNamed) {
 }
 
 /**
- * All of a lane but its name. A text stands on its piece. If that is too narrow, it stands beside it, where the lane is free.
- * Otherwise the tooltip has it.
+ * Returns the shapes of a lane, except for its name.
+ *
+ * A label is drawn on its piece. If the piece is too narrow, the label may go next to it, where the lane is free.
+ * Otherwise the information is available only in the tooltip.
  * @type {(view: View, lane: Lane, strip: Strip) => Shape[]}
  */
 export function laneShapes(view, { pieces, hasRoomForTexts }, strip) {
@@ -260,7 +283,10 @@ export function laneShapes(view, { pieces, hasRoomForTexts }, strip) {
   return [...bars, ...labels];
 }
 
-/** @typedef {{left: number, right: number, last: number, isWide: boolean, hasHead: boolean}} Outline `last` leaves a gap to the next piece */
+/**
+ * The horizontal extent of a piece. `last` is the right edge as drawn, which can leave a gap before the next piece.
+ * @typedef {{left: number, right: number, last: number, isWide: boolean, hasHead: boolean}} Outline
+ */
 
 /** @type {(view: View, piece: Piece) => Outline} */
 function outlineOf(view, { start, end, lasts = false }) {
@@ -287,7 +313,10 @@ function pieceShapes({ tone: [colour, opacity], isStriped }, { left, right, last
   return [paper, fill, ...(isStriped ? stripes(left, top, hasHead ? right - HEAD : last, bottom) : [])];
 }
 
-/** @type {(view: View, piece: Piece, outline: Outline, y: number) => Shape[]} nothing if no text fits on the piece */
+/**
+ * Returns the label to draw on a piece, or an empty array if none of its texts fits.
+ * @type {(view: View, piece: Piece, outline: Outline, y: number) => Shape[]}
+ */
 function labelOn({ measure }, { texts, tone: [, , ink], isStriped }, { left, right, last, hasHead }, y) {
   const text = fitting(texts, right - left - (hasHead ? 8 : 5), measure);
   if (!text) return [];
@@ -296,7 +325,8 @@ function labelOn({ measure }, { texts, tone: [, , ink], isStriped }, { left, rig
 }
 
 /**
- * The fullest text that is clear of the `taken` parts of the lane, with its place.
+ * Returns the first of a piece's texts that fits next to it, and its position. `taken` lists the occupied parts of the
+ * lane.
  * @type {(view: View, piece: Piece, taken: Span[]) => {text: string, left: number, right: number} | undefined}
  */
 function placeBeside(view, piece, taken) {
@@ -310,7 +340,8 @@ function placeBeside(view, piece, taken) {
 
   for (const text of piece.texts) {
     const width = measure(text, SIZE);
-    // Before a fault, its text would seem to say when it began. So it stands there only at the end of the chart.
+    // A label to the left of a fault would suggest that the fault began earlier. So it goes there only if it would not
+    // fit between the fault and the right edge of the chart.
     const onlyAfter = piece.bars.length && ownRight + 5 + width < time.last;
     for (const left of onlyAfter ? [ownRight + 5] : [ownRight + 5, ownLeft - 5 - width]) {
       const right = left + width;

@@ -1,10 +1,15 @@
-// Lays out the chart: a plot (chart_plot.js) above named lanes (chart_lanes.js), on one time axis. Lengths are pixels.
-// A band is a period in the chart: an outage of the group, or a stuck client.
-// A mark is a bar for a moment, such as a join. A fall is a moment at which the committed index went back.
+// Lays out the chart of a run, and declares the types of its data. Lengths are in pixels.
 //
-// The `look` of a bar is its style, such as "leads" or "minority" (it leads without a majority). Its `labels` are
-// alternatives, the longest first; "{duration}" in them stands for its length. A fault `lasts` if nothing has ended it
-// yet.
+// The chart consists of a plot of the commit index (chart_plot.js) above named lanes (chart_lanes.js), on a shared time
+// axis. The chart modules use these terms:
+//
+// - A *bar* is a labelled interval, such as a leadership or a fault. Its `look` is its style, such as "leads" or
+//   "minority" (leading without a majority). Its `labels` are alternatives, longest first, in which "{duration}" is a
+//   placeholder for its duration. `lasts` is true if it has not ended yet.
+// - A *mark* is a bar for an instantaneous event, such as a peer joining.
+// - A *band* is either an outage of the group or a *wait*, a period in which a client is stuck or failing.
+// - A *fall* is a drop in the commit index, which means that writes were lost.
+// - A *close-up* is a zoomed-in view, which shows more detail.
 
 import { OLD_LEADER, faultLanes, harmLanes, laneShapes, leaderLane } from "./chart_lanes.js";
 import { View } from "./chart_view.js";
@@ -15,8 +20,10 @@ import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../
 /** @import {ViewSetting} from "./chart_view.js" */
 /** @import {Shape} from "../base/shapes.js" */
 /**
- * A step with `since` is a sample, and the one before it was taken then. The steps between the two are not known. They are
- * spread evenly: a level line would say that nothing was committed.
+ * A commit index over time.
+ *
+ * A step that has `since` is a sample, and `since` is the time of the previous sample. The steps between the two
+ * samples are unknown. `indexAt` spreads them evenly, because a flat line would suggest that nothing was committed.
  * @typedef {[time: number, index: number, since?: number][]} Steps
  */
 /**
@@ -30,13 +37,13 @@ import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../
  * @property {string[]} labels
  * @property {string[]} members
  * @property {string} leader
- * @property {number | null} [colour] the term whose colour a rival takes
- * @property {string} [name] of a fault: what happened to whom, without a duration
+ * @property {number | null} [colour] the term whose colour to use instead, if another leader has this term's colour
+ * @property {string} [name] for a fault: what happened and to whom, without a duration
  * @property {boolean} [lasts]
  * @property {boolean} [isPartlyHealed]
- * @property {string[][]} [sides] of a split
- * @property {string} [valueLabel] of a setting or a split: only its value
- * @property {string | null} [nameLabel] only the name of the leader, shortened
+ * @property {string[][]} [sides] for a partition: the peers on each side
+ * @property {string} [valueLabel] for a link setting or a partition: a label with only its value
+ * @property {string | null} [nameLabel] a label with only the leader's name, shortened
  */
 /**
  * See groupkit/timeline/content/band.py, which explains each field.
@@ -50,11 +57,11 @@ import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../
  * @property {string} note
  * @property {string} reason
  * @property {boolean} began_earlier
- * @property {"elected" | "regained" | ""} [ending] An outage has this and the next three fields.
+ * @property {"elected" | "regained" | ""} [ending] This field and the next three are only for outages.
  * @property {string} [next_leader]
  * @property {[first: number, last: number] | null} [terms_without_winner]
  * @property {OpenPeriod | null} [stall]
- * @property {string} [noun] A wait has this and the rest.
+ * @property {string} [noun] This field and the remaining ones are only for waits.
  * @property {string} [word]
  * @property {boolean} [is_failing]
  * @property {OpenPeriod | null} [standstill]
@@ -63,32 +70,50 @@ import { SIZE, area, label, rectangle, timeText, timeTicks, vertical } from "../
  * @property {string} [next_peer]
  * @property {boolean} [finds_leader]
  */
-/** @typedef {[start: number, end: number | null]} OpenPeriod its end is null while it lasts */
-/** @typedef {{group: Steps, peers: Map<string, Steps>, absences: {peer: string, start: number, end: number}[], original: Steps | null, falls: Fall[], branches: Branch[], lingering: [start: number, end: number, wait: Band][]}} Commits */
+/** @typedef {[start: number, end: number | null]} OpenPeriod `end` is null while the period is ongoing. */
 /**
- * Another history than the group's: see groupkit/timeline/analysis/branches.py. A time is null while it has not come.
+ * The data for the plot of the commit index.
+ *
+ * - `absences`: periods in which a peer is not considered to be behind, for example because it has diverged.
+ * - `original`: in a fork, the commit index of the original run.
+ * - `lingering`: periods in which a client was still waiting after an outage, but too briefly to get a band.
+ * @typedef {{group: Steps, peers: Map<string, Steps>, absences: {peer: string, start: number, end: number}[], original: Steps | null, falls: Fall[], branches: Branch[], lingering: [start: number, end: number, wait: Band][]}} Commits
+ */
+/**
+ * A history that conflicts with the group's; see groupkit/timeline/analysis/branches.py. `end` and `until` are null
+ * while the branch is ongoing, or the peer is still on it.
  * @typedef {{shared: number, line: Steps, end: number | null, peers: [name: string, until: number | null, since: number][], moved: Span | null, instead: Steps | null}} Branch
  */
-/** @typedef {[time: number, before: number, after: number, labels: string[]]} Fall of the committed index, where writes were lost */
-/** @typedef {{leaders: Bar[] | null, commits: Commits | null, faults: Bar[], marks: Bar[], original: Bar[], first: number, now: number}} Content from the time `first` to `now` */
+/**
+ * A drop in the commit index, where writes were lost.
+ * @typedef {[time: number, before: number, after: number, labels: string[]]} Fall
+ */
+/**
+ * The data of a chart, from the time `first` to `now`. In a fork, `original` holds the bars of the original run.
+ * @typedef {{leaders: Bar[] | null, commits: Commits | null, faults: Bar[], marks: Bar[], original: Bar[], first: number, now: number}} Content
+ */
 /** @typedef {[left: number, right: number]} Span */
 /**
- * Where the parts of a chart stand.
+ * The vertical positions of the parts of a chart.
  * @typedef {object} Places
- * @property {number} ceiling above it, x is not a time of this chart
- * @property {number} top of the body: the plot, or the rows of the peers
- * @property {number} bottom of the body
- * @property {Lane[]} lanes below the body
- * @property {number} row from one lane to the next
+ * @property {number} ceiling anything above this, such as an overview, does not use the chart's time scale
+ * @property {number} top the top of the body, which is the plot or the rows of the peers
+ * @property {number} bottom the bottom of the body
+ * @property {Lane[]} lanes the lanes below the body
+ * @property {number} row the distance from one lane to the next
  * @property {number} axis the top of the time axis
  */
 
-export const GUTTER = 74; // for the names of the lanes
-export const MARGIN = 3; // on the right, for the dot at the end of the line
-const [ROW, LEAST_ROW] = [20, 14]; // from one lane to the next
-const [USUAL_LANES, OTHER_LANES] = [3.5, 2]; // in all, and those for which the faults leave room
-const LEAST_PLOT = 84; // with the usual lanes. Further ones take half of that, and then all get thinner
-export const SPACE = 6; // above and below the plot
+export const GUTTER = 74; // the width of the left margin, which holds the names of the lanes
+export const MARGIN = 3; // the width of the right margin, which holds the dot at the end of the line
+const [ROW, LEAST_ROW] = [20, 14]; // the usual and the minimum distance from one lane to the next
+// The lane height is chosen so that USUAL_LANES lanes fit. In a protocol with leaders, the faults must leave space for
+// OTHER_LANES lanes.
+const [USUAL_LANES, OTHER_LANES] = [3.5, 2];
+// The minimum height of the plot with the usual number of lanes. Additional lanes may take up to half of this height.
+// After that, all lanes get thinner.
+const LEAST_PLOT = 84;
+export const SPACE = 6; // the gap above and below the plot
 export const AXIS = 19; // the height of the time axis
 
 /** @type {(steps: Steps, time: number) => number} */
@@ -99,7 +124,7 @@ export function indexAt(steps, time) {
   return index + Math.floor(((next[1] - index) * (time - next[2])) / (next[0] - next[2]));
 }
 
-// A chart that is laid out: its shapes, and what a panel needs to find the thing under the pointer.
+// A chart that has been laid out: its shapes, and the geometry that a panel needs to find what is under the pointer.
 export class Chart {
   #shapes;
 
@@ -142,8 +167,11 @@ export class Chart {
 }
 
 /**
- * The chart of the dashboard and of a replay, which has to fit a given height. It has all shapes but those of the commits.
- * `seen` has the lanes of the drawings before, from the lowest up. A new lane is added, and so moves no other.
+ * Lays out the chart of the dashboard or of a replay, which must fit into `height`. The result does not include the
+ * shapes of the commit index, which `Plot` (chart_plot.js) draws.
+ *
+ * `seen` lists the keys of the lanes in earlier redraws, from the bottom up. New lanes are appended to it, so they
+ * appear on top and do not move the existing lanes.
  * @type {(setting: Omit<ViewSetting, "hadOldLeader">, height: number, seen: string[]) => Chart}
  */
 export function compactChart(setting, height, seen) {
@@ -160,7 +188,8 @@ function compactPlaces(view, height, seen) {
   const room = axis - 2 * SPACE - leastPlot;
   const usualRow = Math.floor(clamp(room / USUAL_LANES, LEAST_ROW, ROW));
 
-  // A discarded entry has harmed nobody, so only a close-up has it. A violation stands in the plot, if there is one.
+  // Discarded entries are harmless, so they appear only in close-ups. A violation is drawn in the plot, if there is
+  // one, rather than in a lane.
   /** @type {(bar: Bar) => boolean} */
   const hasLane = ({ look, subject }) => (look === "violation" ? !content.commits : subject !== "discard" || detailed);
   const lanesForFaults = Math.floor(room / usualRow) - (content.leaders ? OTHER_LANES : 1);
@@ -207,7 +236,11 @@ export function* timeAxis({ time, measure }, axis) {
   }
 }
 
-/** @type {(view: View, axis: number) => Shape[]} The headline counts the whole run, so a chart that lacks the start says so. */
+/**
+ * Returns a note if the start of the run is missing from the chart. It is needed because the headline covers the whole
+ * run.
+ * @type {(view: View, axis: number) => Shape[]}
+ */
 export function lateStart({ content: { first }, time }, axis) {
   return first > 0 && time.low <= first ? [label("Start left out", 0, axis + 11, "soft", "left", SIZE - 1)] : [];
 }

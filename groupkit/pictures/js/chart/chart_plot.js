@@ -1,7 +1,11 @@
-// The plot of the chart: the committed index over time, in the colour of the term that commits.
+// Plots the commit index over time, in the colour of the term that is committing.
 //
-// Each pixel is a *column*, with a time and an index. What was lost is red. Of two histories, the one that
-// survives is solid, and the other one dashed. While the clock runs, only harm has a label. A close-up also has the peers that are behind.
+// The plot is sampled once per horizontal pixel. Each sample is a *column*, with a time and an index. A *history* is a
+// committed log; there is more than one if peers have diverged. See chart_layout.js for the other terms.
+//
+// Lost writes are drawn in red. If two histories compete, the surviving one is solid and the lost one is dashed.
+// Close-ups also show the peers that are behind. Labels for histories and commit rates are mostly omitted while the
+// clock is running; see `Plot.shapes`.
 
 import { indexAt } from "./chart_layout.js";
 import { LabelRoom } from "./label_room.js";
@@ -12,29 +16,43 @@ import { SIZE, Scale, area, arrowDown, colourOfTerm, dot, label, line, range } f
 /** @import {View} from "./chart_view.js" */
 /** @import {Place} from "./label_room.js" */
 /** @import {Point, Shape, Strip} from "../base/shapes.js" */
-/** @typedef {{branch: Branch | null, first: number, indexes: number[]}} History its index in each column from `first` on. The group's has no branch */
-/** @typedef {{names: string[], first: number, indexes: number[], steps: Steps}} Lag the index of peers that are behind, in each column from `first` on, and the steps of the first of them */
-/** @typedef {[start: number, end: number, text: string]} Rate a period that the headline compares with another */
 /**
- * @typedef {object} PlotStyle in pixels
+ * The commit index of one history, in each column from `first` on. `branch` is null for the group's own history.
+ * @typedef {{branch: Branch | null, first: number, indexes: number[]}} History
+ */
+/**
+ * A period in which the peers `names` are behind the group. `indexes` is their commit index in each column from `first`
+ * on, and `steps` belongs to the first of these peers.
+ * @typedef {{names: string[], first: number, indexes: number[], steps: Steps}} Lag
+ */
+/**
+ * A period whose commit rate the headline compares with that of another period.
+ * @typedef {[start: number, end: number, text: string]} Rate
+ */
+/**
+ * @typedef {object} PlotStyle All lengths are in pixels.
  * @property {number} lineWidth
- * @property {number} leastStep lower steps become a slope, unless they are wide
- * @property {number} above the room above the highest index
- * @property {number} below and below the lowest
+ * @property {number} leastStep steps lower than this are drawn as a slope, unless they are wide
+ * @property {number} above the padding above the highest index
+ * @property {number} below the padding below the lowest index
  */
 
-// Pixels
+// Lengths, in pixels.
 /** @type {PlotStyle} */
 const COMPACT = { lineWidth: 2, leastStep: 4, above: 5, below: 1 };
-const WIDEST_SLOPED = 9; // wider steps can be counted, however low they are
-const OFF = 9; // from a line to the middle of its label
-const LEAST_BRANCH = 8; // a shorter history is not drawn
-const [LAG_LENGTH, LAG_DEPTH] = [6, 4]; // a smaller lag would hide behind the line of the group
+const WIDEST_SLOPED = 9; // steps wider than this can be told apart, however low they are
+const OFF = 9; // the distance from a line to the middle of its label
+const LEAST_BRANCH = 8; // a branch that is shorter than this is not drawn
+const [LAG_LENGTH, LAG_DEPTH] = [6, 4]; // a shorter or shallower lag would be hidden by the group's line
 
-const FEWEST_INDEXES = 3; // from the foot of the plot to its top
-const MOST_LABELS = 3; // outside a close-up
+const FEWEST_INDEXES = 3; // the minimum range of the index axis, in entries
+const MOST_LABELS = 3; // the maximum number of labels, except in a close-up
 
-/** @type {(history: History) => boolean} a level line, such as that of a dead peer, may be far away from the others */
+/**
+ * Whether a history's index increases. A flat line, such as that of a dead peer, can be far from the other lines, so
+ * only rising histories affect the range of the axis.
+ * @type {(history: History) => boolean}
+ */
 const rises = ({ indexes }) => indexes[0] < indexes[indexes.length - 1];
 
 /** @type {(branch: Branch, time: number) => string[]} */
@@ -57,7 +75,8 @@ export class Plot {
     this.times = view.columns();
     this.own = ownIndexes(commits, this.times);
     this.original = originalIndexes(commits, this.times);
-    this.parting = this.original.findIndex((value, column) => value !== this.own[column]); // of a fork and its original
+    // In a fork, the first column in which it differs from the original run. Otherwise, or if there is none, -1.
+    this.parting = this.original.findIndex((value, column) => value !== this.own[column]);
     this.others = otherHistories(commits, this.times);
     this.leads = view.leaderRows.flat().filter(({ look }) => look === "leads");
     this.leads.sort((one, other) => one.start - other.start);
@@ -68,7 +87,7 @@ export class Plot {
     this.shownOthers = this.others.filter((other) => rises(other) || (view.detailed && other.indexes[0] >= low));
   }
 
-  // The lowest and the highest index of the axis.
+  // Returns the lowest and the highest index on the axis.
   indexRange() {
     const all = [
       ...this.own,
@@ -77,14 +96,17 @@ export class Plot {
       ...this.view.losses.flatMap(([, before, after]) => [before, after]),
     ];
     const [least, most] = [Math.min(...all), Math.max(...all)];
-    const roomForLags = this.view.detailed ? Math.max(2, Math.round((most - least) / 4)) : 0; // of peers that are behind from the start
+    // Leave space for peers that are already behind at the left edge.
+    const roomForLags = this.view.detailed ? Math.max(2, Math.round((most - least) / 4)) : 0;
     const low = Math.max(0, least - roomForLags);
     return [low, Math.max(low + FEWEST_INDEXES, most)];
   }
 
   /**
-   * The whole plot of the compact chart. `explains`: also what is no harm has a label. The count is that of `shownTime`,
-   * the time of the ring.
+   * Returns all shapes of the plot in the compact chart.
+   *
+   * If `explains` is true, the histories and `rates` are labelled too. A close-up always labels the histories, and
+   * never the rates. The number of commits is given for `shownTime`, the time that the ring of peers is showing.
    * @type {(rates: Rate[], explains: boolean, shownTime?: number) => Shape[]}
    */
   shapes(rates, explains, shownTime = Infinity) {
@@ -96,11 +118,12 @@ export class Plot {
       ...this.originalLabel(),
       ...(explains && !detailed ? rates.flatMap((rate) => this.rateLabel(...rate)) : []),
     ];
-    const lags = detailed ? this.lagShapes() : []; // Their names get the room that is left.
+    const lags = detailed ? this.lagShapes() : []; // Their labels get whatever space is left.
     return [...this.total(...this.counts(shownTime)), ...areas, ...lags, ...lines, ...signs];
   }
 
-  // The lines of all histories, and the areas below them. Draw these before any label, so that it keeps clear of them.
+  // Returns the lines of all histories, and the areas below them. Call this before placing any label, so that the
+  // labels avoid the lines.
   histories() {
     const shapes = [
       ...(this.parting >= 0 ? [this.line(this.path(this.original), "idle", 1.2, true)] : []),
@@ -109,10 +132,14 @@ export class Plot {
     return { areas: shapes.filter(({ kind }) => kind === "area"), lines: shapes.filter(({ kind }) => kind === "line") };
   }
 
-  /** @returns {Shape[]} the dot at the end of the curve, lost writes, and a violation */
+  /**
+   * Returns the dot at the end of the curve, and the markers for lost writes and for a violation.
+   * @returns {Shape[]}
+   */
   signs() {
     const last = this.times.length - 1;
-    const losses = this.view.losses.toSorted((one, other) => other[1] - other[2] - (one[1] - one[2])); // the largest gets its label first
+    // Sort the largest loss first, so that it has the first choice of label position.
+    const losses = this.view.losses.toSorted((one, other) => other[1] - other[2] - (one[1] - one[2]));
     return [
       ...dot(...this.point(last, this.own[last]), 2.5, this.colourAt(this.times[last], null)),
       ...losses.flatMap((fall) => this.fall(fall)),
@@ -124,7 +151,10 @@ export class Plot {
     return this.shownOthers.flatMap((other) => this.historyLabels(other));
   }
 
-  /** @type {(shownTime: number) => [count: number, all: number]} the entries that are committed by that time, and by now */
+  /**
+   * Returns the number of entries committed by `shownTime`, and the number committed in total.
+   * @type {(shownTime: number) => [count: number, all: number]}
+   */
   counts(shownTime) {
     const { now } = this.view.content;
     const total = this.own[this.own.length - 1];
@@ -132,7 +162,10 @@ export class Plot {
     return [count, all];
   }
 
-  /** @type {(count: number, all: number) => Shape[]} `count` of `all` entries are committed at the time that is shown */
+  /**
+   * Returns the labels for the number of commits: `count` at the time being shown, out of `all`.
+   * @type {(count: number, all: number) => Shape[]}
+   */
   total(count, all) {
     const { top } = this.strip;
     return [
@@ -150,14 +183,16 @@ export class Plot {
   }
 
   /**
-   * The corners of a line. Steps that are too small to be counted become a slope. A standstill stays level.
-   * All lines of a plot have steps, or none has: a mixture would look like a change of the rate.
+   * Returns the vertices of a line. Steps that are too small to tell apart become a slope, but a period without commits
+   * stays flat.
+   *
+   * Either all lines in a plot are drawn with steps or none is, because a mixture would look like a change of rate.
    * @type {(indexes: number[], first?: number) => Point[]}
    */
   path(indexes, first = 0) {
     const points = indexes.map((value, column) => this.point(first + column, value));
     const step = 1 / this.index.unit;
-    const usualWait = points.length / new Set(indexes).size; // pixels from one step to the next
+    const usualWait = points.length / new Set(indexes).size; // the average number of pixels between steps
     if (!this.hasSteps) return simplified(points, Math.max(1.5, 1.3 * step), clamp(1.5 * usualWait, 4, 14));
     return points.flatMap(([x, y], column) =>
       [points[Math.max(0, column - 1)][1], y].map(
@@ -167,7 +202,7 @@ export class Plot {
   }
 
   /**
-   * A line that labels keep clear of.
+   * Returns a line, and registers it so that labels avoid it.
    * @type {(points: Point[], colour: string, width: number, dashed?: boolean) => Shape}
    */
   line(points, colour, width, dashed = false) {
@@ -176,7 +211,8 @@ export class Plot {
   }
 
   /**
-   * Places for the label of a line, above or below it. Lines rise, so there is room above on the left, and below on the right.
+   * Returns candidate positions for a line's label, above or below the line. Because lines rise, the free space is to
+   * the upper left and to the lower right.
    * @type {(first: number, indexes: number[], isBelow: boolean) => Place[]}
    */
   placesAlong(first, indexes, isBelow) {
@@ -200,7 +236,8 @@ export class Plot {
   // -- histories
 
   /**
-   * The colour of the last leader of a history by this time. Of several that lead at once, it is the one that has committed most.
+   * Returns the colour of a history's most recent leader at `time`. If several peers lead at that time, the one with
+   * the highest commit index is used.
    * @type {(time: number, branch: Branch | null) => string}
    */
   colourAt(time, branch) {
@@ -216,7 +253,7 @@ export class Plot {
   }
 
   /**
-   * The falls that take writes of this history back. Those that fit no other history are the group's.
+   * Returns the falls in which this history lost writes. A fall that matches no branch belongs to the group's history.
    * @type {(branch: Branch | null) => Fall[]}
    */
   fallsOf(branch) {
@@ -232,16 +269,19 @@ export class Plot {
   }
 
   /**
-   * A history in stretches of one colour. Under the group's own is a tint, except in an outage, and under what was lost a red wedge.
+   * Draws a history as a series of segments, each in one colour.
+   *
+   * The area under the group's own history is tinted, except during outages and in close-ups. Lost writes get a red
+   * wedge under the line.
    * @type {(history: History) => Shape[]}
    */
   history({ branch, first, indexes }) {
     const falls = this.fallsOf(branch);
-    /** @type {(column: number) => Fall | undefined} that which takes the writes of this column back */
+    /** @type {(column: number) => Fall | undefined} Returns the fall in which this column's writes are lost, if any. */
     const fallAt = (column) =>
       falls.find(([time, , after]) => this.times[first + column] < time && (branch || indexes[column] > after));
     const times = this.times.slice(first);
-    // What stands still in a band keeps its own stretch, so that no slope hides it.
+    // In the group's history, a band starts a new segment, so that smoothing does not turn its flat line into a slope.
     const looks = indexes.map((_, column) =>
       this.view.bands.filter(({ start, end }) => start <= times[column] && times[column] < end).map(({ look }) => look),
     );
@@ -257,7 +297,7 @@ export class Plot {
     for (let start = 0, end = 1; start < indexes.length - 1; start = end++) {
       const [colour, fall] = [colours[start], fallAt(start)];
       while (end < indexes.length - 1 && keys[end] === keys[start]) end++;
-      const hasFallen = indexes[end] < indexes[end - 1]; // its arrow draws that step
+      const hasFallen = indexes[end] < indexes[end - 1]; // the fall's arrow draws this step
       const points = [
         ...this.path(indexes.slice(start, end), first + start),
         this.point(first + end, indexes[hasFallen ? end - 1 : end]),
@@ -292,7 +332,8 @@ export class Plot {
   }
 
   /**
-   * The highest index in a column of the histories other than this one. The wedge of a loss ends there.
+   * Returns the index of the competing history in a column, which is the lower edge of the wedge of lost writes. For a
+   * branch, this is the group's index. For the group, it is the highest index of any branch.
    * @type {(column: number, branch: Branch | null) => number}
    */
   rivalAt(column, branch) {
@@ -302,7 +343,8 @@ export class Plot {
   }
 
   /**
-   * Says who holds another history, and who holds the group's meanwhile.
+   * Labels a branch with the peers that hold it, and the group's history with the peers that hold that at the same
+   * time.
    * @type {(history: History) => Shape[]}
    */
   historyLabels({ branch, first, indexes }) {
@@ -334,7 +376,7 @@ export class Plot {
     ];
   }
 
-  // -- broken safety
+  // -- lost writes and violations
 
   /** @type {(fall: Fall) => Shape[]} */
   fall([time, before, after, texts]) {
@@ -361,7 +403,8 @@ export class Plot {
   violation() {
     const { time, content, losses } = this.view;
     const mark = this.view.visible(content.marks).find(({ look }) => look === "violation");
-    if (!mark || losses.some(([moment]) => Math.abs(time.apart(mark.start, moment)) < OFF)) return []; // the arrow marks that moment
+    // Omit the marker if the arrow of a fall already marks this time.
+    if (!mark || losses.some(([moment]) => Math.abs(time.apart(mark.start, moment)) < OFF)) return [];
     const [x, y] = [time.pixel(mark.start), this.index.clipped(indexAt(this.commits.group, mark.start))];
     /** @type {Place[]} */
     const places = [
@@ -378,7 +421,7 @@ export class Plot {
     ];
   }
 
-  // -- what else has a name
+  // -- other labels
 
   /** @returns {Shape[]} */
   originalLabel() {
@@ -402,7 +445,10 @@ export class Plot {
     return this.labels.place([text], places, this.colourAt(this.times[last], null));
   }
 
-  /** @returns {Shape[]} a line for each lag whose name has room */
+  /**
+   * Returns a labelled line for each lag. A lag is omitted if there is no space for its label.
+   * @returns {Shape[]}
+   */
   lagShapes() {
     return this.lags().flatMap(({ names, first, indexes }) => {
       const places = [true, false].flatMap((isBelow) => this.placesAlong(first, indexes, isBelow));
@@ -412,16 +458,19 @@ export class Plot {
     });
   }
 
-  // The stretches in which peers can be seen to be behind, the longest first. Peers that fall behind together share one.
+  // Returns the periods in which peers are visibly behind the group, longest first. Peers that fall behind together
+  // share one `Lag`.
   lags() {
     const { own, times, index, commits } = this;
     /** @type {Map<string, Lag>} */
     const lags = new Map();
-    const hasLossyDisk = this.view.faults.some(({ subject }) => subject === "fault" || subject === "unsynced disk"); // "fault": a wipe
+    // A mark with the subject "fault" means that a peer restarted with an empty disk.
+    const hasLossyDisk = this.view.faults.some(({ subject }) => subject === "fault" || subject === "unsynced disk");
     const mayLose = hasLossyDisk || commits.falls.length + commits.branches.length > 0;
     for (const [name, steps] of commits.peers) {
       const away = commits.absences.filter(({ peer }) => peer === name);
-      // A restarted peer has its entries, although it does not know yet which of them are committed.
+      // A restarted peer normally still has its entries, even though it does not yet know which of them are committed.
+      // So drops in its commit index are ignored, unless entries may really have been lost.
       const reached = mayLose ? steps : withoutFalls(steps);
       const indexes = times.map((time) => indexAt(reached, time));
       const isBehind = (/** @type {number} */ column) =>
@@ -443,7 +492,8 @@ export class Plot {
 }
 
 /**
- * The committed index of the group at these times, without the rises that were moved to another history.
+ * Returns the group's commit index at each of `times`, excluding any rise that was moved to a branch (see
+ * groupkit/timeline/analysis/branches.py).
  * @type {(commits: Commits, times: number[]) => number[]}
  */
 export function ownIndexes({ group, branches }, times) {
@@ -456,7 +506,10 @@ export function ownIndexes({ group, branches }, times) {
   return own;
 }
 
-/** @type {(commits: Commits, times: number[]) => number[]} those of a fork's original, as far as that has run */
+/**
+ * Returns the commit index of a fork's original run at each of `times`, up to the end of that run.
+ * @type {(commits: Commits, times: number[]) => number[]}
+ */
 function originalIndexes({ original }, times) {
   if (!original) return [];
   const [end] = original[original.length - 1];
@@ -464,8 +517,10 @@ function originalIndexes({ original }, times) {
 }
 
 /**
- * The columns from one change of the index to the next. It is the mean of the middle half, so that standstills and bursts
- * do not count. The median would jump between two whole numbers while the chart moves.
+ * Returns the typical number of columns between changes of the index.
+ *
+ * This is the mean of the middle half of the widths, so that pauses and bursts do not affect it. The median would jump
+ * between two integers as the chart scrolls.
  * @param {number[]} indexes
  */
 function usualStepWidth(indexes) {
@@ -478,7 +533,7 @@ function usualStepWidth(indexes) {
   return middle.reduce((sum, width) => sum + width) / middle.length;
 }
 
-/** @type {(steps: Steps) => Steps} only the steps that reach a new height */
+/** @type {(steps: Steps) => Steps} Returns only the steps that reach a new maximum. */
 function withoutFalls(steps) {
   const rising = steps.slice(0, 1);
   for (const step of steps) if (step[1] > rising[rising.length - 1][1]) rising.push(step);
@@ -497,8 +552,8 @@ function otherHistories({ branches }, times) {
 }
 
 /**
- * The corners that a line needs to stay within `tolerance` pixels of these points (Douglas and Peucker), and
- * within `sideways` pixels to the left and right.
+ * Simplifies a line with the Douglas–Peucker algorithm. The result stays within `tolerance` pixels of the points, and
+ * also within `sideways` pixels of them horizontally.
  * @type {(points: Point[], tolerance: number, sideways: number) => Point[]}
  */
 function simplified(points, tolerance, sideways) {

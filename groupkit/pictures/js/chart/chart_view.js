@@ -1,4 +1,6 @@
-// What a chart has to show between two times: its bands, faults and leaders. It has a time scale, but no heights yet.
+// `View`: selects the bands, faults and leaders that a chart shows in a given time range.
+//
+// A view has a time scale but no vertical layout. chart_layout.js adds that, and defines the terms used here.
 
 import { range } from "../base/shapes.js";
 
@@ -7,16 +9,17 @@ import { range } from "../base/shapes.js";
 /**
  * @typedef {object} ViewSetting
  * @property {Content} content
- * @property {Band[]} bands of the whole run
+ * @property {Band[]} bands the bands of the whole run
  * @property {Scale} time
  * @property {Measure} measure
- * @property {boolean} detailed as in a close-up
- * @property {boolean} hadOldLeader an earlier drawing had the lane of old leaders. It stays when its bars get narrow
+ * @property {boolean} detailed whether to show the details of a close-up
+ * @property {boolean} hadOldLeader whether an earlier redraw had the lane for leaders without a majority. If so, the
+ *   lane stays even when its bars become narrow.
  */
 
-// Pixels
-const THINNEST = 2; // of a bar
-const NAMED_BAR = 12; // a leader without a majority has a bar only if that has room for its name
+// Lengths, in pixels.
+const THINNEST = 2; // the minimum width of a bar
+const NAMED_BAR = 12; // the width needed for a name; narrower bars of leaders without a majority are omitted
 
 const MOST_LEADER_ROWS = 3;
 
@@ -43,13 +46,16 @@ export class View {
     return bars.filter(({ start, end }) => start <= this.time.high && end >= this.time.low);
   }
 
-  /** @type {(start: number, end: number) => Span} the pixels of a bar, which is never too thin to be seen */
+  /**
+   * Returns the left and right pixel of a bar, widened if it would be too thin to see.
+   * @type {(start: number, end: number) => Span}
+   */
   ends(start, end) {
     const left = Math.min(this.time.clipped(start), this.time.last - THINNEST);
     return [left, Math.max(left + THINNEST, this.time.clipped(end))];
   }
 
-  // A time for each pixel, up to now.
+  // Returns one time per horizontal pixel. The last is the end of the time range, or the present if that is earlier.
   columns() {
     const { time } = this;
     const count = Math.max(1, Math.ceil(time.last - time.first));
@@ -59,8 +65,8 @@ export class View {
 }
 
 /**
- * The bars of each lane of leaders: those with a majority, those without one, and those of a fork's original.
- * A bar without a majority must be wider than `narrowest` pixels.
+ * Returns the bars for each lane of leaders: first the leaders with a majority, then those without one, and then the
+ * leaders of a fork's original run. A bar without a majority is kept only if it is wider than `narrowest` pixels.
  * @type {(view: View, narrowest: number) => Bar[][]}
  */
 function leaderRowsOf(view, narrowest) {
@@ -86,7 +92,8 @@ function leaderRowsOf(view, narrowest) {
 }
 
 /**
- * See `without_short_breaks` in groupkit/pictures/figure/rows.py.
+ * Joins the bars of a leader that lost its majority too briefly for the gap to be visible. This mirrors
+ * `without_short_breaks` in groupkit/pictures/figure/rows.py.
  * @type {(leaders: Bar[], time: Scale) => Bar[]}
  */
 function withoutShortBreaks(leaders, time) {
@@ -110,7 +117,8 @@ function withoutShortBreaks(leaders, time) {
 }
 
 /**
- * See `with_outages` in groupkit/timeline/content/bars/leader_bars.py.
+ * Corrects the leader bars for outages that were detected late. This mirrors `with_outages` in
+ * groupkit/timeline/content/bars/leader_bars.py.
  * @type {(leaders: Bar[], outages: Band[]) => Bar[]}
  */
 function withOutages(leaders, outages) {

@@ -1,27 +1,27 @@
-// Finds places for the labels of a plot, clear of its lines and of each other. Lengths are pixels.
+// Positions the labels of a plot so that they overlap neither its lines nor each other. Lengths are in pixels.
 //
-// Labels get their room in the order in which they ask for it, so the most important one asks first.
+// Space is allocated in the order in which it is requested, so place the most important label first.
 
 import { clamp } from "../base/drawing.js";
 import { BOLD, SIZE, boldLabel, label } from "../base/shapes.js";
 
 /** @import {View} from "./chart_view.js" */
 /** @import {Align, Point, Shape, Strip} from "../base/shapes.js" */
-/** @typedef {[x: number, y: number, align: Align]} Place of a label */
-/** @typedef {{left: number, right: number, y: number}} LabelBox `y` is its middle */
+/** @typedef {[x: number, y: number, align: Align]} Place A candidate position for a label. */
+/** @typedef {{left: number, right: number, y: number}} LabelBox `y` is the vertical centre. */
 
-const LINE = 12.5; // From one line of a label to the next.
+const LINE = 12.5; // The line height of a label.
 
 export class LabelRoom {
-  /** @type {Point[]} on the lines */
+  /** @type {Point[]} Points along the lines that labels must avoid. */
   points = [];
-  /** @type {LabelBox[]} of the labels so far */
+  /** @type {LabelBox[]} The boxes of the labels placed so far. */
   boxes = [];
 
   /**
    * @param {View} view
    * @param {Strip} strip
-   * @param {number} most the number of labels
+   * @param {number} most the maximum number of labels
    */
   constructor({ time, measure }, strip, most) {
     this.time = time;
@@ -30,7 +30,7 @@ export class LabelRoom {
     this.most = most;
   }
 
-  /** @param {Point[]} corners of a line that no label may cover */
+  /** @param {Point[]} corners the vertices of a line that labels must not cover */
   avoid(corners) {
     for (const [place, [x, y]] of corners.slice(1).entries()) {
       const [fromX, fromY] = corners[place];
@@ -40,12 +40,15 @@ export class LabelRoom {
     }
   }
 
-  /** @param {LabelBox} box of a label that has a fixed place */
+  /** @param {LabelBox} box the box of a label whose position is fixed */
   reserve(box) {
     this.boxes.push(box);
   }
 
-  /** @type {(texts: string[], places: Place[], colour: string) => Shape[]} the first text that has room at one of the places, or nothing */
+  /**
+   * Places the first of `texts` that fits at one of `places`. Returns its label, or an empty array if nothing fits.
+   * @type {(texts: string[], places: Place[], colour: string) => Shape[]}
+   */
   place(texts, places, colour) {
     const found = this.#take(texts, places, 1);
     return found ? [label(found.text, found.left, found.y, colour, "left")] : [];
@@ -57,7 +60,10 @@ export class LabelRoom {
     return found ? [boldLabel(found.text, found.left, found.y, colour, "left")] : [];
   }
 
-  /** @type {(lines: string[], x: number, y: number, colour: string) => Shape[]} all the lines, centred, with the last at `y`; or none */
+  /**
+   * Places a multi-line label, centred on `x`, with its last line at `y`. Returns an empty array unless all lines fit.
+   * @type {(lines: string[], x: number, y: number, colour: string) => Shape[]}
+   */
   placeLines(lines, x, y, colour) {
     const boxes = lines.map((text, place) => {
       const above = LINE * (lines.length - 1 - place);

@@ -1,4 +1,4 @@
-// Downloads a chart as a PNG file: the shapes that the page shows, below the lines of its heading. Lengths are pixels.
+// Downloads a chart as a PNG file, with its heading above the shapes that the page is showing. Lengths are in pixels.
 
 import { h } from "../base/drawing.js";
 import { BOLD, area, label, measureOn, paint, rectangle } from "../base/shapes.js";
@@ -7,9 +7,9 @@ import { BOLD, area, label, measureOn, paint, rectangle } from "../base/shapes.j
 /** @typedef {{text: string, size: number, colour: string, bold?: boolean}} HeadingLine */
 /** @typedef {{theme: Theme, shapes: Shape[], width: number, height: number}} Drawing */
 
-const SHARPNESS = 3; // pixels of the file for one of the page, which is enough for print
+const SHARPNESS = 3; // image pixels per page pixel, which is enough for printing
 const MARGIN = 8;
-const LEADING = 1.45; // the height of a line, in font sizes
+const LEADING = 1.45; // the line height, as a multiple of the font size
 
 /** @type {(name: string, heading: HeadingLine[], drawing: Drawing) => void} */
 export function downloadPng(name, heading, { theme, shapes, width, height }) {
@@ -37,7 +37,10 @@ export function downloadPng(name, heading, { theme, shapes, width, height }) {
   h("a", { download: `${name}.png`, href: canvas.toDataURL() }).click();
 }
 
-/** @type {(line: HeadingLine, width: number, measure: Measure) => string[]} no line for an empty text */
+/**
+ * Wraps a heading line to `width`. An empty text produces no lines.
+ * @type {(line: HeadingLine, width: number, measure: Measure) => string[]}
+ */
 function wrapped({ text, size, bold }, width, measure) {
   /** @type {string[]} */
   const lines = [];

@@ -1,27 +1,39 @@
-// Decides which indexes of the logs share a column, so that whole logs fit into the width of their panel.
+// Decides which log indexes share a column, so that entire logs fit into the width of the logs panel.
 //
-// Long logs begin as one folded column. It is split again and again, as long as the columns fit: first where the logs
-// differ and where each one ends, then where anything else changes. The room that is left goes to the newest entries, one
-// in each column. If there is no room for a split, a cell has several `Piece`s.
+// A column that covers a range of indexes is *folded*. Long logs start as a single folded column, which is split
+// repeatedly for as long as the columns still fit. The most important splits come first: where the logs differ, and
+// where each log ends. Other changes, such as the commit index, follow. Any remaining space goes to the newest entries,
+// which get one column each.
+//
+// If there is no space for a split, one cell contains several `Piece`s, which are runs of entries that look the same.
 
 import { hasValue } from "../base/drawing.js";
 import { termAt } from "../run/log_facts.js";
 
 /** @import {Log} from "../run/log_facts.js" */
-/** @typedef {{first: number, last: number}} Range of indexes, with both ends */
+/** @typedef {{first: number, last: number}} Range A range of log indexes, including both ends. */
 /** @typedef {Range & {left: number, width: number}} Column */
-/** @typedef {{room: number, cell: number, folded: number}} Widths in pixels: of all columns, of one index, of a range */
+/**
+ * Widths in pixels: of all columns together, of a column for one index, and of a folded column.
+ * @typedef {{room: number, cell: number, folded: number}} Widths
+ */
 /** @typedef {Range & {term: number | null, look: "committed" | "uncommitted" | "down" | "unknown" | "missing"}} Piece */
 
-const LEAST_UNFOLDED = 3; // entries at the end. Under a busy client the logs end at different ones of them all the time
-const NARROWEST_CELL = 27; // pixels
+// The number of newest entries that are given priority for columns of their own. With a busy client, the logs keep
+// ending at different ones of these entries.
+const LEAST_UNFOLDED = 3;
+const NARROWEST_CELL = 27; // in pixels
 
 /** @type {(numbers: Iterable<number>) => number[]} */
 const ascending = (numbers) => [...new Set(numbers)].sort((a, b) => a - b);
 
 /**
- * The columns from index 1 on. `difference`: see `firstDifference`. `struck`: the discarded entries that are shown.
- * `focus`: the index to which the reader has scrolled back, or null. The entries up to `snapshot` are drawn as one bar.
+ * Returns the columns, starting at index 1.
+ *
+ * - `difference`: the first index at which two logs differ, or null; see `firstDifference` in log_facts.js.
+ * - `struck`: the discarded entries that are shown, which are drawn struck through.
+ * - `focus`: the index that the user has scrolled back to, or null.
+ * - `snapshot`: the entries up to this index are drawn as a single bar.
  * @type {(logs: Log[], difference: number | null, struck: Range[], widths: Widths, focus: number | null, snapshot?: number) => Column[]}
  */
 export function columnsOf(logs, difference, struck, wanted, focus, snapshot = 0) {
@@ -36,7 +48,7 @@ export function columnsOf(logs, difference, struck, wanted, focus, snapshot = 0)
     );
 
   let starts = [1];
-  /** @type {(index: number) => boolean} Lets a column begin at `index`. Returns false if there is no room for that. */
+  /** @type {(index: number) => boolean} Starts a new column at `index`. Returns false if there is no space for it. */
   function split(index) {
     if (index < 1 || index > last || starts.includes(index)) return true;
     const more = ascending([...starts, index]);
@@ -59,7 +71,7 @@ export function columnsOf(logs, difference, struck, wanted, focus, snapshot = 0)
   unfold(newest, Math.max(snapshot + 1, newest + 1 - LEAST_UNFOLDED), -1);
   for (const log of logs) split((log.committed ?? 0) + 1);
   for (const { terms } of logs) {
-    // Where all logs are equal, a change of the term is only a change of colour within a cell.
+    // Where all logs agree, a new term only changes the colour within a cell, and does not start a column.
     for (const [first] of terms) if (first > (difference ?? last)) split(first);
   }
   unfold(newest, snapshot + 1, -1);
@@ -68,7 +80,8 @@ export function columnsOf(logs, difference, struck, wanted, focus, snapshot = 0)
 }
 
 /**
- * Long commands make cells wide. They get narrower before the few newest entries would be folded.
+ * Returns the widths, with narrower cells if that is needed to keep the few newest entries unfolded. This matters
+ * because long commands make the cells wide.
  * @type {(widths: Widths, last: number) => Widths}
  */
 function withRoomForNewest(widths, last) {
@@ -77,7 +90,7 @@ function withRoomForNewest(widths, last) {
 }
 
 /**
- * The columns that begin at the indexes `starts`. A range is folded only if that saves room.
+ * Returns the columns that begin at the indexes in `starts`. A range is folded only if that saves space.
  * @type {(starts: number[], end: number, widths: Widths) => Column[]}
  */
 function place(starts, end, { cell, folded }) {
@@ -97,7 +110,7 @@ function place(starts, end, { cell, folded }) {
 }
 
 /**
- * What a log has in a column, as ranges of entries that look alike.
+ * Splits the part of a log that lies in a column into ranges of entries that look the same.
  * @type {(log: Log, column: Range) => Piece[]}
  */
 export function piecesOf(log, column) {
@@ -112,7 +125,7 @@ export function piecesOf(log, column) {
 /** @type {(log: Log, index: number, term: number | null) => Piece["look"]} */
 function lookOf({ role, committed = 0, last }, index, term) {
   if (index > last) return "missing";
-  if (!hasValue(term)) return "unknown"; // in a snapshot, or dropped by the recorder
-  if (role === "down") return "down"; // it has forgotten what is committed
+  if (!hasValue(term)) return "unknown"; // the entry is in a snapshot, or the recorder has dropped it
+  if (role === "down") return "down"; // a peer that is down has forgotten its commit index
   return index <= committed ? "committed" : "uncommitted";
 }

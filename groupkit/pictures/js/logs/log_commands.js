@@ -1,20 +1,25 @@
-// The commands of different logs at one index: whether they are the same, and how to shorten them if they are not.
+// Compares the commands that different logs have at one index, and shortens them so that differences stay visible.
 
 import { entryAt } from "../run/state.js";
 
 /** @import {Log} from "../run/log_facts.js" */
 
-const LONGEST_TOLD = 8; // letters of a command
+const LONGEST_TOLD = 8; // the maximum length of a command that `commandWrittenTwice` returns, in characters
 
 /**
- * The command of each log that reaches `index`. It is undefined if the entry is too old for this page.
+ * Returns the command at `index` for each log that is long enough. An element is undefined if the entry is so old that
+ * the page does not have it.
  * @type {(logs: Log[], index: number) => (string | undefined)[]}
  */
 export const commandsAt = (logs, index) =>
   logs.filter(({ last }) => last >= index).map((log) => entryAt(log, index)?.[1]);
 
 /**
- * The short command that all logs have at the index at which they differ, or "". Its entries differ only in colour.
+ * Returns the command at `index` if it is short, is not a no-op, and is the same in all logs that reach that index.
+ * Otherwise returns "".
+ *
+ * The caller passes the index at which the logs differ. Entries with the same command differ only in their colour
+ * there.
  * @type {(logs: Log[], index: number) => string}
  */
 export function commandWrittenTwice(logs, index) {
@@ -24,8 +29,8 @@ export function commandWrittenTwice(logs, index) {
 }
 
 /**
- * Shortens `text` until it `fits`, and keeps the first letter in which it differs from the most similar of `others`.
- * Returns null if no other command differs from it.
+ * Shortens `text` until it `fits`, keeping the first character at which it differs from the most similar of `others`.
+ * Returns null if none of `others` differs from it.
  * @type {(text: string, others: (string | undefined)[], fits: (text: string) => boolean) => string | null}
  */
 export function shortenUnlike(text, others, fits) {
@@ -34,7 +39,8 @@ export function shortenUnlike(text, others, fits) {
 
   const place = Math.min(Math.max(...places), text.length - 1);
   for (let length = text.length; length > 1; length--) {
-    // What follows the difference says most, as the 100 of "balance=100". The letters before it fill the rest.
+    // The characters after the difference are the most informative, like the 100 in "balance=100". Any remaining space
+    // is filled with the characters before it.
     const start = Math.min(place, text.length - length);
     const end = start + length;
     const shown = `${start ? "…" : ""}${text.slice(start, end)}${end < text.length ? "…" : ""}`;

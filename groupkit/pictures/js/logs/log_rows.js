@@ -1,18 +1,25 @@
-// Decides which peers share a row of the logs. In a large group, peers with equal logs do, so that all logs fit into the panel.
+// Decides which peers share a row in the logs panel. In a large group, peers with equal logs share a row so that all
+// logs fit. A leader always has its own row.
 
 import { entryAt } from "../run/state.js";
 
 /** @import {Log} from "../run/log_facts.js" */
 /** @typedef {Log & {name: string, discard?: {first: number, entries: unknown[]}}} Peer */
-/** @typedef {Peer & {names: string[], isCounted: boolean}} Row the shortest log of the peers `names`, under a name for all of them */
+/**
+ * A row shows the shortest log of the peers in `names`, and its `name` describes all of them. `isCounted` is true if
+ * that name is a count, such as "7 peers".
+ * @typedef {Peer & {names: string[], isCounted: boolean}} Row
+ */
 
-export const MOST_SINGLE_ROWS = 9; // up to so many peers, each has its own row
-const LONGEST_NAMES = 8; // letters; a longer list of names becomes a count
+export const MOST_SINGLE_ROWS = 9; // in groups of up to this many peers, each peer has its own row
+const LONGEST_NAMES = 8; // a list of names with more characters than this is replaced by a count
 
 /**
- * The rows, in the order of their first peers. `difference`: the first index at which two logs differ, or null.
- * Running peers that have committed the index `recent` may differ in their newest entries: beside a busy client they are
- * a message apart all the time, and their rows would flicker. With Infinity, only equal logs share a row.
+ * Returns the rows, ordered by their first peer. `difference` is the first index at which two logs differ, or null.
+ *
+ * Running peers that have committed the index `recent` can share a row even if their newest entries differ. With a busy
+ * client, such peers are constantly one message apart, and separate rows would flicker. If `recent` is Infinity, only
+ * equal logs share a row.
  * @type {(peers: Peer[], difference: number | null, recent: number) => Row[]}
  */
 export function rowsOf(peers, difference, recent) {
@@ -38,13 +45,13 @@ export function rowsOf(peers, difference, recent) {
 }
 
 /**
- * What must be equal for two peers to share a row.
+ * Returns the values that must be equal for two peers to share a row.
  * @type {(peer: Peer, difference: number | null, recent: number) => unknown[]}
  */
 function signatureOf(peer, difference, recent) {
   const { role, terms, last, committed = -1, discard } = peer;
   const keepsUp = role !== "down" && committed >= recent;
-  const disputed = []; // without Raft's log matching, entries of one term may have different commands
+  const disputed = []; // without Raft's Log Matching property, entries with the same term can have different commands
   for (let index = Math.max(difference ?? Infinity, peer.base + 1); index <= last && !keepsUp; index++)
     disputed.push(entryAt(peer, index));
   const firstDisputed = difference === null ? null : entryAt(peer, difference);

@@ -8,7 +8,7 @@
 const PREFIX = "voters ";
 
 /**
- * Returns a copy of the log in which each entry with voters has a label in place of its text.
+ * Returns a copy of the log in which the text of each entry that changes the voters is replaced by a short label.
  * @template {Log & {discard?: {first: number, entries: Discarded[]}}} Peer
  * @param {Peer} log
  * @param {Meta} meta
@@ -17,7 +17,8 @@ const PREFIX = "voters ";
 export function withVoterChanges(log, meta) {
   if (!meta.voters?.length) return log;
   const names = meta.everyone ?? meta.peers;
-  const initial = log.base === 0 ? meta.voters : null; // an older entry that the page lacks may have changed them
+  // If the page lacks the oldest entries, one of them may have changed the voters.
+  const initial = log.base === 0 ? meta.voters : null;
   const texts = log.entries.map(([, text]) => text);
   const labels = labelsOf(texts, initial, names);
   const entries = log.entries.map((entry, position) => entry.with(1, labels[position]));
@@ -33,7 +34,8 @@ export function withVoterChanges(log, meta) {
 }
 
 /**
- * Returns the label of each of these consecutive entries. `voters` are those before the first entry, if they are known.
+ * Returns a label for each of these consecutive entries. `voters` is the set of voters before the first entry, or null
+ * if that is unknown.
  * @type {(texts: string[], voters: string[] | null, names: string[]) => string[]}
  */
 function labelsOf(texts, voters, names) {

@@ -1,12 +1,14 @@
-// The health line: who leads, what is broken, and whether one more failure would stop the group.
-// groupkit/timeline/content/health.py decides it. Here the verdict of the shown time is picked.
-// A band is a period in the chart: an outage of the group, or a stuck client.
-// The first line has the verdict's `present` in bold, and as many of its `phrases` as fit. The second one has the others,
-// the warnings, and how the group differs from plain Raft. `head` and `rests` are the same as one line of text.
+// Shows the *health line*, which says who leads, what is broken, and whether one more failure would stop the group.
 //
-// The `level` of a verdict is "starting" (the first election, or a handover), "well", "hurt" (the group works
-// despite a fault) or "stopped" (an outage, a split brain, lost writes or a violation).
-// Its `leaders` are names of peers.
+// groupkit/timeline/content/health.py computes the group's health over time. This module picks the value for the time
+// being shown, and adjusts it for *bands*: the outages and stuck clients in the chart. The value has these fields:
+//
+// - `level`: "starting" (the first election, or a handover), "well", "hurt" (the group works despite a fault) or
+//   "stopped" (an outage, a split brain, lost writes or a violation).
+// - `present` and `phrases`: the first line on screen shows `present` in bold, followed by as many `phrases` as fit.
+//   The second line shows the remaining phrases, the warnings, and how the group differs from standard Raft.
+// - `head` and `rests`: the health as a single line of text, which is `head` followed by one of `rests`.
+// - `leaders`: the names of the working leaders.
 
 import { deepColour, h, setAttribute, setData, setText } from "../base/drawing.js";
 import { isFocused } from "../run/story.js";
@@ -15,7 +17,7 @@ import { isFocused } from "../run/story.js";
 /** @typedef {[text: string, kind: "damage" | "fault" | "fine" | "warning"]} Phrase */
 
 /**
- * The bands of the chart at the time that is shown.
+ * Returns the bands that are in progress at the time being shown.
  * @type {(store: any) => Band[]}
  */
 const lastingBands = (store) =>
@@ -24,7 +26,8 @@ const lastingBands = (store) =>
   );
 
 /**
- * No row says that a client is stuck, or that the first election is overdue. That comes with the bands of the chart.
+ * Returns the group's health at the time being shown. No recorded event says that a client is stuck or that the first
+ * election is overdue, so this information is taken from the chart's bands.
  * @type {(store: any) => {level: string, head: string, rests: string[], present: string, leader_name?: string, phrases: Phrase[]}}
  */
 export function healthOf(store) {
@@ -43,7 +46,10 @@ export function healthText(store) {
 }
 
 /**
- * The verdict's warnings outlast a heal by milliseconds. Slow motion would keep them below "all 5 up" for many seconds.
+ * Returns the phrases to show.
+ *
+ * Warnings remain for a few milliseconds after a fault is healed. In slow motion they would stay below "all 5 up" for
+ * many seconds, so they are hidden during a focused scene (see `isFocused`) if no fault remains.
  * @type {(store: any) => Phrase[]}
  */
 function shownPhrases(store) {
@@ -62,7 +68,7 @@ export class HealthLine {
     this.text = h("p", { role: "status" }, this.head, " ", this.rest);
     this.second = h("div", { class: "gk-warning", role: "status" });
     this.element = h("div", { class: "gk-health" }, this.text, this.second);
-    this.fitted = ""; // the words and the width for which the lines were filled
+    this.fitted = ""; // the text and width for which the lines were last filled
   }
 
   /** @param {any} theme */
@@ -77,7 +83,7 @@ export class HealthLine {
     setData(this.element, { level });
     this.writeHead(present, leaderName);
     setData(this.head, { leader: leaders[0] });
-    // A single leader is good news also while something else is broken, unless the chart has an outage.
+    // A single leader is shown in its term's colour even if something else is broken, except during an outage.
     const serves = leaders.length === 1 && !lastingBands(store).some(({ look }) => look === "outage");
     setAttribute(this.head, "style", serves ? `color:${deepColour(theme, peers.get(leaders[0])?.term)}` : "");
     const wanted = [present, phrases, store.meta.settings, Boolean(store.story), this.text.clientWidth].join();
@@ -89,7 +95,8 @@ export class HealthLine {
   }
 
   /**
-   * The name of a single leader has its own element. Without a mark, the name "a" reads as an article.
+   * Writes the bold start of the line. If `present` begins with the name of the only leader, pass that as `name`. The
+   * name gets its own styled element, because a plain "a" would be read as an article.
    * @type {(present: string, name?: string) => void} `name`: the leader's, if `present` begins with it
    */
   writeHead(present, name) {
@@ -105,7 +112,8 @@ export class HealthLine {
     const first = fillWith(this.rest, this.text, news, news, 0);
     const { settings } = this.store.meta;
     const others = phrases.slice(first).filter(([, kind]) => kind !== "fine");
-    // The ring shows the faults too, but not the warnings. So all faults but one go first.
+    // The ring of peers also shows the faults, but not the warnings. So if space is short, all faults except the first
+    // are dropped before any warning is.
     const further = others.filter(([, kind]) => kind === "fault").slice(1);
     fillWith(
       this.second,
@@ -120,7 +128,8 @@ export class HealthLine {
 }
 
 /**
- * Adds the rules that are off to a `line`. If it then has more than so many `rows`, their explanations in brackets go.
+ * Appends `settings`, which names the rules that are turned off, to `line`. If the line then needs more than `rows`
+ * rows, the explanations in parentheses are removed.
  * @type {(line: HTMLElement, settings: string, rows: number) => void}
  */
 function appendSettings(line, settings, rows) {
@@ -130,8 +139,8 @@ function appendSettings(line, settings, rows) {
 }
 
 /**
- * Writes as many phrases into `element` as fit into one row of its `line`, but at least `fewest`. Those at the end of
- * `byImportance` go first. Returns how many are left.
+ * Fills `element` with as many phrases as fit in one row of `line`, but keeps at least `fewest`. Phrases at the end of
+ * `byImportance` are dropped first. Returns the number of phrases that were kept.
  * @type {(element: HTMLElement, line: HTMLElement, phrases: Phrase[], byImportance: Phrase[], fewest: number) => number}
  */
 function fillWith(element, line, phrases, byImportance, fewest) {

@@ -1,7 +1,10 @@
-// The clients: a small computer beside each peer that is written to, with a short arrow. It has words only while a call
-// waits or fails. groupkit/timeline/content/clients.py finds what each client does.
+// Draws the clients in the *ring*, the diagram that shows the peers in a circle.
 //
-// From the store (store.js): `clock()` is the time that is shown, and `rate` its speed in virtual seconds per wall
+// A *sign* is a small rounded label, such as "client", that is joined by a short line to the peer receiving the
+// requests. It can also show a status if a request is failing or has waited for a long time.
+// groupkit/timeline/content/clients.py works out what each client is doing.
+//
+// From the store (store.js), `clock()` is the time being shown, and `rate` is its speed in virtual seconds per real
 // second. `meta.election` is the shortest election timeout.
 
 import { chipSize, clamp, drawChip, h, setAttribute, strokeLines } from "../base/drawing.js";
@@ -11,17 +14,18 @@ import { isRepairShown, storyOf } from "../run/story.js";
 /** @import {FreeRoom, Ring} from "./ring_labels.js" */
 /**
  * @typedef {object} Client
- * @property {string} peer that of its newest call
- * @property {Record<string, number>} [open] for each peer at which it waits, since when
- * @property {number} [fails] when the first failed call began, if no later one has succeeded
+ * @property {string} peer the peer that received the client's latest request
+ * @property {Record<string, number>} [open] for each peer at which the client is waiting, when the wait began
+ * @property {number} [fails] when the first failed request began, if no later request has succeeded
  */
 /** @typedef {{peer: string, name: string, waited: number, fails: boolean, clients: number}} Sign */
 
-const NOTICED = 0.5; // seconds of wall time: shorter waits would only flicker
-const LEAD = 17; // pixels from a peer to the sign
+const NOTICED = 0.5; // in real seconds; showing shorter waits would only cause flicker
+const LEAD = 17; // the distance from a peer to its sign, in pixels
 
 /**
- * A sign for each peer at which a client runs or a call waits. Client 0 stands for calls from cells, and for Write.
+ * Returns a sign for each peer at which a client is running or a request is waiting. Client 0 represents the requests
+ * made from notebook cells and with the *Write* button.
  * @param {any} store
  * @returns {Sign[]}
  */
@@ -30,7 +34,7 @@ export function signsOf(store) {
   /** @type {Map<string, {number: number, since: number, fails: boolean}[]>} */
   const atPeers = new Map();
   for (const [number, { peer: last, open, fails }] of /** @type {Map<number, Client>} */ (store.cluster().clients)) {
-    // `stops` has the time at which each client was stopped. For the others, `undefined <= time` is false.
+    // `stops` holds the time at which each client was stopped. If a client has no entry, `undefined <= time` is false.
     const runs = number > 0 && !(store.stops.get(number) <= time);
     const failsSince = number > 0 ? fails : undefined;
     for (const [peer, since] of Object.entries(open ?? (runs ? { [last]: time } : {}))) {
@@ -66,16 +70,19 @@ export class ClientSigns {
     const { rate, meta } = this.store;
     const story = storyOf(this.store);
     const texts = [];
-    const wouldHideRepair = !ring.big && isRepairShown(this.store) && Object.keys(story?.words ?? {}).length > 0; // in a crowd, a sign stands among the links
+    // With many peers, a sign may be placed among the links, where it would hide the messages of a log repair.
+    const wouldHideRepair = !ring.big && isRepairShown(this.store) && Object.keys(story?.words ?? {}).length > 0;
     for (const { peer, name, waited, fails, clients } of wouldHideRepair ? [] : signsOf(this.store)) {
       const spot = ring.spots.get(peer);
       if (!spot) continue;
       const present = clients > 1 ? "wait" : "waits";
-      const verb = story ? "waited" : present; // with a clock that nearly stands, "waits 2 s" reads as a countdown
+      // In slow motion the clock barely moves, so "waits 2 s" would be read as a countdown.
+      const verb = story ? "waited" : present;
       const waits = waited > 1e-6 && waited >= NOTICED * rate;
       const isLong = waits && waited > meta.election / 2;
       const status = fails && !isLong ? "calls fail" : waits ? `${fails ? "stuck" : verb} ${durationText(waited)}` : "";
-      // The sentences of slow motion speak of a client. In a crowd or an election they need the room more than its status does.
+      // Slow-motion captions say "client", so the sign does too. With many peers or during an election, slow motion
+      // omits the status to save space.
       const noun = story && name === "call" ? "client" : name;
       const hasRoom = !story || (ring.big && !["votes", "won"].includes(this.store.slowPhase));
       const lines = (fails || isLong) && hasRoom ? [noun, status] : [noun];

@@ -1,4 +1,7 @@
-// The words on the messages of the ring, while they are slow enough to read. A word has the place of its message's dart.
+// Labels the messages that travel between peers in the ring, when they move slowly enough to be read.
+//
+// A message's *word* is a short label such as "vote?", which is drawn instead of the usual arrowhead (the *dart*). If
+// too many messages have a word, they form a *crowd* and are drawn as dots.
 
 import { drawArrow, drawCircle, label, strokeLines } from "../base/drawing.js";
 import { WORD_HEIGHT, wordWidth } from "./ring_drawing.js";
@@ -8,30 +11,34 @@ import { storyOf } from "../run/story.js";
 /** @import {Box, Ring} from "./ring_labels.js" */
 /** @typedef {{message: any, x: number, y: number, angle: number, colour: string, word: string, isCut?: boolean}} Drawn */
 
-const MOST_WORDS = 8; // more messages with a word are a crowd
+const MOST_WORDS = 8; // more labelled messages than this are a crowd
 const MOST_EXAMPLES = 4;
-const TAIL = 18; // pixels
-const SIDESTEPS = [0, 8, -8, 16, -16, 24, -24, 32, -32]; // pixels across the way of a message
+const TAIL = 18; // the length of a dot's tail, in pixels
+const SIDESTEPS = [0, 8, -8, 16, -16, 24, -24, 32, -32]; // offsets perpendicular to a message's path, in pixels
 
 /**
- * The word of a message, or "" if it is routine. That of a user's protocol is its kind.
+ * Returns the label for a message, or "" if the message is routine. Messages of a user-defined protocol are labelled
+ * with their kind. A slow-motion scene can supply its own labels instead.
  * @type {(message: any, store: any, cluster: any) => string}
  */
 export function wordOf({ number, kind, good, src, dst, isPre }, store, { peers }) {
   const ofScene = storyOf(store)?.words;
   if (ofScene) return ofScene[number] ?? "";
   if (!store.meta.messages.includes(kind)) return good === false ? `${kind}: no` : kind;
-  if (isPre && [...peers.values()].some(({ ballot }) => ballot && !ballot[0])) return ""; // a real election has overtaken it
-  if (kind === "vote_reply" && storyOf(store) && store.slowPhase === "won") return ""; // it comes too late to matter
+  // Do not label a pre-vote once a real election has started.
+  if (isPre && [...peers.values()].some(({ ballot }) => ballot && !ballot[0])) return "";
+  if (kind === "vote_reply" && storyOf(store) && store.slowPhase === "won") return ""; // too late to affect the result
   if (kind === "vote_reply") return good ? "yes" : "no";
   if (kind.endsWith("vote")) return kind === "vote" ? "vote?" : "pre-vote?";
-  const isFirst = /^(heartbeat|append)$/.test(kind) && peers.get(dst).leader !== src && peers.get(dst).role !== "down"; // of a new leader
+  // Whether this is a leader's first contact with a running peer, which does not follow it yet.
+  const isFirst = /^(heartbeat|append)$/.test(kind) && peers.get(dst).leader !== src && peers.get(dst).role !== "down";
   if (!isFirst) return "";
   return kind === "append" ? "entry" : "heartbeat";
 }
 
 /**
- * Whether so many messages have a word that they are drawn as dots. The requests of three candidates always cross.
+ * Whether the labelled messages should be drawn as dots. This is the case if there are too many, or if they involve
+ * three or more candidates, whose messages would cross.
  * @type {(drawn: Drawn[]) => boolean}
  */
 export function isCrowd(drawn) {
@@ -40,14 +47,15 @@ export function isCrowd(drawn) {
   return messages.length > MOST_WORDS || candidates.size > 2;
 }
 
-/** @type {(message: any) => string} the peer whose election a message is about, or "" */
+/** @type {(message: any) => string} Returns the candidate whose election a message belongs to, or "". */
 function candidateOf({ kind, src, dst }) {
   if (kind === "vote" || kind === "prevote") return src;
   return kind === "vote_reply" ? dst : "";
 }
 
 /**
- * The messages of one candidate in a crowd. They keep their words, as an example for the dots of its rivals.
+ * Returns the messages of one candidate in a crowd, or none if it has too many. They keep their labels, as examples of
+ * what the other candidates' dots mean.
  * @type {(drawn: Drawn[]) => Drawn[]}
  */
 export function ofFirstCandidate(drawn) {
@@ -61,8 +69,12 @@ export function ofFirstCandidate(drawn) {
 }
 
 /**
- * The messages whose word covers no peer, no other word and none of the `texts`. The oldest come first, so each keeps its word.
- * Those that a partition stops come last. With `maySidestep`, a message without room is moved a little off its way.
+ * Returns the messages whose label fits, each with its box. A label must not cover a peer, another label or any of
+ * `texts`.
+ *
+ * The oldest messages are placed first, so that a message keeps its label once it has one. Messages that are blocked by
+ * a partition are placed last. If `maySidestep` is true, a message that does not fit may be moved slightly off its
+ * path, which changes its `x` and `y`.
  * @type {(drawn: Drawn[], ring: Ring, texts: Box[], maySidestep?: boolean) => Map<Drawn, Box>}
  */
 export function withRoomForWords(drawn, { spots, radius, big }, texts, maySidestep = false) {
@@ -72,9 +84,11 @@ export function withRoomForWords(drawn, { spots, radius, big }, texts, maySidest
   for (const one of oldestFirst.toSorted((a, b) => Number(a.isCut) - Number(b.isCut))) {
     for (const aside of maySidestep && !one.isCut ? SIDESTEPS : [0]) {
       const [x, y] = [one.x - aside * Math.sin(one.angle), one.y + aside * Math.cos(one.angle)];
-      const box = boxAround(x, y, wordWidth(one.word), big ? WORD_HEIGHT + 1 : 2 * WORD_HEIGHT); // a crowd needs air
+      // With many peers, leave more space between the labels.
+      const box = boxAround(x, y, wordWidth(one.word), big ? WORD_HEIGHT + 1 : 2 * WORD_HEIGHT);
       const coversText = [...boxes.values(), ...texts].some((other) => overlap(box, other) > 0);
-      const coversPeer = bodies.some((body) => overlap(box, body) > 20); // the corners of both boxes are empty
+      // Allow a small overlap, because the corners of both boxes are empty.
+      const coversPeer = bodies.some((body) => overlap(box, body) > 20);
       if (coversText || coversPeer) continue;
 
       boxes.set(Object.assign(one, { x, y }), box);
@@ -85,7 +99,7 @@ export function withRoomForWords(drawn, { spots, radius, big }, texts, maySidest
 }
 
 /**
- * A message in a crowd, with a tail that shows where it comes from. A reply is hollow, and a refusal is a cross.
+ * Draws a message as a dot, with a tail that shows where it comes from. A reply is hollow, and a refusal is a cross.
  * @type {(context: CanvasRenderingContext2D, theme: any, drawn: Drawn, isHollow: boolean) => void}
  */
 export function drawDot(context, theme, { message, x, y, angle, colour }, isHollow) {
@@ -100,13 +114,14 @@ export function drawDot(context, theme, { message, x, y, angle, colour }, isHoll
 }
 
 /**
- * A plate with a tip in the direction of flight. As with darts, that of a reply is hollow.
+ * Draws a message as a rounded label, with a tip that points in its direction of travel. As with darts, a reply is
+ * hollow.
  * @type {(context: CanvasRenderingContext2D, theme: any, drawn: Drawn, isHollow: boolean) => void}
  */
 export function drawWord(context, theme, { word, x, y, angle, colour }, isHollow) {
   const [across, down, cos, sin] = [wordWidth(word) / 2, WORD_HEIGHT / 2, Math.cos(angle), Math.sin(angle)];
   const far = Math.min(across / Math.abs(cos), down / Math.abs(sin)) + 4;
-  const isLost = colour === theme.amber; // light type is hard to read on amber
+  const isLost = colour === theme.amber; // light text is hard to read on amber
   const [fill, ink] = isHollow || isLost ? [theme.paper, theme.ink] : [colour, theme.paper];
   drawArrow(context, [x + far * cos, y + far * sin], angle, 6, colour);
   context.beginPath();

@@ -1,15 +1,25 @@
-// The words beside the peers of the ring. What all running peers share stands once, below the ring. What stays different is
-// bold, and what is broken has the colour of harm. Each block of words takes the free place around its peer that is nearest
-// to its usual one.
+// Chooses and positions the labels next to the peers in the *ring*, the diagram that shows the peers in a circle.
 //
-// A peer (state.js) has only the fields that its protocol defines. `machine` is the state of its state machine, and
-// `values` are the attributes of a user's node, both as `Fact`s. `leader` is the name of the peer that it follows. A
-// candidate's `ballot` is [is it a pre-vote?, who granted, who refused].
-// `cluster.health` has `leaders` (the names of those with a majority), `title` (their role if it is a word such as
-// "primary", or ""), `signs` (name -> what is wrong, such as "cut off") and `removed` (the former voters).
-// From the store (store.js): `clock()` is the time that is shown, and `rate` its speed in virtual seconds per wall
-// second. `meta.election` is the shortest election timeout. `history.group` lists [time, committed index].
-// `history.timesOutside` are the periods before a peer joins and after it leaves.
+// Information that all running peers share is shown once, below the ring. Lasting differences are bold, and faults use
+// the theme's `harmInk` colour. Each peer's block of labels takes the free position that is closest to its preferred
+// one. The *hint* is the text that appears when the pointer is over a peer.
+//
+// A peer (state.js) has only the fields that its protocol defines. These include:
+// - `machine` and `values`: the state of its state machine, and the attributes of a user-defined node, as `Fact`s.
+// - `leader`: the name of the peer that it follows.
+// - `ballot`: for a candidate, [whether it is a pre-vote, the peers that granted a vote, the peers that refused].
+//
+// From `cluster.health`:
+// - `leaders`: the names of the leaders that have a majority.
+// - `title`: the protocol's word for a leader, such as "primary", or "" if it is "leader".
+// - `signs`: what is wrong with each peer, by name, such as "cut off".
+// - `removed`: the former voters.
+//
+// From the store (store.js):
+// - `clock()` and `rate`: the time being shown, and its speed in virtual seconds per real second.
+// - `meta.election`: the shortest election timeout.
+// - `history.group`: the group's commit index, as a list of [time, index].
+// - `history.timesOutside`: the periods before a peer joins and after it leaves.
 
 import { TAU, clamp, hasValue, label, plural, shorten } from "../base/drawing.js";
 import { firstDifference, haveDiverged, recentIndex } from "../run/log_facts.js";
@@ -18,28 +28,37 @@ import { isChanging, sidesOf, votersOf } from "../run/state.js";
 import { isFocused, labelsOf, namedPeers, storyOf } from "../run/story.js";
 
 /** @import {Values} from "./ring_values.js" */
-/** @typedef {{x: number, y: number, angle: number}} Spot */
-/** @typedef {{spots: Map<string, Spot>, radius: number, cx: number, cy: number, rx: number, ry: number, width: number, height: number, big: boolean, namesInside: boolean}} Ring */
+/** @typedef {{x: number, y: number, angle: number}} Spot A peer's position in the ring. */
+/**
+ * The result of `layoutRing` (ring_layout.js). `big` means that there are few enough peers to draw them large.
+ * @typedef {{spots: Map<string, Spot>, radius: number, cx: number, cy: number, rx: number, ry: number, width: number, height: number, big: boolean, namesInside: boolean}} Ring
+ */
 /** @typedef {[left: number, top: number, right: number, bottom: number]} Box */
-/** @typedef {[name: string, text: string, ...variant: number[]]} Fact values with the same text differ if their `variant` does */
+/**
+ * A named value of a peer. Two values with the same text are still different if their `variant` differs.
+ * @typedef {[name: string, text: string, ...variant: number[]]} Fact
+ */
 /** @typedef {{text: string, look: "quiet" | "plain" | "bold" | "votes" | "harm", variant?: number[], isBallot?: boolean}} Line */
 
-const LINE = 14; // pixels
-export const MOST_WITH_FACTS = 12; // peers; with more, only the hint at a peer has its attributes
-const MOST_NAMES = 26; // beside the ring
-const LONGEST_NAMES = 16; // letters, of a list of peers
-const MOST_ALIKE = 2; // peers with the same fault or count of votes beside them
-const MOST_WITH_ROOM = 5; // peers that have room for several lines each
-const MOST_WITH_TALLIES = 7; // peers; with more, the count of votes of a whole side stands below the ring
-const FEW_SIGNS = 3; // so many broken peers have their word also in a crowd
-const ROLES_WITH_SIGNS = new Set(["leader", "candidate", "follower", "observer", "down", "peer", "left"]); // "peer": without a role
-const TOUCH = 40; // the cost of a place whose corner touches something
+const LINE = 14; // the line height, in pixels
+export const MOST_WITH_FACTS = 12; // with more peers than this, attributes are generally not shown next to them
+const MOST_NAMES = 26; // with more peers than this, only leaders get their name next to them
+const LONGEST_NAMES = 16; // a list of peers with more characters than this is replaced by a count
+const MOST_ALIKE = 2; // the most peers that may have the same fault or vote count next to them
+const MOST_WITH_ROOM = 5; // with up to this many peers, each has space for several lines
+// With up to this many peers, a vote count that a whole side of a partition shares is shown next to one of its peers.
+// With more, it can move below the ring.
+const MOST_WITH_TALLIES = 7;
+const FEW_SIGNS = 3; // up to this many faulty peers are labelled even in a ring with many peers
+// Roles that are not written out as a label. "peer" means that the peer has no role.
+const ROLES_WITH_SIGNS = new Set(["leader", "candidate", "follower", "observer", "down", "peer", "left"]);
+const TOUCH = 40; // the cost (see `FreeRoom.take`) of a position whose corner just touches something
 const DIRECTIONS = Array.from({ length: 24 }, (_, step) => (step * TAU) / 24);
 
-// -- Which words ---------------------------------------------------------------------------------------------------
+// -- Choosing the labels -------------------------------------------------------------------------------------------
 
 /**
- * The state of a peer's machine, and the attributes that its class shows.
+ * Returns up to four facts about a peer: the state of its state machine, and then the attributes that its class shows.
  * @type {(peer: any) => Fact[]}
  */
 export function factsOf(peer) {
@@ -47,7 +66,8 @@ export function factsOf(peer) {
   const machine = (peer.machine ?? []).map((/** @type {Fact} */ [name, ...value]) => [name || "value", ...value]);
   const drawn = (/** @type {Fact} */ [name, text]) =>
     name === "role" || (name === "term" && String(peer.term) === text);
-  const isOld = (/** @type {Fact} */ [name]) => name === "vote" && peer.term > 0 && peer.leader; // its election is over
+  // Once the peer knows its leader, the election is over and its vote is no longer of interest.
+  const isOld = (/** @type {Fact} */ [name]) => name === "vote" && peer.term > 0 && peer.leader;
   return [...machine, ...(peer.values ?? []).filter((/** @type {Fact} */ fact) => !drawn(fact) && !isOld(fact))].slice(
     0,
     4,
@@ -55,7 +75,8 @@ export function factsOf(peer) {
 }
 
 /**
- * The voters in which a peer believes, in short: "abcde". During a joint change there are two sets, the old one first.
+ * Returns the voters according to this peer, in a short form such as "abcde". During a joint membership change there
+ * are two sets, and the old one comes first.
  * @type {(peer: any, meta: any) => string[]}
  */
 export function voterTexts(peer, meta) {
@@ -66,7 +87,8 @@ export function voterTexts(peer, meta) {
 }
 
 /**
- * How many votes a candidate has, and how many it needs. During a joint change, in the set that lacks more.
+ * Returns how many votes a candidate has, and how many it needs. During a joint membership change, the numbers are for
+ * the set of voters in which it is further from a majority.
  * @type {(peer: any, meta: any) => number[]}
  */
 function tallyOf(peer, meta) {
@@ -79,11 +101,11 @@ function tallyOf(peer, meta) {
     .filter((/** @type {string[]} */ names) => names.length)
     .map(countsOf);
   const [worst] = counts.sort((/** @type {number[]} */ a, /** @type {number[]} */ b) => a[0] - a[1] - (b[0] - b[1]));
-  return worst ?? [granted.length]; // a bonded quorum names no voters
+  return worst ?? [granted.length]; // a bonded quorum has no fixed set of voters
 }
 
 /**
- * "2 votes, needs 3". A pre-vote changes nothing yet, so it is quiet.
+ * Returns a label such as "2 votes, needs 3". A pre-vote does not change anything yet, so it is not emphasized.
  * @type {(peer: any, meta: any) => Line}
  */
 function ballotLine(peer, meta) {
@@ -96,7 +118,7 @@ function ballotLine(peer, meta) {
 export const isBehind = (store, peer) => hasValue(peer.committed) && peer.committed < recentIndex(store);
 
 /**
- * The word for a peer that has committed less than the `furthest` one.
+ * Returns the label for a peer that has committed less than the peer `furthest`.
  * @type {(peer: any, furthest: any) => string}
  */
 function lagText(peer, furthest) {
@@ -106,7 +128,7 @@ function lagText(peer, furthest) {
 }
 
 /**
- * What more than half of `values` are, if anything.
+ * Returns the value that makes up more than half of `values`, or undefined if there is none.
  * @template T
  * @param {T[]} values
  */
@@ -114,7 +136,7 @@ export const usualOf = (values) =>
   values.find((one) => 2 * values.filter((other) => other === one).length > values.length);
 
 /**
- * The names of the peers that join later than the time that is shown, or have left by then.
+ * Returns the names of the peers that have not joined yet, or have already left, at the time being shown.
  * @type {(store: any) => Set<string>}
  */
 function absentPeers(store) {
@@ -127,7 +149,8 @@ function absentPeers(store) {
 }
 
 /**
- * Whether the voters are being changed. Only members count: the others have not heard of the changes so far.
+ * Whether a membership change is in progress. Only current members are considered, because other peers have not heard
+ * about the earlier changes.
  * @type {(store: any, cluster: any) => boolean}
  */
 export function votersAreChanging(store, cluster) {
@@ -140,8 +163,9 @@ export function votersAreChanging(store, cluster) {
 export const factText = ([name, text]) => `${name} = ${text}`;
 
 /**
- * The lines `beside` each peer, by its name, and those that are `shared`. `changing`: the voters are being changed.
- * `inside`: what the circles of the peers have.
+ * Returns the lines to show next to each peer (`beside`, keyed by name), and those to show below the ring (`shared`).
+ *
+ * `changing` is true during a membership change. `inside` holds the values that are shown inside the peers' circles.
  * @type {(store: any, cluster: any, namesInside: boolean, changing: boolean, inside?: Values) => {beside: Map<string, Line[]>, shared: string[]}}
  */
 export function wordsOf(store, cluster, namesInside, changing, inside) {
@@ -157,17 +181,19 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
   const labels = new Map(Object.entries(labelsOf(store)));
   const hasWall = sides.length > 1;
   const isElection = storyOf(store) !== null && ["votes", "won"].includes(store.slowPhase);
-  const hasTraffic = Object.keys(storyOf(store)?.words ?? {}).length > 0; // in a crowd, a label would stand in its way
+  // With many peers, a label would be in the way of the scene's messages.
+  const hasTraffic = Object.keys(storyOf(store)?.words ?? {}).length > 0;
   const first = cluster.peers.get(leaders[0]) ?? up[0];
   const furthest = leaders.length ? first : up.toSorted((one, other) => other.committed - one.committed)[0];
   const term = leaders.length ? first.term : usualOf(up.map((peer) => peer.term));
-  // To compare, not to show: it has the variant too.
+  // Returns a key for comparing a fact between peers. It includes the variant, so it is not meant for display.
   const textOf = (/** @type {any} */ peer, /** @type {string} */ name) =>
     factsOf(peer)
       .find(([other]) => other === name)
       ?.join("\n");
 
-  // Under a steady client, a running machine is nearly always one message behind that of its leader. That is no difference.
+  // With a steady client, a follower's state machine is almost always one message behind its leader's. This counts as
+  // "late" rather than as a real difference ("other").
   /** @type {(peer: any, name: string) => "same" | "late" | "other"} */
   function compare(peer, name) {
     const ofMachine = peer.machine?.length > 0;
@@ -180,7 +206,8 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
     return "late";
   }
 
-  // One state stands below the ring: that of the leader, or of the peer that is furthest. A peer has what differs beside it.
+  // One state is shown below the ring: that of the leader, or else of the peer that has committed the most. Each peer
+  // shows only the values that differ from it.
   const hasMachine = furthest?.machine?.length > 0;
   /** @type {(fact: Fact) => boolean} */
   const isShared = ([name]) => up.every((peer) => textOf(peer, name) === textOf(first, name));
@@ -190,7 +217,8 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
   const differs = (peer, name) =>
     hasMachine ? textOf(peer, name) !== textOf(furthest, name) : !shared.some(([other]) => other === name);
   const unlike = up.filter((peer) => factsOf(peer).some(([name]) => differs(peer, name)));
-  const showsLate = leaders.length !== 1 || (isSlow && unlike.length <= MOST_ALIKE); // otherwise they would flicker, or crowd the ring
+  // Values that are merely late are often hidden, because they would flicker or clutter the ring.
+  const showsLate = leaders.length !== 1 || (isSlow && unlike.length <= MOST_ALIKE);
 
   /** @type {(peer: any) => Line[]} */
   function factLines(peer) {
@@ -198,7 +226,8 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
       .toSorted(([a], [b]) => (hasMachine ? a.localeCompare(b) : 0))
       .flatMap(([name, text, ...variant]) => {
         const isOther = compare(peer, name) === "other";
-        const isInside = inside?.isCounter && peer.committed !== furthest.committed; // at one index, a difference is news
+        // A counter is already shown inside the circle. Repeat it only if it differs at the same commit index.
+        const isInside = inside?.isCounter && peer.committed !== furthest.committed;
         const isShown = !isInside && differs(peer, name) && (isOther || showsLate || !hasMachine);
         return isShown ? [{ text: factText([name, text]), look: isOther ? "bold" : "quiet", variant }] : [];
       });
@@ -216,7 +245,8 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
       if (peer.role === "leader" && !leads && !signs[peer.name])
         lines.push({ text: isFocused(store) && peer.term < term ? "old leader" : "no majority", look: "quiet" });
       const isAboutIt = store.slowPhase === "notice" && namedPeers(store).has(peer.name) && !labels.has(peer.name);
-      const isOvertaken = isElection && peer.ballot?.[0] && up.some((other) => other.ballot?.[0] === false); // a pre-vote, by a real one
+      // Whether this peer's pre-vote has been superseded by a real election.
+      const isOvertaken = isElection && peer.ballot?.[0] && up.some((other) => other.ballot?.[0] === false);
       if (peer.ballot && !crowd && !isOvertaken && (isAboutIt || !isFocused(store)))
         lines.push(ballotLine(peer, store.meta));
       const isAsItsLeader =
@@ -226,8 +256,9 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
         factsOf(peer).every(([name]) => compare(peer, name) !== "other");
       const facts = factLines(peer);
       const lacksRoom = hasMachine && peers.length > MOST_WITH_ROOM && facts.length > 1;
-      if (!isAsItsLeader) lines.push(...(lacksRoom ? facts.slice(0, signs[peer.name] ? 0 : 1) : facts)); // a fault explains the difference
-      const isTold = peer.ballot && isElection; // the sentence has its term and its lag
+      // If space is short, a faulty peer shows no facts, since its fault explains the difference.
+      if (!isAsItsLeader) lines.push(...(lacksRoom ? facts.slice(0, signs[peer.name] ? 0 : 1) : facts));
+      const isTold = peer.ballot && isElection; // the caption already mentions its term and its lag
       if (peer.term > 0 && peer.term !== term && !isElection && (peer.ballot ? peer.term > (term ?? 0) : isSlow))
         lines.push({ text: `term ${peer.term}`, look: "quiet" });
       if (changing)
@@ -239,7 +270,8 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
     }
     const news = labels.get(peer.name);
     if (news && (!crowd || (labels.size <= FEW_SIGNS && !hasTraffic))) lines.unshift({ text: news, look: "bold" });
-    const hasSign = peer.role === "down" || (hasWall && signs[peer.name] === "cut off"); // the cross or the wall says that
+    // The cross on a peer that is down, or the wall of a partition, already shows this.
+    const hasSign = peer.role === "down" || (hasWall && signs[peer.name] === "cut off");
     if (signs[peer.name] && !hasSign && (!crowd || Object.keys(signs).length <= FEW_SIGNS))
       lines.push({ text: signs[peer.name], look: "harm" });
     if (absent.has(peer.name) && !crowd)
@@ -249,19 +281,21 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
   }
 
   const beside = new Map(peers.map((peer) => [peer.name, linesOf(peer)]));
-  const showsEachTally = storyOf(store) && store.slowPhase === "votes"; // they are what that scene is about
+  const showsEachTally = storyOf(store) && store.slowPhase === "votes"; // that scene is about the vote counts
   const tallies = showsEachTally ? [] : takeRepeated(beside, hasWall && peers.length <= MOST_WITH_TALLIES ? sides : []);
   const front = up
     .filter(({ ballot }) => crowd && ballot && !isFocused(store))
     .sort((one, other) => one.ballot[0] - other.ballot[0] || other.ballot[1].length - one.ballot[1].length);
-  tallies.push(...front.slice(0, 1).map((peer) => `${peer.name}: ${ballotLine(peer, store.meta).text}`)); // a crowd has no room beside it
+  // With many peers there is no space next to a candidate, so the front runner's count goes below the ring.
+  tallies.push(...front.slice(0, 1).map((peer) => `${peer.name}: ${ballotLine(peer, store.meta).text}`));
   const isCommon = !hasMachine || !unlike.some((peer) => isSlow || factLines(peer).length);
   const state =
     shared.length && !inside?.isCounter
       ? [`State${isCommon ? "" : ` at ${furthest.name}`}: ${shared.map(factText).sort().join(", ")}`]
       : [];
   const shareTerm = term > 0 && up.every((peer) => peer.term === term);
-  const ofTerm = storyOf(store) && !leaders.length && shareTerm ? [`term ${term}`] : []; // with a leader, the health line names it
+  // If there is a leader, the health line already gives the term.
+  const ofTerm = storyOf(store) && !leaders.length && shareTerm ? [`term ${term}`] : [];
   return {
     beside,
     shared: [...ofTerm, ...tallies, ...state, ...takeEqualBlocks(beside), ...(inside?.key ? [inside.key] : [])],
@@ -269,7 +303,7 @@ export function wordsOf(store, cluster, namesInside, changing, inside) {
 }
 
 /**
- * If all peers on one side of a partition have the same count of votes, only the last one keeps it.
+ * If all peers on one side of a partition have the same vote count, removes it from all but the last of them.
  * @type {(beside: Map<string, Line[]>, side: string[]) => void}
  */
 function keepOneTally(beside, side) {
@@ -283,8 +317,11 @@ function keepOneTally(beside, side) {
 }
 
 /**
- * Removes the counts of votes and the faults that stand beside many peers. Returns the counts: the health line has the faults.
- * Each of the `sides` needs its count only once.
+ * Removes vote counts and faults that are repeated next to many peers. First, each of `sides` is reduced to a single
+ * vote count if all its peers have the same one.
+ *
+ * Returns the removed vote counts as texts to show below the ring. The faults are not returned, because the health line
+ * lists them.
  * @type {(beside: Map<string, Line[]>, sides: string[][]) => string[]}
  */
 function takeRepeated(beside, sides) {
@@ -317,7 +354,8 @@ function takeRepeated(beside, sides) {
 }
 
 /**
- * In a large ring, removes several lines that are equal beside many peers. Returns them as one text.
+ * In a ring with many peers, removes a block of lines that several peers have in common. Returns it as a single text to
+ * show below the ring, or an empty array if there is no such block.
  * @type {(beside: Map<string, Line[]>) => string[]}
  */
 function takeEqualBlocks(beside) {
@@ -331,7 +369,7 @@ function takeEqualBlocks(beside) {
   }
   const taken = [];
   for (const { names, block } of groups.values()) {
-    if (names.length <= MOST_ALIKE || taken.length) continue; // there is room for one block
+    if (names.length <= MOST_ALIKE || taken.length) continue; // there is space for only one block
     taken.push(
       `${whoText(
         names.map((name) => ({ name })),
@@ -348,7 +386,7 @@ function takeEqualBlocks(beside) {
 }
 
 /**
- * "all 5 peers", "a, c, d", or "19 of 25 peers".
+ * Describes a set of peers, for example as "all 5 peers", "a, c, d" or "19 of 25 peers".
  * @type {(some: {name: string}[], all: number) => string}
  */
 function whoText(some, all) {
@@ -357,9 +395,9 @@ function whoText(some, all) {
   return names.length <= LONGEST_NAMES ? names : `${some.length} of ${all} peers`;
 }
 
-// -- Where they stand ----------------------------------------------------------------------------------------------
+// -- Positioning the labels ----------------------------------------------------------------------------------------
 
-/** @type {(a: Box, b: Box) => number} the area that two boxes share */
+/** @type {(a: Box, b: Box) => number} Returns the area of the intersection of two boxes. */
 export const overlap = (a, b) =>
   Math.max(0, Math.min(a[2], b[2]) - Math.max(a[0], b[0])) * Math.max(0, Math.min(a[3], b[3]) - Math.max(a[1], b[1]));
 
@@ -371,13 +409,13 @@ export const boxAround = (x, y, width, height = width) => [
   y + height / 2,
 ];
 
-/** @type {(a: number, b: number) => number} the angle between two directions */
+/** @type {(a: number, b: number) => number} Returns the angle between two directions. */
 const turn = (a, b) => Math.acos(Math.cos(a - b));
 
 /** @type {(name: string, lines: Line[]) => boolean} */
 export const isOnlyName = (name, lines) => lines.length === 1 && lines[0].text === name;
 
-// The room around the ring that no peer, crown, word or client has taken yet.
+// Tracks the space around the ring that is not yet occupied by a peer, a leader's crown, a label or a client.
 export class FreeRoom {
   /**
    * @param {Ring} ring
@@ -392,14 +430,19 @@ export class FreeRoom {
       .map((name) => crownOf(ring, name))
       .map(({ x, y, size }) => boxAround(x, y, 2.6 * size, 1.6 * size));
     this.taken = [...taken, ...this.crowns];
-    /** @type {Box[]} those of `taken` that have text */
+    /** @type {Box[]} The boxes in `taken` that contain text. */
     this.texts = [];
   }
 
   /**
-   * Takes a box of this size, `far` pixels from the edge of a peer, as near to the direction `wanted` as there is room.
-   * `withLine`: the way from the box to the peer must be free too, and only in a large ring it may stand among the links.
-   * Returns null if each place costs more than `most`. With `readable`, a place on other text or beyond the edge is none.
+   * Reserves and returns a box of the given size, `far` pixels from the edge of the peer `name`.
+   *
+   * Each candidate position has a cost, which grows with overlaps and with the angle from the direction `wanted`. The
+   * cheapest position is chosen. Returns null if no position costs less than `most`.
+   *
+   * - `withLine`: the path from the box to the peer should be free too. In a ring of up to eight peers, positions among
+   *   the links are strongly penalized.
+   * - `readable`: rule out positions that cover other text or extend clearly beyond the edge of the panel.
    * @type {(name: string, width: number, height: number, far: number, wanted: number, options?: {withLine?: boolean, most?: number, readable?: boolean}) => Box | null}
    */
   take(name, width, height, far, wanted, { withLine = false, most = Infinity, readable = false } = {}) {
@@ -425,7 +468,8 @@ export class FreeRoom {
       let cost =
         3 * outside + (amongLinks ? (withLine && ring.spots.size <= 8 ? 1e5 : 400) : 0) + 12 * turn(angle, wanted);
       for (const box of boxes) for (const other of others) cost += 3 * overlap(box, other);
-      if (withLine) cost += 12 * peers.reduce((hidden, peer) => hidden + overlap(boxes[0], peer), outside); // it would not be seen whole
+      // Add a penalty if part of the box would be hidden by a peer or cut off by the edge.
+      if (withLine) cost += 12 * peers.reduce((hidden, peer) => hidden + overlap(boxes[0], peer), outside);
       if (cost < best.cost - 1e-6) best = { cost, boxes };
       if (cost < 1e-3) break;
     }
@@ -434,7 +478,7 @@ export class FreeRoom {
     return best.boxes[0] ?? null;
   }
 
-  /** @param {Box} box of a text whose place is fixed */
+  /** @param {Box} box the box of a label whose position is fixed */
   reserve(box) {
     this.taken.push(box);
     this.texts.push(box);
@@ -442,8 +486,11 @@ export class FreeRoom {
 }
 
 /**
- * The lines stand level with their peer where they can, since a panel has more width than height. `aside`: more pixels
- * between them and the peer. In a crowd, a name alone is left out if it has no room: the hint has it.
+ * Draws the lines of text next to a peer. They go to its left or right where possible, because the panel has more width
+ * than height. `aside` is an extra distance from the peer, in pixels.
+ *
+ * In a ring with many peers, a label that consists only of the name is omitted if it does not fit. The hint still shows
+ * the name.
  * @type {(context: CanvasRenderingContext2D, room: FreeRoom, theme: any, name: string, lines: Line[], aside: number) => void}
  */
 export function drawWords(context, room, theme, name, lines, aside) {
@@ -457,7 +504,8 @@ export function drawWords(context, room, theme, name, lines, aside) {
     const wraps = look !== "bold" && context.measureText(text).width > ring.width * 0.15;
     return (wraps ? text.split(/(?<=,) /) : [text]).map((part) => {
       const shown = shorten(context, part, ring.width * 0.3);
-      return { shown, font, look, colour: colours[look], width: context.measureText(shown.replace(/\d/g, "0")).width }; // or it would tremble
+      // Measure every digit as "0", so that the label does not jitter when a number changes.
+      return { shown, font, look, colour: colours[look], width: context.measureText(shown.replace(/\d/g, "0")).width };
     });
   });
   const wanted = ring.spots.size > 8 ? angle : Math.cos(angle) < -0.1 ? Math.PI : 0;
@@ -472,7 +520,7 @@ export function drawWords(context, room, theme, name, lines, aside) {
       { most, readable },
     );
   let box = take(ring.spots.size > MOST_WITH_ROOM || aside > 0);
-  // Without a free place, the last lines go, but not a fault. The hint at the peer has them all.
+  // If there is no free position, drop lines from the end, but keep a fault for as long as possible.
   while (!box && set.length > 1) {
     set.splice(
       set.findLastIndex(({ look }) => look !== "harm"),
@@ -482,7 +530,8 @@ export function drawWords(context, room, theme, name, lines, aside) {
   }
   box ??= take(false);
   if (!box) return;
-  const inwards = Math.max(0, 4 - box[0]) - Math.max(0, box[2] + 4 - ring.width); // the edge would cut a digit off
+  // Shift the box inwards if the edge of the panel would cut off a digit.
+  const inwards = Math.max(0, 4 - box[0]) - Math.max(0, box[2] + 4 - ring.width);
   const [left, top, right] = [box[0] + inwards, box[1], box[2] + inwards];
   const [at, align] = left > x ? [left, "left"] : right < x ? [right, "right"] : [(left + right) / 2, "center"];
   set.forEach(({ shown, font, colour }, row) =>

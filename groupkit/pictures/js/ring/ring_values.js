@@ -1,17 +1,27 @@
-// The value in the circle of each peer: its counter, or else its committed index, as "#12". `ring_labels.js` describes a peer.
+// Chooses the value shown inside each peer's circle in the ring: its counter, if the state machine is a single short
+// number, and otherwise its commit index, such as "#12". ring_labels.js describes the fields of a peer.
 
 import { hasValue, plural } from "../base/drawing.js";
 import { FULL_SPEED } from "./ring_drawing.js";
 import { isBehind, usualOf } from "./ring_labels.js";
 import { isFocused, storyOf } from "../run/story.js";
 
-/** @typedef {{text: string, look: "newest" | "late" | "behind"}} Value a peer is "late" while the news is on its way to it */
-/** @typedef {{values: Map<string, Value>, isCounter: boolean, key: string}} Values `key` says what they are, below the ring */
+/**
+ * A peer is "late" while an update is still on its way to it, and "behind" if it lags for longer.
+ * @typedef {{text: string, look: "newest" | "late" | "behind"}} Value
+ */
+/**
+ * `key` is the legend text below the ring, which explains what the values are.
+ * @typedef {{values: Map<string, Value>, isCounter: boolean, key: string}} Values
+ */
 
-const MOST_WITH_VALUES = 9; // peers; with more, only those that differ have one
-export const LEAST_WITH_VALUE = 10; // the radius of a peer
+const MOST_WITH_VALUES = 9; // with more peers than this, only those whose value differs show it
+export const LEAST_WITH_VALUE = 10; // the minimum radius of a peer that shows a value, in pixels
 
-/** @type {(peer: any) => string | undefined} the state of a machine that is one short number */
+/**
+ * Returns the state of a peer's state machine if it is a single short number.
+ * @type {(peer: any) => string | undefined}
+ */
 const counterOf = ({ machine = [] }) =>
   machine.length === 1 && !machine[0][0] && /^-?[\d.]{1,7}$/.test(machine[0][1]) ? machine[0][1] : undefined;
 
@@ -23,7 +33,7 @@ const runningOf = ({ peers }) =>
 export function valuesOf(store, cluster) {
   const running = runningOf(cluster);
   const [newest, ...others] = running.toSorted((one, other) => other.committed - one.committed);
-  // The present decides, since the machines of the past arrive a moment later.
+  // Decide based on the latest state, because past states of the state machines arrive after a short delay.
   const isCounter =
     runningOf(store.latest).some(counterOf) && running.every((peer) => counterOf(peer) || !peer.machine?.length);
   const textOf = (/** @type {any} */ peer) => (isCounter ? (counterOf(peer) ?? "") : `#${peer.committed}`);
@@ -36,11 +46,13 @@ export function valuesOf(store, cluster) {
     const look = isBehind(store, peer) ? "behind" : isSlow && peer.committed < newest.committed ? "late" : "newest";
     const differs =
       look === "behind" ||
-      (isSlow ? textOf(peer) !== usual : peer.committed === newest.committed && textOf(peer) !== textOf(newest)); // a lag would flicker
+      // At normal speed, compare only peers at the newest index, because a brief lag would flicker.
+      (isSlow ? textOf(peer) !== usual : peer.committed === newest.committed && textOf(peer) !== textOf(newest));
     if (differs || !isCrowd) values.set(peer.name, { text: textOf(peer), look });
   }
   const noun = isCounter ? (store.meta.machine === "Counter" ? "counter" : "value") : "committed index";
-  // Entries without a command count as commits, and a command may add more than 1.
+  // The counter can differ from the commit index: entries without a command are committed too, and a command can add
+  // more than 1.
   const index =
     isCounter && !storyOf(store) && textOf(newest) !== String(newest.committed)
       ? ` (${textOf(newest)} after ${plural(newest.committed, "commit")})`

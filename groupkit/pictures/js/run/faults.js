@@ -1,22 +1,25 @@
-// The lasting faults of a peer, in its menu and on the ring. Python describes them: see groupkit/sim/verbs.py.
+// Provides the labels and menu items for a peer's ongoing faults. A *verb* is the name of a fault or a repair, such as
+// "freeze". The verbs are described in groupkit/sim/verbs.py.
 
-/** @typedef {{name: string, faults?: Record<string, string>}} Peer `faults`: verb -> label */
+/** @typedef {{name: string, faults?: Record<string, string>}} Peer `faults` maps each verb to its label. */
 /** @typedef {[text: string, verb: string, ...args: unknown[]]} Call */
 
 /** @param {Peer} peer */
 export const isFrozen = ({ faults = {} }) => "freeze" in faults;
 
 /**
- * Of the faults for which the ring has no sign of their own.
+ * Returns the labels of a peer's faults, except for "freeze", which has its own symbol in the ring.
  * @param {Peer} peer
  */
 export const faultLabels = ({ faults = {} }) => Object.values({ ...faults, freeze: "" }).filter(Boolean);
 
 /**
- * Items for the menu of a peer: each fault, or its undo while it lasts. Faults with the same undo share one item.
+ * Returns the items for a peer's menu, as [text, callback]. Each fault has an item that causes it or, while the fault
+ * is active, undoes it. Faults that are undone in the same way share one item.
  * @param {{meta: {menu: {verb: string, usual: boolean, cause: Call, undo?: Call}[]}, call: (verb: string, ...args: unknown[]) => void}} store
  * @param {Peer} peer
- * @param {boolean} [main] true: only the usual faults and each undo; false: only the others
+ * @param {boolean} [main] true for only the `usual` faults and the undo items, false for only the others. By default,
+ *   all items are returned.
  */
 export function faultItems(store, { name, faults = {} }, main = undefined) {
   const items = store.meta.menu.filter(({ verb, usual, undo }) => main !== !(usual || (undo && verb in faults)));

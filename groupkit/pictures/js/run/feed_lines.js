@@ -1,4 +1,5 @@
-// Keeps the feed short, and its counts true. groupkit/timeline/content/feed.py describes the lines, and has the same rules.
+// Shortens the *feed*, the list of events that a widget shows as sentences, while keeping its counts correct.
+// groupkit/timeline/content/feed.py describes the format of a line, and applies the same rules in Python.
 
 /** @typedef {[summary: string, count: number, until: number | null]} Writes */
 /** @typedef {{what: string, where?: string, why?: string, commands?: number}} Parts */
@@ -10,14 +11,16 @@ export const VOTING = new Set(["election", "vote", "defeated"]);
 const BESIDE_WRITES = new Set(["values", "print", ...VOTING]);
 
 /**
- * What two lines have in common if one repeats the other. Two writes of the same command differ only in `where`.
+ * Returns a key that is equal for two lines if one repeats the other. Two writes of the same command differ only in
+ * `where`, so the key omits it.
  * @param {Line} line
  */
 export const headline = ([, , , text, , , parts]) =>
   parts ? JSON.stringify([parts.what, parts.why, parts.commands]) : text;
 
 /**
- * Between two other events, makes one line of the writes with one summary, if there are more than `few` of them.
+ * Merges the writes that have the same peers and summary, and that no other event separates, into one line. Such a
+ * group is merged if it has more than `few` lines, or if it includes a line that was already merged.
  * @param {Line[]} lines
  * @param {number} few
  * @returns {Line[]}
@@ -76,7 +79,7 @@ function merged(group) {
 }
 
 /**
- * The newest `most` lines, and before them one that says up to which time lines are left out.
+ * Returns the newest `most` lines. If any were dropped, an extra first line says up to what time events are omitted.
  * @param {Line[]} lines
  * @param {number} most
  * @returns {Line[]}
@@ -88,7 +91,8 @@ export function newestLines(lines, most) {
 }
 
 /**
- * What a live page keeps of its lines.
+ * Returns the lines that a live widget keeps. Once there are too many, older writes are merged and the oldest lines are
+ * dropped.
  * @param {Line[]} lines
  */
 export const trimmedLines = (lines) =>

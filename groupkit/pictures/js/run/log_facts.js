@@ -1,17 +1,19 @@
-// Where the logs of peers differ, and from which index on a peer is behind.
+// Compares the logs of peers: finds where they differ, and which index a peer must have committed in order not to be
+// considered behind.
 
 import { firstAfter } from "../base/drawing.js";
 import { entryAt } from "./state.js";
 import { isRepairShown } from "./story.js";
 
-/** @typedef {[first: number, term: number | null, leader?: string]} TermStart see `terms` in state.js */
+/** @typedef {[first: number, term: number | null, leader?: string]} TermStart See `terms` in state.js. */
 /** @typedef {{role?: string, committed?: number, base: number, entries: [number, string][], terms: TermStart[], last: number}} Log */
 
 /** @type {(log: Log, index: number) => TermStart} */
 export const termAt = ({ terms }, index) => terms[firstAfter(terms, index) - 1] ?? [1, null];
 
 /**
- * The first index at which two logs are known to have different entries, or null. Of old entries only the term is known.
+ * Returns the first index at which two logs are known to have different entries, or null. For old entries, only the
+ * terms can be compared.
  * @type {(logs: Log[]) => number | null}
  */
 export function firstDifference(logs) {
@@ -35,7 +37,7 @@ export function firstDifference(logs) {
 }
 
 /**
- * Whether two peers have committed different entries at one index.
+ * Whether two peers have committed different entries at the same index.
  * @type {(one: Log, other: Log) => boolean}
  */
 export function haveDiverged(one, other) {
@@ -44,8 +46,11 @@ export function haveDiverged(one, other) {
 }
 
 /**
- * The index that the group had committed a good while ago. A peer that has it is not behind: a moment's lag is no news.
- * A repair in slow motion takes only a few messages, so there the while is shorter.
+ * Returns the index that the group had committed a short while ago. A peer that has reached this index is not
+ * considered to be behind, because a brief lag is normal.
+ *
+ * The delay is three quarters of an election timeout. It can be shorter while slow motion shows a log repair, which
+ * takes only a few messages.
  * @type {(store: any) => number}
  */
 export function recentIndex(store) {

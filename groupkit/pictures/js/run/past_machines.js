@@ -1,4 +1,5 @@
-// The state of the peers' machines in the past. The kernel finds it: see dashboard/past_machines.py of the widgets.
+// Loads the state of each peer's state machine at a past time, when the user rewinds a live widget. The kernel
+// reconstructs these states; see widgets/groupkit_widgets/dashboard/past_machines.py.
 
 import { firstAfter } from "../base/drawing.js";
 
@@ -14,7 +15,8 @@ export class PastMachines {
   }
 
   /**
-   * Gives the peers of a past state their machines. Until they are loaded, a peer keeps only a state of the right index.
+   * Sets `machine` on each peer of `cluster`, which is the state at the past time `time`. If the data is not loaded
+   * yet, this requests it. In the meantime, a peer keeps its `machine` only if that matches its commit index.
    * @param {any} cluster
    * @param {number} time
    */

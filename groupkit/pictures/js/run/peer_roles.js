@@ -1,7 +1,9 @@
-// The role of each peer over time, and the rows of the widget Leadership. It has no pixels: peer_rows.js draws the rows.
+// Stores the role of each peer over time, and groups the peers into the rows of the Leadership widget. This module does
+// not deal with pixels; peer_rows.js draws the rows.
 //
-// groupkit/timeline/content/roles.py finds the roles, and explains their kinds. A spell is a period with one role.
-// In a large group, peers with the same story share a row. role_rows.py has the same rule for the still picture.
+// groupkit/timeline/content/roles.py computes the roles, and explains each `kind`. A *spell* is an interval during
+// which a peer has one role. In a large group, peers with similar histories share a row. role_rows.py applies the same
+// rule to the static image.
 
 import { MAX_ROLE_CHANGES, MAX_SINGLE_ROWS, TOLERATED_TIMEOUTS } from "../base/constants.js";
 import { firstAfter } from "../base/drawing.js";
@@ -9,8 +11,8 @@ import { firstAfter } from "../base/drawing.js";
 /** @typedef {{kind: string, leader: string | null, term: number | null, title: string, isCutOff: boolean}} Role */
 /** @typedef {[time: number, kind: string, leader: string | null, term: number | null, title: string, isCutOff: boolean, cause: string]} Change */
 /**
- * `cause` says why it began: "elected", "stepped_down", "timed_out", "restarted" or "". The first spell of a row has none.
- * Before one that is "restarted" there is a spell "down" without a length.
+ * `cause` says why the spell began: "elected", "stepped_down", "timed_out", "restarted" or "". It is "" for the first
+ * spell of a row. A "restarted" spell is preceded by a "down" spell of length zero.
  * @typedef {{start: number, end: number, role: Role, cause: string}} Spell
  */
 /** @typedef {{names: string[], spells: Spell[]}} PeerRow */
@@ -38,7 +40,7 @@ export class PeerRoles {
   changes = new Map();
 
   /**
-   * Adds changes from the kernel. They replace what the page has for the same period.
+   * Adds role changes from the kernel. They replace any that the page already has for the same period.
    * @param {Record<string, Change[]>} byPeer
    */
   add(byPeer) {
@@ -52,7 +54,7 @@ export class PeerRoles {
     }
   }
 
-  // Drops the oldest changes, so that a long run needs no more memory than a short one.
+  // Drops the oldest changes, so that memory use does not grow with the length of the run.
   trim() {
     for (const [name, changes] of this.changes) this.changes.set(name, changes.slice(-MAX_ROLE_CHANGES));
   }
@@ -63,7 +65,7 @@ export class PeerRoles {
   }
 
   /**
-   * The spells of a peer. They cover the time from `low` to `high` without a gap.
+   * Returns a peer's spells, which cover the time from `low` to `high` without gaps.
    * @type {(name: string, low: number, high: number) => Spell[]}
    */
   spells(name, low, high) {
@@ -78,7 +80,8 @@ export class PeerRoles {
   }
 
   /**
-   * The rows of the peers that were members between `low` and `high`. `election` is the election timeout.
+   * Returns the rows for the peers that were members at some time between `low` and `high`. `election` is the election
+   * timeout.
    * @type {(low: number, high: number, election: number) => PeerRow[]}
    */
   rows(low, high, election) {
@@ -101,7 +104,8 @@ export class PeerRoles {
 }
 
 /**
- * Gives the last spell another role from `time` on.
+ * Ends the last spell at `time`, and appends a spell with the new role. Does nothing if the role is unchanged, unless
+ * the peer was restarted.
  * @type {(spells: Spell[], time: number, role: Role, cause: string) => void}
  */
 function changeRole(spells, time, role, cause) {
@@ -117,7 +121,8 @@ function changeRole(spells, time, role, cause) {
 const spellAt = ({ spells }, time) => spells[firstAfter(spells, time, (/** @type {Spell} */ spell) => spell.start) - 1];
 
 /**
- * Peers that were cut off together are neighbours. Among them, the bars of the leaders form a staircase.
+ * Orders rows so that peers that were cut off at the same time are adjacent. Rows that tie are ordered by their number
+ * of peers, and then by when they first led, so that the leaders' bars form a staircase.
  * @type {(one: PeerRow, other: PeerRow) => number}
  */
 function compareRows(one, other) {
@@ -135,16 +140,18 @@ function compareRows(one, other) {
   );
 }
 
-/** @type {(rows: PeerRow[]) => number[]} the times at which a spell begins in any of the rows */
+/** @type {(rows: PeerRow[]) => number[]} Returns the times at which a spell begins in any of the rows. */
 function momentsOf(rows) {
   const starts = rows.flatMap(({ spells }) => spells).map(({ start }) => start);
   return [...new Set(starts)].sort((a, b) => a - b);
 }
 
 /**
- * What must be equal for peers to share a row: when they led, were down, were cut off and so on.
- * A change of the title counts without its time, since peers get the same message at different times.
- * So does a long candidacy among the majority, which explains a slow election.
+ * Returns a key that must be equal for peers to share a row. It records when the peer was leading, down, cut off and so
+ * on.
+ *
+ * Changes of title are recorded without their time, because peers receive the same message at different times. The same
+ * goes for a long candidacy of a peer that is not cut off, which is included because it explains a slow election.
  * @type {(row: PeerRow, election: number) => string}
  */
 function storyOf({ spells }, election) {
@@ -161,7 +168,7 @@ function storyOf({ spells }, election) {
 }
 
 /**
- * The longest time in which two peers did not follow the same leader.
+ * Returns the length of the longest period in which two peers did not follow the same leader.
  * @type {(one: PeerRow, other: PeerRow) => number}
  */
 function longestDisagreement(one, other) {
@@ -177,7 +184,7 @@ function longestDisagreement(one, other) {
 }
 
 /**
- * One row for several peers. At each time it has the role that most of them have.
+ * Combines the rows of several peers into one. At each time, it has the most common role among them.
  * @type {(rows: PeerRow[]) => PeerRow}
  */
 function sharedRow(rows) {
@@ -208,7 +215,7 @@ function mostCommon(roles) {
 }
 
 /**
- * The words for a role, the fullest first.
+ * Returns alternative labels for a role, the most detailed first.
  * @type {(role: Role) => string[]}
  */
 export function roleTexts(role) {

@@ -1,15 +1,18 @@
-// What slow motion adds to the ring. `Story` in widgets/groupkit_widgets/dashboard/frames.py explains the keys.
+// Helpers for reading what slow motion adds to the ring of peers.
+//
+// Slow motion shows one *scene* at a time, such as an election or a write. The *story* holds the scene's caption and
+// labels. `Story` in widgets/groupkit_widgets/dashboard/frames.py explains its keys.
 
 /** @typedef {{parts: string[], counted: string[], labels: Record<string, string>, words: Record<string, string> | null, snapshots: Record<string, number>, reading: boolean}} Story */
 
 /**
- * The story of the time that is shown. There is none while the switch is off, in the past, and after the end.
+ * Returns the current story, or null if slow motion is off, a past time is being shown, or the run has ended.
  * @type {(store: any) => Story | null}
  */
 export const storyOf = (store) => (store.viewTime === null && !store.ended ? (store.story ?? null) : null);
 
 /**
- * A few words for some peers: those of the story, and the answers to *Read here*.
+ * Returns short labels for some peers, by name: those from the story, and the results of clicks on *Read here*.
  * @type {(store: any) => Record<string, string>}
  */
 export function labelsOf(store) {
@@ -18,7 +21,9 @@ export function labelsOf(store) {
 }
 
 /**
- * The peers that the sentence of a scene names or counts. If these are all of them, none would stand out.
+ * Returns the peers to highlight, which are those that the caption names or counts. If the caption names one of the
+ * counted peers as an example, only the named peers are returned. If the result would include every peer, it is empty
+ * instead, because none would stand out.
  * @type {(store: any) => Set<string>}
  */
 export function namedPeers(store) {
@@ -30,8 +35,8 @@ export function namedPeers(store) {
 }
 
 /**
- * Whether the ring leaves out timers, votes and routine messages, since the scene is about something else.
- * A pause brings them back.
+ * Whether the ring hides timers, votes and routine messages because the current scene is about something else. They
+ * reappear while the clock is paused.
  * @type {(store: any) => boolean}
  */
 export const isFocused = (store) =>
@@ -40,5 +45,9 @@ export const isFocused = (store) =>
 /** @type {(store: any, message: {number: number}) => boolean} */
 export const isOfScene = (store, { number }) => storyOf(store)?.words?.[number] !== undefined;
 
-/** @type {(store: any) => boolean} A notice, such as that a leader steps down, may interrupt a repair. */
+/**
+ * Whether slow motion may be showing a log repair. The "notice" phase counts too, because a notice, such as a leader
+ * stepping down, can interrupt a repair.
+ * @type {(store: any) => boolean}
+ */
 export const isRepairShown = (store) => storyOf(store) !== null && ["repair", "notice"].includes(store.slowPhase);

@@ -1,5 +1,5 @@
-// The three bodies that a live plot can have: the rows of the peers, the curve of the committed index, or both.
-// tall_chart.js explains the other parts of a chart. Lengths are pixels.
+// The three possible bodies of a tall chart: the rows of the peers, the curve of the commit index, or both.
+// tall_chart.js explains what a tall chart is, and describes its other parts. Lengths are in pixels.
 
 import { outagesOnly, smallCurve, smallRows } from "./chart_overview.js";
 import { clientLanes } from "./client_lanes.js";
@@ -22,28 +22,30 @@ import { lanesOfEvents, lanesOfFaults, lanesOfOtherFaults, lossLanes } from "./t
 /** @import {RowStrip} from "./tall_chart.js" */
 /** @import {TallView} from "./tall_view.js" */
 /**
- * What stands between the labels of the outages and the lanes, and what the rest of the chart needs to know of it.
+ * The main part of a chart, between the outage labels and the lanes, and what the rest of the chart needs to know about
+ * it.
  * @typedef {object} Body
  * @property {number} leastHeight
- * @property {number} usualHeight in a chart that does not have to fit a given height
- * @property {Lane[]} lanes for what it does not show itself
- * @property {Sign[]} signs
+ * @property {number} usualHeight the height to use if the chart does not have to fit a given height
+ * @property {Lane[]} lanes lanes for the information that the body does not show itself
+ * @property {Sign[]} signs its entries in the legend
  * @property {Standstill[]} standstills
- * @property {BodyOf} inSmall for the overview of a crowded run
+ * @property {BodyOf} inSmall draws the small version of the body, for the overview of a crowded run
  * @property {(places: Places) => {tints?: Shape[], shapes: Shape[], rowStrip?: RowStrip, lagSign?: Sign}} draw
  */
 
 const LEAST_CURVE = 64;
 const USUAL_CURVE = 224;
-const GAP = 4; // Between the rows and the curve.
-const ROWS_SHARE = 0.35; // Of the whole height. A share of the body would move the rows whenever a lane appears.
+const GAP = 4; // The gap between the rows and the curve.
+// The rows' share of the chart's height. If it were a share of the body, the rows would move whenever a lane appeared.
+const ROWS_SHARE = 0.35;
 
 /** @type {(view: TallView, options: {rows: PeerRow[], height: number, shownTime: number}) => Body} */
 export function rowsAboveCurve(view, options) {
   const rows = layOutRows(view, options.rows);
   const waits = waitsOnCurve(view);
   const standstills = visibleStandstills(view, waits);
-  const marks = view.marks.filter(({ look }) => look !== "violation"); // A violation stands on the curve.
+  const marks = view.marks.filter(({ look }) => look !== "violation"); // Violations are drawn on the curve.
 
   /** @param {Places} places */
   function draw({ ceiling, top, bottom }) {
@@ -91,7 +93,10 @@ export function rowsAlone(view, peerRows) {
   };
 }
 
-/** @type {(view: TallView, shownTime: number) => Body} The total is that of `shownTime`. */
+/**
+ * Returns a body with only the curve. It shows the number of commits as of `shownTime`.
+ * @type {(view: TallView, shownTime: number) => Body}
+ */
 export function curveAlone(view, shownTime) {
   const waits = waitsOnCurve(view);
   const standstills = visibleStandstills(view, waits);
@@ -117,7 +122,8 @@ export function curveAlone(view, shownTime) {
 
 /** @type {(view: TallView) => Lane[]} */
 function lanesBelowRows(view) {
-  const marks = view.marks.filter(({ subject }) => subject !== "discard" || view.isZoomed); // It is about the logs, not the roles.
+  // Discarded entries concern the logs rather than the roles, so they are shown only when zoomed in.
+  const marks = view.marks.filter(({ subject }) => subject !== "discard" || view.isZoomed);
   return [
     ...originalLanes(view),
     ...lanesOfOtherFaults(view),
@@ -130,7 +136,8 @@ function lanesBelowRows(view) {
 /** @type {(view: TallView, waits: Band[]) => Lane[]} */
 function lanesBelowCurve(view, waits) {
   const { commits, faults } = view.content;
-  const marks = view.marks.filter(({ look }) => look !== "violation" || !commits); // A violation stands on the curve.
+  // Violations are drawn on the curve, if there is one.
+  const marks = view.marks.filter(({ look }) => look !== "violation" || !commits);
   return [
     ...leaderLanes(view),
     ...lanesOfFaults(faults, view, "Faults"),

@@ -1,17 +1,24 @@
-// The key below a tall chart: small samples of its signs, each with a few words. Lengths are pixels.
+// Lays out the legend (the *key*) below a tall chart. Each entry is a `Sign`: a small sample of a symbol, followed by a
+// short description. Lengths are in pixels.
 
 import { SIZE, horizontal, label } from "../base/shapes.js";
 
 /** @import {Measure, Shape} from "../base/shapes.js" */
-/** @typedef {{left: number, right: number, y: number, half: number}} Box `y` is its middle, and `half` half its height */
-/** @typedef {{text: string, isUsed: boolean, draw: (box: Box) => Shape[]}} Sign `isUsed`: the chart has it now */
+/**
+ * `y` is the vertical centre, and `half` is half the height.
+ * @typedef {{left: number, right: number, y: number, half: number}} Box
+ */
+/**
+ * An entry in the legend. `isUsed` is true if the chart currently contains this symbol.
+ * @typedef {{text: string, isUsed: boolean, draw: (box: Box) => Shape[]}} Sign
+ */
 
 const SAMPLE = 16;
 const [BEFORE_TEXT, AFTER_TEXT] = [5, 16];
 const LINE = 18;
 
 /**
- * Lays the signs out in as many lines as they need.
+ * Lays out the entries of the legend, on as many lines as they need.
  * @type {(signs: Sign[], room: {left: number, right: number, top: number}, measure: Measure) => {shapes: Shape[], bottom: number}}
  */
 export function layOutKey(signs, { left, right, top }, measure) {
@@ -29,7 +36,10 @@ export function layOutKey(signs, { left, right, top }, measure) {
   return { shapes, bottom: y + LINE / 2 };
 }
 
-/** @type {(box: Box, colours: string[], width: number) => Shape[]} the sample of a line, with a part in each colour */
+/**
+ * Returns a sample of a line for the legend, with one segment in each colour.
+ * @type {(box: Box, colours: string[], width: number) => Shape[]}
+ */
 export function stroke({ left, right, y }, colours, width) {
   const length = (right - left) / colours.length;
   return colours.map((colour, place) =>

@@ -1,6 +1,8 @@
-// The overview above a window of a crowded run: the whole run in small, with a frame around that window. Lengths are pixels.
+// Draws the overview of a crowded run (see crowded_runs.js): a small chart of the whole run, with a frame around the
+// time window that is enlarged below it. Lengths are in pixels.
 //
-// From the top: a title, the body, the outages, the axis, and a funnel to the chart, with the title of the window.
+// From top to bottom, it consists of a title, a body, the outages, the time axis, and a funnel that leads to the main
+// chart and contains the window's title.
 
 import { brokenSafety, leadersIn, longestOf, plainCurve } from "./crowded_runs.js";
 import { clamp, formatTime } from "../base/drawing.js";
@@ -36,10 +38,10 @@ const TICK_GAP = 18;
 const [TITLE, ROW, CURVE, AXIS] = [30, 15, 60, 20];
 const [FUNNEL, TITLED_FUNNEL] = [10, 28];
 
-/** @type {BodyOf} none, for the lowest overview */
+/** @type {BodyOf} An empty body, which makes the overview as low as possible. */
 export const outagesOnly = () => ({ subject: "Outages", height: 0, shapes: [] });
 
-/** @type {BodyOf} the committed index */
+/** @type {BodyOf} A body that shows the commit index. */
 export function smallCurve(view, time) {
   const { commits } = view.content;
   if (!commits) return outagesOnly(view, time);
@@ -56,7 +58,7 @@ export function smallCurve(view, time) {
   };
 }
 
-/** @type {BodyOf} a thin row for each peer that has led */
+/** @type {BodyOf} A body with a thin row for each peer that has been a leader. */
 export function smallRows(view, time) {
   const rows = leadersIn(view.content, time);
   const shapes = rows.flatMap(({ names, bars }, place) => {
@@ -71,7 +73,8 @@ export function smallRows(view, time) {
 }
 
 /**
- * The overview, or null if the setting asks for none. `namesWindow` is false where a heading does that.
+ * Returns the overview, or null if `overviewFrom` is null. Set `namesWindow` to false if a heading already describes
+ * the window.
  * @type {(view: TallView, setting: Setting, bodyOf: BodyOf, options?: {namesWindow: boolean}) => Overview | null}
  */
 export function overviewOf(view, { overviewFrom, bands }, bodyOf, { namesWindow } = { namesWindow: true }) {
@@ -104,7 +107,10 @@ function thinBar(time, { start, end }, y, colour) {
   return pill(left, y - 4.5, Math.max(left + 1, time.clipped(end)), y + 4.5, colour, 1, 0);
 }
 
-/** @type {(view: TallView, time: Scale, outages: Band[], axis: number) => Iterable<Shape>} the times, and among them a pointer to the longest outage */
+/**
+ * Yields the tick labels, and a pointer to the longest outage if there are several.
+ * @type {(view: TallView, time: Scale, outages: Band[], axis: number) => Iterable<Shape>}
+ */
 function* timeAxis({ measure }, time, outages, axis) {
   /** @type {(text: string, moment: number, widening?: number) => {text: string, x: number, half: number}} */
   const centred = (text, moment, widening = 1) => {
@@ -132,7 +138,10 @@ function* timeAxis({ measure }, time, outages, axis) {
   for (const { text, x } of ticks) yield label(text, x, axis + 10, "quiet", "center", SIZE - 1);
 }
 
-/** @type {(time: Scale, window: Scale, axis: number, height: number) => Shape[]} with a funnel from there to the chart */
+/**
+ * Returns the frame around the window, and the funnel from that frame to the main chart.
+ * @type {(time: Scale, window: Scale, axis: number, height: number) => Shape[]}
+ */
 function windowFrame(time, { low, high }, axis, height) {
   const [left, right] = [time.clipped(low), time.clipped(high)];
   const frame = rectangle(left, TITLE - 3, right, axis);
@@ -158,7 +167,11 @@ function* windowTitle(view, time, y) {
   if (hint) yield label(hint, time.last, y, "quiet", "right");
 }
 
-/** @type {(view: TallView) => string[]} what happened in the window, the fullest first. The headline is about the whole run */
+/**
+ * Returns alternative summaries of what happened in the window, the most detailed first. The headline, in contrast,
+ * describes the whole run.
+ * @type {(view: TallView) => string[]}
+ */
 function windowSummaries({ content, outages, time }) {
   if (!content.leaders) return [];
   const count = `${outages.length || "no"} ${outages.length > 1 ? "outages" : "outage"}`;

@@ -1,4 +1,5 @@
-// The lane of the waits of clients in the live plots. It is that of chart_lanes.js, with fuller words.
+// The lane that shows the clients' waits in a tall chart. It is the lane from chart_lanes.js, with more detailed
+// labels.
 
 import { harmLanes } from "../chart/chart_lanes.js";
 import { listNames } from "../base/drawing.js";
@@ -10,11 +11,11 @@ import { durationText } from "../base/shapes.js";
 
 /** @type {Tone} */
 const TEXT_ONLY = ["paper", 1, "soft", "soft"];
-const MOST_PEERS = 4; // In the text of a wait. More are counted.
+const MOST_PEERS = 4; // A wait's label lists up to this many peers. Above that, they are counted.
 
 /**
- * The lane of the waits of clients, if there are any. One that stands alone says at which peers the client has tried,
- * unless the window ends before it does.
+ * Returns the lane for the clients' waits, or an empty array if there are none. A wait that has a piece to itself is
+ * labelled with the peers that the client tried, provided that its start was recorded and it ends within the window.
  * @type {(waits: Band[], view: View) => Lane[]}
  */
 export function clientLanes(waits, view) {
@@ -30,14 +31,14 @@ export function clientLanes(waits, view) {
   return harmLanes(waits, view.time).map((lane) => ({ ...lane, pieces: lane.pieces.flatMap(inDetail) }));
 }
 
-/** @type {(wait: Band) => string[]} how it ended, the fullest first */
+/** @type {(wait: Band) => string[]} Returns alternative labels for how a wait ended, the most detailed first. */
 function textsAfterWait({ next_peer: peer, finds_leader: findsLeader }) {
   if (!peer) return [];
   const texts = [`then it calls peer ${peer}`, `then ${peer}`];
   return findsLeader ? [`then it finds the leader, peer ${peer}`, ...texts] : texts;
 }
 
-/** @type {(wait: Band) => string[]} the fullest first */
+/** @type {(wait: Band) => string[]} Returns alternative labels for a wait, the most detailed first. */
 function textsOfWait({ start, end, peers = [], is_on_smaller_side: isOnSmallerSide }) {
   const length = durationText(end - start);
   if (!peers.length) return [length];

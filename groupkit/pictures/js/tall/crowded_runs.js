@@ -1,7 +1,8 @@
-// When a run is *crowded*, and what its summary and its overview share.
+// Decides whether a run is *crowded*, and provides the helpers that its summary and its overview share.
 //
-// Hundreds of faults in one chart are a blur. So such a run has a summary (tall_summary.js). If the user enlarges a window
-// of time, an overview above it shows the run in small (chart_overview.js).
+// A run is crowded if it has too many leaderships and faults to read in one chart. Such a run is shown as a summary
+// (tall_summary.js). If the user enlarges a time window, an overview above that window shows the whole run at a small
+// scale (chart_overview.js).
 
 import { ownIndexes } from "../chart/chart_plot.js";
 import { MAX_OUTAGES } from "../base/constants.js";
@@ -11,13 +12,13 @@ import { Scale, lengthOf, range } from "../base/shapes.js";
 /** @import {Point, Strip} from "../base/shapes.js" */
 /** @typedef {{names: string[], bars: Bar[]}} LeaderRow */
 
-const CROWDED_BARS = 60; // A run with more leaderships and faults is crowded.
-const BARS_IN_WINDOW = 7; // A window has at least so many on average.
+const CROWDED_BARS = 60; // A run with more bars (leaderships, faults and marks) than this is crowded.
+const BARS_IN_WINDOW = 7; // The window is long enough to contain at least this many bars on average.
 const WINDOW_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
-const MAX_LEADER_ROWS = 9; // More leaders share one row.
+const MAX_LEADER_ROWS = 9; // If more peers than this have led, they all share one row.
 
 /**
- * The seconds that the chart shows of a run with so many bars, or null if it can show all.
+ * Returns the length in seconds of the window for a run with this many bars, or null if the whole run should be shown.
  * @type {(bars: number, seconds: number) => number | null}
  */
 export function windowSpan(bars, seconds) {
@@ -26,8 +27,10 @@ export function windowSpan(bars, seconds) {
 }
 
 /**
- * The first time of an overview or a summary. A page gets only the newest bands of each look. Before this time,
- * the run would look healthy.
+ * Returns the time at which an overview or a summary starts.
+ *
+ * The page receives only the most recent outages and waits. Before this time some may be missing, so the run would
+ * wrongly look healthy.
  * @type {(bands: Band[], first: number) => number}
  */
 export function overviewStart(bands, first) {
@@ -36,7 +39,7 @@ export function overviewStart(bands, first) {
 }
 
 /**
- * The committed index of the group as a plain line that fills a strip. `outline` is that of the area below it.
+ * Returns the group's commit index as a simple line, scaled to fill a strip. `outline` is the polygon under the line.
  * @type {(commits: Commits, time: Scale, strip: Strip) => {indexes: number[], index: Scale, points: Point[], outline: Point[]}}
  */
 export function plainCurve(commits, time, { top, bottom }) {
@@ -49,7 +52,10 @@ export function plainCurve(commits, time, { top, bottom }) {
   return { indexes, index, points, outline: [[time.first, bottom], ...points, [time.last, bottom]] };
 }
 
-/** @type {(content: Content, time: Scale) => LeaderRow[]} a row for each peer that has led in that time */
+/**
+ * Returns a row for each peer that led in this time range, or a single shared row if there are too many.
+ * @type {(content: Content, time: Scale) => LeaderRow[]}
+ */
 export function leadersIn({ leaders }, { low, high }) {
   const bars = (leaders ?? []).filter(({ look, start, end }) => look === "leads" && end >= low && start <= high);
   const names = [...new Set(bars.map(({ leader }) => leader))].sort();
@@ -57,7 +63,7 @@ export function leadersIn({ leaders }, { low, high }) {
   return names.map((name) => ({ names: [name], bars: bars.filter(({ leader }) => leader === name) }));
 }
 
-/** @type {(content: Content, time: Scale) => number[]} the moments of violations and of lost writes */
+/** @type {(content: Content, time: Scale) => number[]} Returns the times of safety violations and lost writes. */
 export function brokenSafety({ marks, commits }, { low, high }) {
   const violations = marks.filter(({ look }) => look === "violation").map(({ start }) => start);
   const losses = (commits?.falls ?? []).map(([moment]) => moment);

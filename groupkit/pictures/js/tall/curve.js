@@ -1,7 +1,7 @@
-// The curve of the committed index, as a part of a tall chart. Lengths are pixels.
+// Draws the *curve*, which is the commit index over time, as part of a tall chart. Lengths are in pixels.
 //
-// It is the plot of chart_plot.js with an axis, a total, the size of each lag (lag_lines.js), and the reason for each
-// standstill (standstills.js).
+// It extends the plot from chart_plot.js with an axis, the total number of commits, the size of each lag (lag_lines.js)
+// and the reason for each standstill (standstills.js).
 
 import { stroke } from "./chart_key.js";
 import { Plot, ownIndexes } from "../chart/chart_plot.js";
@@ -16,12 +16,15 @@ import { standstillLabel, standstillTint } from "./standstills.js";
 /** @import {Shape, Strip} from "../base/shapes.js" */
 /** @import {Standstill} from "./standstills.js" */
 /** @import {TallView} from "./tall_view.js" */
-/** @typedef {{tints: Shape[], shapes: Shape[], hasLags: boolean}} Curve `tints` lie behind the outages, so that each of these is one whole band */
+/**
+ * `tints` are drawn behind the outages, so that each outage appears as one unbroken band.
+ * @typedef {{tints: Shape[], shapes: Shape[], hasLags: boolean}} Curve
+ */
 
 const STYLE = { ...AXIS_STYLE, lineWidth: 2.5, leastStep: 7 };
 
 /**
- * Draws the curve into a strip. The total is that of `shownTime`.
+ * Draws the curve in a strip. The total number of commits is given as of `shownTime`.
  * @type {(view: TallView, strip: Strip, facts: {standstills: Standstill[], shownTime: number}) => Curve}
  */
 export function curveShapes(view, strip, { standstills, shownTime }) {
@@ -32,7 +35,7 @@ export function curveShapes(view, strip, { standstills, shownTime }) {
   const plot = new Plot(view, commits, strip, STYLE);
   const lags = findLags(plot, view.election);
 
-  // Labels get their room in this order.
+  // Labels are allocated space in the order of these calls.
   const { areas, lines } = plot.histories();
   const total = totalShapes(view, plot, shownTime);
   const signs = [...plot.signs(), ...plot.namesOfHistories(), ...plot.originalLabel()];
@@ -50,15 +53,20 @@ export function curveShapes(view, strip, { standstills, shownTime }) {
   };
 }
 
-/** @type {(view: TallView, strip: Strip) => Curve} what stands in place of the curve if there is no index to draw */
+/**
+ * Returns the note that replaces the curve if the protocol has no commit index.
+ * @type {(view: TallView, strip: Strip) => Curve}
+ */
 function missingCurve({ time }, { top, bottom }) {
   const words = label("This protocol has no committed index", time.first, (top + bottom) / 2, "quiet", "left");
   return { tints: [], shapes: [words], hasLags: false };
 }
 
 /**
- * The total stands at the end of the curve. Without a margin, or for a rewound time, it stands in the free corner.
- * Unless it is of now, it says of which time it is.
+ * Draws the total number of commits, with the time that it refers to unless that is the present.
+ *
+ * It normally goes in the right margin, at the end of the curve. If there is no such margin, or the user has rewound to
+ * a time with a different total, it goes in the upper left corner.
  * @type {(view: TallView, plot: Plot, shownTime: number) => Shape[]}
  */
 function totalShapes({ time, measure, isWide, content, end }, plot, shownTime) {
@@ -74,7 +82,11 @@ function totalShapes({ time, measure, isWide, content, end }, plot, shownTime) {
   return [total];
 }
 
-/** @type {(view: TallView, text: string) => Sign} `text` is for a protocol with leaders. The sample has the colours of the last two. */
+/**
+ * Returns the curve's entry in the legend, drawn in the colours of the last two leaders. `text` is used only if the
+ * protocol has leaders.
+ * @type {(view: TallView, text: string) => Sign}
+ */
 export function curveSign({ content, leaderRows, isInFuture }, text) {
   const newest = leaderRows[0]?.slice(-2).map(({ colour, term }) => colourOfTerm(colour ?? term));
   return {

@@ -1,27 +1,34 @@
-// The axis of the committed index with its grid, and the total. The curve and the summary share them. Lengths are pixels.
+// Draws the axis of the commit index, its grid lines, and the total number of commits. These are used by both the curve
+// (curve.js) and the summary of a crowded run (summary_bodies.js). Lengths are in pixels.
 
 import { SIZE, boldLabel, horizontal, label } from "../base/shapes.js";
 
 /** @import {LabelBox} from "../chart/label_room.js" */
 /** @import {Label, Scale, Shape} from "../base/shapes.js" */
 
-export const AXIS_STYLE = { above: 16, below: 4 }; // The room above the highest index, and below the lowest.
-const TICKS_APART = 30; // A low curve has them closer, or it would get only one.
+export const AXIS_STYLE = { above: 16, below: 4 }; // The padding above the highest index and below the lowest.
+const TICKS_APART = 30; // The distance between ticks. A low chart uses less, or it would get only one tick.
 const TOTAL_SIZE = 17;
 
 /** @param {number} index */
 export const indexText = (index) => Math.abs(index).toLocaleString("en"); // The lowest tick can be -0.
 
-/** @type {(time: Scale, top: number) => Shape[]} It stands above `top`. */
+/** @type {(time: Scale, top: number) => Shape[]} Returns the title of the axis, placed above `top`. */
 export const indexTitle = (time, top) => [
   label("Committed", time.first - 10, top - 18, "soft", "right"),
   label("index", time.first - 10, top - 6, "soft", "right"),
 ];
 
-/** @type {(time: Scale, top: number) => Shape} It stands below `top`, for a curve that has rows above it. */
+/**
+ * Returns a short title placed below `top`, for a curve that has rows above it.
+ * @type {(time: Scale, top: number) => Shape}
+ */
 export const shortIndexTitle = (time, top) => label("Index", time.first - 10, top + 4, "soft", "right");
 
-/** @type {(time: Scale, index: Scale, labels: LabelBox[]) => Iterable<Shape>} The grid leaves a gap for each of the `labels`. */
+/**
+ * Yields the tick labels and the grid lines. The lines leave a gap for each of `labels`.
+ * @type {(time: Scale, index: Scale, labels: LabelBox[]) => Iterable<Shape>}
+ */
 export function* indexAxis(time, index, labels) {
   for (const tick of index.ticks(Math.min(TICKS_APART, (index.first - index.last) / 3), 1)) {
     const y = Math.round(index.pixel(tick)) + 0.5;
@@ -41,11 +48,17 @@ function* gridLine(time, y, labels) {
   if (x < time.last) yield horizontal(x, time.last, y, "grid");
 }
 
-/** @type {(time: Scale, count: number, y: number, lines?: string[]) => Shape[]} with `lines` below the number */
+/**
+ * Returns the total for the right margin, with `lines` below the number.
+ * @type {(time: Scale, count: number, y: number, lines?: string[]) => Shape[]}
+ */
 export const totalInMargin = (time, count, y, lines = ["committed"]) => [
   boldLabel(indexText(count), time.last + 9, y, "ink", "left", count < 1e5 ? TOTAL_SIZE : SIZE),
   ...lines.map((text, place) => label(text, time.last + 9, y + 15 + 12 * place, "quiet", "left")),
 ];
 
-/** @type {(time: Scale, text: string, top: number) => Label} The curve rises, so the upper left corner is free. */
+/**
+ * Returns the total for the upper left corner, which is free because the curve rises.
+ * @type {(time: Scale, text: string, top: number) => Label}
+ */
 export const totalInCorner = (time, text, top) => boldLabel(text, time.first + 4, top + 6, "ink", "left");

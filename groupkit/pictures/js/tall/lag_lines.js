@@ -1,5 +1,5 @@
-// Draws the lags of lags.js. The line of one goes from where its peers leave the curve to where they catch up.
-// A line whose name has no room is left out. Lengths are pixels.
+// Draws the lags found by lags.js. Each lag is a line from where its peers fall behind the curve to where they catch
+// up. A lag is omitted if there is no space for its label. Lengths are in pixels.
 
 import { listNames } from "../base/drawing.js";
 import { indexText } from "./index_axis.js";
@@ -14,8 +14,9 @@ import { SIZE, area, dot } from "../base/shapes.js";
 /** @import {TallView} from "./tall_view.js" */
 
 const COLOUR = "amber_text";
-const OVERHANG = 16; // A text may be so much longer than its line, or it would seem to belong to the next one.
-const LEAST_LABELLED_RISE = 32; // For the words "catches up".
+// How much wider than its line a long label may be. A wider one would seem to belong to the next line.
+const OVERHANG = 16;
+const LEAST_LABELLED_RISE = 32; // The minimum height of a rise that is labelled "catches up".
 const FEW_LAGS = 3;
 
 /** @type {(view: TallView, plot: Plot, lags: SizedLag[], standstills: Standstill[]) => {drawn: SizedLag[], shapes: Shape[]}} */
@@ -41,13 +42,16 @@ export function drawLags(view, plot, lags, standstills) {
   return { drawn, shapes };
 }
 
-/** @type {(plot: Plot, lag: SizedLag) => Shape[]} the area between a lag and the curve */
+/** @type {(plot: Plot, lag: SizedLag) => Shape[]} Returns the tinted area between a lag and the curve. */
 export function lagTint(plot, { first, end, indexes }) {
   const outline = [...plot.path(indexes, first), ...plot.path(plot.own.slice(first, end), first).reverse()];
   return [area(outline, "paper"), area(outline, "amber", 0.09)];
 }
 
-/** @type {(plot: Plot, lag: SizedLag, others: SizedLag[]) => boolean} whether a lag that is over would cross a label or another lag */
+/**
+ * Whether a lag that has ended would cross a label or another lag.
+ * @type {(plot: Plot, lag: SizedLag, others: SizedLag[]) => boolean}
+ */
 function crosses(plot, { first, end, indexes }, others) {
   const [left, bottom] = plot.point(first, indexes[0]);
   const [right, top] = plot.point(end, plot.own[end]);
@@ -72,7 +76,7 @@ function placeName(plot, lag, points, standstills) {
   const { first, indexes } = lag;
   const [[left], [right, y]] = [points[0], points[points.length - 1]];
 
-  // While the curve stands still, the peers are hardly behind. The text stands below the part after that.
+  // During a standstill the peers barely fall behind, so centre the label below the part that follows it.
   const deepFrom = Math.max(left, ...standstills.map(({ end }) => time.pixel(end)).filter((x) => x < right));
   const middle = plot.index.clipped(indexes[indexes.length >> 1]);
   /** @type {Place[]} */
@@ -89,7 +93,10 @@ function placeName(plot, lag, points, standstills) {
   return plot.labels.place(texts, places, COLOUR);
 }
 
-/** @type {(lag: SizedLag) => {long: string[], short: string[]}} the fullest first */
+/**
+ * Returns alternative labels for a lag, the most detailed first.
+ * @type {(lag: SizedLag) => {long: string[], short: string[]}}
+ */
 function lagTexts({ names, sizes, lasts }) {
   const who = listNames(names, 3);
   const most = Math.max(...sizes);
@@ -112,7 +119,7 @@ function catchUpLabel(plot, { names, size, end, catchesUp }) {
   const texts =
     names.length > 1 ? [`${who} catch up`, "they catch up"] : [`peer ${who} catches up`, `${who} catches up`];
 
-  // Across an outage, the words would seem to say that it happened then.
+  // A label that extended into an outage would suggest that the peers caught up during the outage.
   const outage = outages.find(({ start }) => time.pixel(start) > x);
   const room = outage ? time.pixel(outage.start) - x - 5 : Infinity;
   const clear = texts.filter((text) => measure(text, SIZE) < room);

@@ -1,6 +1,8 @@
-// The lags in a window, as plain data; lag_lines.js draws them. A lag is a period in which peers are behind the group.
+// Finds the *lags* in a time window: periods in which peers are behind the group's commit index. The results are plain
+// data, which lag_lines.js draws.
 //
-// They depend on the window: a lag that is too small to see is left out, and lags that look alike are one.
+// The results depend on the scale. A lag that is too small to see is omitted, and lags that look alike are merged. A
+// *column* is one horizontal pixel of the plot; see chart_plot.js.
 
 import { indexAt } from "../chart/chart_layout.js";
 import { ownIndexes } from "../chart/chart_plot.js";
@@ -9,24 +11,29 @@ import { range } from "../base/shapes.js";
 
 /** @import {Lag, Plot} from "../chart/chart_plot.js" */
 /**
- * Lags that look alike. All but `names` and `sizes` is of the longest of them.
+ * One or more lags that look alike. All fields except `names` and `sizes` describe the longest of them.
  * @typedef {object} SizedLag
- * @property {string[]} names of all their peers
- * @property {number[]} sizes of each of them
- * @property {number} size by how many entries the peers are behind now, or were at most if the lag is over
+ * @property {string[]} names the peers of all the merged lags
+ * @property {number[]} sizes the size of each merged lag
+ * @property {number} size how many entries the peers are behind at the end of the window, or the maximum if the lag has
+ *   ended
  * @property {number} first its first column
  * @property {number} end the column after its last one
- * @property {number[]} indexes of the peers, in each of its columns
- * @property {boolean} lasts to the end of the window
- * @property {boolean} catchesUp It also ends when its peer leaves the group, or when the group loses writes.
+ * @property {number[]} indexes the peers' commit index in each of its columns
+ * @property {boolean} lasts whether it continues to the end of the window
+ * @property {boolean} catchesUp whether it ends because the peers catch up. A lag can also end when its peer leaves the
+ *   group, or when the group loses writes.
  */
 
-// Pixels
-const SAME_HEIGHT = 3; // Two lags that are so close are one,
-const SAME_END = 16; // even if they differ in so many columns: peers do not catch up at the same moment.
-export const LEAST_DEPTH = 8; // A smaller lag is left out once it is over.
+// Lengths, in pixels.
+const SAME_HEIGHT = 3; // Two lags are merged if their lines are at most this far apart.
+const SAME_END = 16; // Up to this many columns may be further apart, since peers do not catch up simultaneously.
+export const LEAST_DEPTH = 8; // A lag that is shallower than this is omitted once it has ended.
 
-/** @type {(plot: Plot, election: number) => SizedLag[]} those that last come first, and then the largest */
+/**
+ * Returns the lags in the plot: ongoing lags first, and then by size, largest first.
+ * @type {(plot: Plot, election: number) => SizedLag[]}
+ */
 export function findLags(plot, election) {
   /** @type {SizedLag[]} */
   const found = [];
@@ -55,12 +62,12 @@ function sized(plot, lag) {
   return { names: names.toSorted(), sizes: [size], size, first, end, indexes, lasts, catchesUp };
 }
 
-/** @type {(plot: Plot, lag: Lag) => number} in entries */
+/** @type {(plot: Plot, lag: Lag) => number} Returns the largest gap between a lag and the group, in entries. */
 function widestGap({ own, times, commits }, { first, indexes, steps }) {
   const atColumns = indexes.map((index, column) => own[first + column] - index);
 
-  // The gap is widest just before the peer's index rises, between two columns. Without that exact moment, the size
-  // would change with the scale. If the next step is a sample, the rise begins at the sample before it.
+  // The gap is widest just before the peer's index rises, which can be between two columns. Unless we use that exact
+  // time, the size changes with the zoom level. If the next step is a sample, the rise begins at the previous sample.
   const [start, end] = [times[first], times[first + indexes.length]];
   const beforeRises = range(Math.max(1, firstAfter(steps, start)), Math.min(steps.length, firstAfter(steps, end) + 1))
     .map((place) => ({ moment: steps[place][2] ?? steps[place][0], index: steps[place - 1][1] }))
@@ -76,7 +83,8 @@ function widestGap({ own, times, commits }, { first, indexes, steps }) {
 }
 
 /**
- * A healthy follower is one entry behind, too, until the next message of its leader.
+ * Whether a lag is just normal replication delay. Even a healthy follower is one entry behind until it receives the
+ * next message from its leader.
  * @type {(plot: Plot, lag: SizedLag, election: number) => boolean}
  */
 function isRoutine({ view, index }, { size, indexes }, election) {

@@ -1,5 +1,5 @@
-// The lanes of leaders in the live plots. They are those of chart_lanes.js, with fuller words, and with the colours that
-// leaders have in the rows of the peers.
+// The lanes that show the leaders in a tall chart. They are the lanes from chart_lanes.js, with more detailed labels
+// and with the same colours as in the rows of the peers.
 
 import { leaderLane } from "../chart/chart_lanes.js";
 import { durationText, fitting, label, pill } from "../base/shapes.js";
@@ -10,18 +10,21 @@ import { durationText, fitting, label, pill } from "../base/shapes.js";
 /** @import {Period, Scale, Shape, Strip} from "../base/shapes.js" */
 /** @import {TallView} from "./tall_view.js" */
 
-const LEAST_NAMED = 12; // Pixels, of the bar of a leader.
-const ROOM_FOR_NAME = 24; // Pixels, beside a narrower bar.
-const LEAST_RIVALRY = 6; // Pixels. For so long an old leader must have run beside a new one.
+const LEAST_NAMED = 12; // In pixels. A leader's bar that is narrower than this has its name next to it.
+const ROOM_FOR_NAME = 24; // The space for the name next to such a narrow bar, in pixels.
+const LEAST_RIVALRY = 6; // How far an old leader's bar must extend beyond a freeze or an outage, in pixels.
 
-/** @type {(view: TallView) => Lane[]} the lanes of the leaders, for a chart without the rows of the peers */
+/**
+ * Returns the lanes of the leaders, for a chart that does not have the rows of the peers.
+ * @type {(view: TallView) => Lane[]}
+ */
 export function leaderLanes(view) {
   const rows = view.leaderRows.map((bars) => withoutHarmless(bars, view)).filter((bars) => bars.length);
   return rows.map((bars, row) => boldLeaderLane(view, bars, row));
 }
 
 /**
- * Leaves out the old leaders that were no rivals of a new one: they were frozen, or gave up within an outage.
+ * Removes old leaders that never competed with a new one, because they were frozen or stepped down during an outage.
  * @type {(bars: Bar[], view: View) => Bar[]}
  */
 function withoutHarmless(bars, { faults, outages, time }) {
@@ -36,7 +39,7 @@ function withoutHarmless(bars, { faults, outages, time }) {
 }
 
 /**
- * A lane of leaders with the colours and the words that they have in Leadership.
+ * Returns a lane of leaders with the colours and labels that the Leadership widget uses.
  * @type {(view: TallView, bars: Bar[], row: number) => Lane}
  */
 function boldLeaderLane(view, bars, row) {
@@ -46,7 +49,8 @@ function boldLeaderLane(view, bars, row) {
 }
 
 /**
- * Only a name stands beside a narrow bar. A sentence there would seem to describe the time below it.
+ * Restyles one leader's piece. A narrow bar is labelled with just the name, because a whole sentence next to it would
+ * seem to describe the period that the text covers.
  * @type {(view: TallView, bar: Bar, piece: Piece) => Piece}
  */
 function boldPiece({ time, shortNames }, { look, leader, term, lasts }, piece) {
@@ -69,7 +73,8 @@ function boldPiece({ time, shortNames }, { look, leader, term, lasts }, piece) {
 }
 
 /**
- * Words for the gaps in the lane of the leaders. The time before the first leader is no outage, so it has no band.
+ * Labels the gaps in the lane of the leaders. The time before the first leader does not normally count as an outage and
+ * has no band, so it is added separately.
  * @type {(view: View, topLane: Lane | undefined, strip: Strip) => Iterable<Shape>}
  */
 export function* gapsBetweenLeaders({ time, measure, outages, content }, topLane, { top, bottom }) {
@@ -89,7 +94,8 @@ export function* gapsBetweenLeaders({ time, measure, outages, content }, topLane
 }
 
 /**
- * Whether a leader's bar leaves a gap free for words. The name of a narrow one stands beside it.
+ * Whether a leader's bar leaves space for a label in `gap`. A narrow bar needs extra space, because its name is drawn
+ * next to it.
  * @type {(piece: Piece, gap: Period, time: Scale) => boolean}
  */
 function leavesFree({ start, end, tone: [, , , inkBeside] }, gap, time) {
@@ -98,5 +104,5 @@ function leavesFree({ start, end, tone: [, , , inkBeside] }, gap, time) {
   return end <= middle || middle <= start;
 }
 
-/** @type {(view: View) => Lane[]} the lane of the leaders of a fork's original, if there is one */
+/** @type {(view: View) => Lane[]} Returns the lane for the leaders of a fork's original run, if there is one. */
 export const originalLanes = ({ leaderRows }) => leaderRows.filter(([{ look }]) => look === "original").map(leaderLane);

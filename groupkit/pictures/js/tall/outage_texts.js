@@ -1,7 +1,8 @@
-// The words above an outage in the live plots. The kernel has found the facts (band.py), and tall_outages.js chooses the
-// words that fit. A window that ends during an outage does not say how that ended.
+// The wording of the labels above outages in a tall chart. The kernel supplies the facts (band.py), and tall_outages.js
+// chooses a wording that fits. If the window ends during an outage, the label does not say how the outage ended.
 //
-// A *stall* is an outage after which the curve stays level, since the client is still stuck. It has one label for both parts.
+// A *stall* is an outage together with the period after it in which nothing is committed because the client is still
+// stuck. It gets one label that covers both parts.
 
 import { durationText, lengthOf } from "../base/shapes.js";
 
@@ -16,19 +17,25 @@ export const isWhole = (view, { start, end }) => view.time.low <= start && end <
 /** @param {Band} outage */
 export const lengthText = (outage) => `${outage.began_earlier ? "≥ " : ""}${durationText(lengthOf(outage))}`;
 
-/** @type {(view: TallView, outage: Band) => string[][]} the one or two lines of each label, the fullest first */
+/**
+ * Returns alternative labels for an outage, the most detailed first. Each has one or two lines.
+ * @type {(view: TallView, outage: Band) => string[][]}
+ */
 export function outageTexts(view, outage) {
   const title = `outage ${lengthText(outage)}${isWhole(view, outage) ? "" : " in all"}`;
   return [...detailsOf(view, outage).map((detail) => [title, detail]), [title]];
 }
 
-/** @type {(outage: Band, stall: Period) => string[]} its two lines */
+/** @type {(outage: Band, stall: Period) => string[]} Returns the two lines of a stall's label. */
 export const stallText = (outage, stall) => [
   `no client write for ${durationText(lengthOf(stall))}`,
   `outage for the first ${durationText(lengthOf(outage))}`,
 ];
 
-/** @type {(view: TallView, outage: Band) => string[]} the second lines of a label, the most telling first */
+/**
+ * Returns alternatives for the second line of a label, the most informative first.
+ * @type {(view: TallView, outage: Band) => string[]}
+ */
 function detailsOf({ outages, hasOverview, end }, outage) {
   const endsHere = outage.end <= end;
   const tie =
@@ -36,7 +43,7 @@ function detailsOf({ outages, hasOverview, end }, outage) {
   const election = endsHere && outage.ending === "elected" ? `until peer ${outage.next_leader} is elected` : "";
   const cause = outage.began_earlier ? "" : outage.why;
 
-  // The headline has the causes of one or two outages.
+  // With only one or two outages, the headline already gives their causes, so the cause has a low priority here.
   if (hasOverview || outages.length > 2)
     return [cause && tie && `${cause}; ${tie}`, tie, cause, election].filter(Boolean);
   return [tie, election, outages.length > 1 ? cause : ""].filter(Boolean);
@@ -49,7 +56,7 @@ function termsText(first, last) {
 }
 
 /**
- * The stall of an outage, if the window has all of it, and its standstill is drawn.
+ * Returns an outage's stall, if it lies entirely within the window and its standstill (standstills.js) is drawn.
  * @type {(view: TallView, outage: Band, standstills: Standstill[]) => (Period & {open: boolean}) | undefined}
  */
 export function visibleStall(view, outage, standstills) {

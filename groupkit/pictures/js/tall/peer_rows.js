@@ -1,6 +1,7 @@
-// The rows of the peers, as a part of a tall chart. Each spell is a bar with its role in words. Lengths are pixels.
+// Draws the rows of the peers in a tall chart. Each *spell* (an interval in which a peer has one role) is a bar that is
+// labelled with that role. Lengths are in pixels.
 //
-// row_spells.js finds the bars and their words, role_bars.js has their looks, and row_names.js names the rows.
+// row_spells.js selects the bars and their labels, role_bars.js styles them, and row_names.js names the rows.
 
 import { clamp } from "../base/drawing.js";
 import { ORDINARY_KINDS } from "../run/peer_roles.js";
@@ -14,21 +15,25 @@ import { BOLD, SIZE, boldLabel, colourOfTerm, label, plainPatch } from "../base/
 /** @import {WordedSpell} from "./row_spells.js" */
 /** @import {Shape, Strip} from "../base/shapes.js" */
 /** @import {TallView} from "./tall_view.js" */
-/** @typedef {Spell & {left: number, right: number, lines: string[]}} RoleBar `lines`: the words that fit on it */
 /**
- * The rows with their bars. They have their places in time, but no heights yet.
+ * `lines` is the label that fits on the bar, if any.
+ * @typedef {Spell & {left: number, right: number, lines: string[]}} RoleBar
+ */
+/**
+ * The rows and their bars, laid out horizontally but not yet vertically.
  * @typedef {object} Rows
  * @property {PeerRow[]} rows
- * @property {RoleBar[][]} bars of each row
- * @property {Sign[]} signs for the key
- * @property {number} leastHeight of all rows together, in which the bars have room for their words
- * @property {number} usualHeight if the chart is free to choose it
+ * @property {RoleBar[][]} bars the bars of each row
+ * @property {Sign[]} signs the entries for the legend
+ * @property {number} leastHeight the minimum height of all rows together at which the labels still fit
+ * @property {number} usualHeight the height to use if the chart is free to choose
  */
 
-const [LEAST_ROW, TWO_LINES, FULL_ROW] = [18, 24, 32]; // The heights of a row.
-const ALL_ROWS = 320; // Rows get thinner when together they would be higher than this.
-const DIAMOND = 14; // The words of a leader leave room for it.
-const LEAST_LINE = 8; // On each side of the words of a peer that waits.
+// Row heights: the minimum, enough for two lines of text, and the preferred height.
+const [LEAST_ROW, TWO_LINES, FULL_ROW] = [18, 24, 32];
+const ALL_ROWS = 320; // Rows get thinner if their total height would exceed this.
+const DIAMOND = 14; // The space that a leader's label leaves for the diamond that marks a won election.
+const LEAST_LINE = 8; // The minimum length of the line on each side of a waiting peer's label.
 
 /** @type {(view: TallView, peerRows: PeerRow[]) => Rows} */
 export function layOutRows(view, peerRows) {
@@ -41,7 +46,10 @@ export function layOutRows(view, peerRows) {
   return { rows, bars, signs, leastHeight: least * rows.length, usualHeight: usual * rows.length };
 }
 
-/** @type {(view: TallView, strip: Strip, rows: Rows) => Shape[]} The rows share the strip evenly. */
+/**
+ * Draws the rows, dividing the strip evenly between them.
+ * @type {(view: TallView, strip: Strip, rows: Rows) => Shape[]}
+ */
 export function rowShapes(view, strip, { rows, bars }) {
   const height = (strip.bottom - strip.top) / rows.length;
   const half = halfOfBar(height);
@@ -58,7 +66,7 @@ export function rowShapes(view, strip, { rows, bars }) {
   return shapes;
 }
 
-/** @type {(rowHeight: number) => number} half the height of a bar */
+/** @type {(rowHeight: number) => number} Returns half the height of a bar. */
 function halfOfBar(rowHeight) {
   if (rowHeight < TWO_LINES) return Math.floor(rowHeight / 2) - 2;
   return clamp(Math.floor(0.375 * rowHeight), SIZE, FULL_ROW / 2);
@@ -82,8 +90,9 @@ const sizeFor = (lines) => (lines.length > 1 ? SIZE - 1 : SIZE);
 const widthOf = ({ measure }, lines, size = sizeFor(lines)) => Math.max(...lines.map((text) => measure(text, size)));
 
 /**
- * The colour of the leader of a spell, as in the lane of the leaders and on the curve. Rival leaders of one term differ in
- * colour, and so do the leaderships of one peer in a protocol without terms.
+ * Returns the colour of a spell's leader, which is the same as in the lane of the leaders and on the curve. Rival
+ * leaders in the same term get different colours, and so do separate leaderships of one peer in a protocol without
+ * terms.
  * @type {(view: TallView, spell: Spell) => string}
  */
 function colourOf({ content }, { start, end, role: { leader, term } }) {
@@ -95,7 +104,7 @@ function colourOf({ content }, { start, end, role: { leader, term } }) {
 /** @type {(view: TallView, bar: RoleBar, y: number, half: number) => Iterable<Shape>} */
 function* spellShapes(view, bar, y, half) {
   const { role, left, right, lines } = bar;
-  if (isOnlyALine(role) && right - left < LEAST_OUTLINED) return; // It would look like dirt.
+  if (isOnlyALine(role) && right - left < LEAST_OUTLINED) return; // It would be just a speck.
   const colour = colourOf(view, bar);
   const middle = (left + right) / 2;
 
@@ -112,7 +121,10 @@ function* spellShapes(view, bar, y, half) {
   }
 }
 
-/** @type {(view: TallView, rows: PeerRow[], bars: RoleBar[]) => Sign[]} Most signs are only for bars that are too narrow for their words. */
+/**
+ * Returns the entries for the legend. Most are needed only if a bar is too narrow for its label.
+ * @type {(view: TallView, rows: PeerRow[], bars: RoleBar[]) => Sign[]}
+ */
 function rowSigns(view, rows, bars) {
   /** @type {(spell: Spell) => boolean} */
   const isSeen = ({ start, end, role }) => ALWAYS_SEEN.has(role.kind) || view.time.apart(start, end) >= LEAST_OUTLINED;

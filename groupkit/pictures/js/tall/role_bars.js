@@ -1,8 +1,8 @@
-// How the bar of a role looks, in the rows of the peers and in their key. Lengths are pixels.
+// The appearance of the bar for each role, in the rows of the peers and in the legend. Lengths are in pixels.
 //
-// Only a leader has the full colour of its term, and its followers have a tint of it. An amber fill is a fault, and an
-// outline is a claim to lead, so one bar can show both. All bars are opaque, or the grey of an outage would mix with
-// their colours.
+// A leader is drawn in the full colour of its term, and its followers in a tint of that colour. An amber fill means a
+// fault, and an outline means a claim to leadership, so one bar can show both. Bars are opaque, so that the grey of an
+// outage does not mix with their colours.
 
 import { area, line, pill, rectangle, stripes } from "../base/shapes.js";
 
@@ -10,9 +10,13 @@ import { area, line, pill, rectangle, stripes } from "../base/shapes.js";
 /** @import {Role} from "../run/peer_roles.js" */
 /** @import {Point, Shape} from "../base/shapes.js" */
 
-export const LEAST_OUTLINED = 6; // A narrower bar has no room for an outline.
+export const LEAST_OUTLINED = 6; // A bar narrower than this has no space for an outline.
 
-/** @type {(role: Role) => boolean} A peer that waits for a leader has only a thin line. */
+/**
+ * Whether a role is drawn as a thin line rather than a bar. This applies to a peer that is waiting for a leader and is
+ * not cut off.
+ * @type {(role: Role) => boolean}
+ */
 export const isOnlyALine = ({ kind, isCutOff }) => kind === "waits" && !isCutOff;
 
 /** @type {(box: Box) => Shape} */

@@ -1,5 +1,5 @@
-// The charts of the widgets CommitPlot and Leadership. Each has one of the bodies of chart_bodies.js. Unlike the chart of
-// a TimelinePlot, they take as much height as they need.
+// Builds the charts of the CommitPlot and Leadership widgets, each with one of the bodies from chart_bodies.js. Unlike
+// the chart of a TimelinePlot, they take as much height as they need. See tall_chart.js for the parts of a chart.
 
 import { curveAlone, rowsAlone } from "./chart_bodies.js";
 import { overviewOf } from "./chart_overview.js";
@@ -12,7 +12,10 @@ import { TallView } from "./tall_view.js";
 /** @import {PeerRow} from "../run/peer_roles.js" */
 /** @import {Setting} from "./tall_view.js" */
 
-/** @type {(setting: Setting, shownTime: number) => TallChart} The total is that of `shownTime`. */
+/**
+ * Builds the chart of a CommitPlot. It shows the number of commits as of `shownTime`.
+ * @type {(setting: Setting, shownTime: number) => TallChart}
+ */
 export function commitChart(setting, shownTime) {
   const view = new TallView(setting);
   return roomyChart(view, setting, curveAlone(view, shownTime), [outageSign(view)]);
@@ -31,7 +34,7 @@ function roomyChart(view, setting, body, furtherSigns) {
   const places = stack(overview?.height ?? 0, body.usualHeight, shown);
   const { tints = [], shapes: ofBody, rowStrip, lagSign } = body.draw(places);
 
-  // In the legend, the symbol of a lag follows that of the curve, which is the body's first.
+  // In the legend, the entry for lags follows the entry for the curve, which is the first in `body.signs`.
   const ownSigns = lagSign ? body.signs.toSpliced(1, 0, lagSign) : body.signs;
   const key = keyBelow(view, places, [...ownSigns, ...furtherSigns], { ...setting.seen, lanes: known });
   const shapes = [...tints, ...frameShapes(view, places, overview, body.standstills), ...key.shapes, ...ofBody];

@@ -1,4 +1,5 @@
-// The names of the rows of the peers, and the brackets that count the peers of shared rows. Lengths are pixels.
+// Draws the names to the left of the peers' rows, and the brackets on the right that count the peers when rows are
+// shared. Lengths are in pixels.
 
 import { SIZE, boldLabel, fitting, label, line } from "../base/shapes.js";
 
@@ -6,7 +7,10 @@ import { SIZE, boldLabel, fitting, label, line } from "../base/shapes.js";
 /** @import {Shape, Strip} from "../base/shapes.js" */
 /** @import {TallView} from "./tall_view.js" */
 
-/** @type {(view: TallView, names: string[]) => string} what a row of these peers is called, in the room left of the chart */
+/**
+ * Returns the name for a row of these peers, short enough for the left margin.
+ * @type {(view: TallView, names: string[]) => string}
+ */
 export function rowName(view, names) {
   if (names.length === 1) return view.shortNames.get(names[0]) ?? names[0];
   const list = names.join(", ");
@@ -14,8 +18,8 @@ export function rowName(view, names) {
 }
 
 /**
- * The name of a row whose middle is at `y`. If it only counts its peers, a second line names them, as far as there is room.
- * The tooltip has all.
+ * Draws the name of a row, vertically centred on `y`. If the name is only a count, such as "7 peers", a second line
+ * lists the peers if there is space. The tooltip also lists them.
  * @type {(view: TallView, rows: PeerRow[], row: PeerRow, place: {y: number, height: number}) => Shape[]}
  */
 export function nameShapes(view, rows, row, { y, height }) {
@@ -32,7 +36,8 @@ export function nameShapes(view, rows, row, { y, height }) {
 }
 
 /**
- * If rows are shared, those of the peers that were cut off come first. Brackets in the margin count the peers of both parts.
+ * Draws two brackets in the right margin, which count the peers that were cut off and the other peers. This is done
+ * only if some rows are shared, in which case the rows of the peers that were cut off are sorted first.
  * @type {(view: TallView, strip: Strip, rows: PeerRow[]) => Shape[]}
  */
 export function sideBrackets({ time }, { top, bottom }, rows) {

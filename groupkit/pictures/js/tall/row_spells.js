@@ -1,5 +1,5 @@
-// The bars in the row of a peer, and their words: which spells of peer_roles.js can be seen on this time scale.
-// peer_rows.js draws them. Lengths are pixels.
+// Decides which spells (see peer_roles.js) are visible as bars at the current time scale, and how they are labelled.
+// peer_rows.js draws them. Lengths are in pixels.
 
 import { ORDINARY_KINDS, isSameRole, roleTexts } from "../run/peer_roles.js";
 import { LEAST_OUTLINED } from "./role_bars.js";
@@ -8,15 +8,18 @@ import { lengthOf } from "../base/shapes.js";
 /** @import {PeerRow, Role, Spell} from "../run/peer_roles.js" */
 /** @import {Scale} from "../base/shapes.js" */
 /** @import {TallView} from "./tall_view.js" */
-/** @typedef {Spell & {texts: string[]}} WordedSpell `texts`: the fullest first. One may have two lines */
+/**
+ * `texts` holds alternative labels, the most detailed first. A label may contain a line break.
+ * @typedef {Spell & {texts: string[]}} WordedSpell
+ */
 
-const THINNEST = 2; // A shorter break does not part a bar.
-const LEAST_WORDED = 48; // A narrower bar has no room for the words "cut off".
+const THINNEST = 2; // A gap narrower than this does not split a bar.
+const LEAST_WORDED = 48; // A bar narrower than this has no space for the label "cut off".
 export const ALWAYS_SEEN = new Set(["leads", "down", "frozen"]);
-/** @type {Role} It stands for several spells. */
+/** @type {Role} The role of a bar that merges several spells of a peer that is cut off. */
 const CUT_OFF = { kind: "up", leader: null, term: null, title: "", isCutOff: true };
 
-/** @type {(view: TallView, rows: PeerRow[]) => PeerRow[]} without the time that the run has not reached yet */
+/** @type {(view: TallView, rows: PeerRow[]) => PeerRow[]} Clips the rows to the time that the run has reached. */
 export function untilNow({ end }, rows) {
   return rows.map(({ names, spells }) => {
     const begun = spells.filter(({ start }) => start <= end);
@@ -24,9 +27,12 @@ export function untilNow({ end }, rows) {
   });
 }
 
-/** @type {(view: TallView, rows: PeerRow[]) => WordedSpell[][]} for each row, the shortest last so that nothing covers them */
+/**
+ * Returns the labelled spells of each row. The shortest come last, so that they are drawn on top.
+ * @type {(view: TallView, rows: PeerRow[]) => WordedSpell[][]}
+ */
 export function spellsToDraw({ time, isZoomed }, rows) {
-  // A large group is busy enough without the lost elections of the peers that are cut off.
+  // A large group's chart is already busy, so it normally hides the failed elections of peers that are cut off.
   const isLarge = rows.some(({ names }) => names.length > 1);
   const hasSplitBrain = rows.some(({ spells }) => spells.some(({ role }) => role.isCutOff && role.kind === "leads"));
   const joinedBelow = isLarge && !hasSplitBrain && !isZoomed ? Infinity : LEAST_WORDED;
@@ -39,7 +45,8 @@ export function spellsToDraw({ time, isZoomed }, rows) {
 }
 
 /**
- * The spells of a peer that is cut off are one bar if they are narrower than `joinedBelow`. That bar has room to say so.
+ * Returns the spells that are wide enough to see, or too important to omit. Adjacent spells of a peer that is cut off
+ * are merged if they are narrower than `joinedBelow`, which makes space for the label "cut off".
  * @type {(time: Scale, row: PeerRow, joinedBelow: number) => Spell[]}
  */
 function visibleSpells(time, { spells }, joinedBelow) {
@@ -63,12 +70,17 @@ function visibleSpells(time, { spells }, joinedBelow) {
 }
 
 /**
- * The spells that begin with a won election. The election itself takes milliseconds, so it gets a sign in place of a bar.
+ * Returns the spells that begin by winning an election. An election takes only milliseconds, so it is marked with a
+ * symbol rather than a bar.
  * @param {PeerRow} row
  */
 export const victoriesIn = ({ spells }) => spells.filter(({ cause }) => cause === "elected");
 
-/** @type {(time: Scale, row: PeerRow) => number[]} the moments of the timeouts whose candidacy can be seen, as a bar or as a victory */
+/**
+ * Returns the times of the election timeouts that led to a visible candidacy, meaning one that is wide enough to see or
+ * that was won.
+ * @type {(time: Scale, row: PeerRow) => number[]}
+ */
 function visibleTimeouts(time, row) {
   const wins = victoriesIn(row).map(({ start }) => start);
   const candidacies = row.spells.filter(({ cause }) => cause === "timed_out");
@@ -79,7 +91,7 @@ function visibleTimeouts(time, row) {
 }
 
 /**
- * The words of the role, and some more for wide and for narrow bars.
+ * Returns the alternative labels for a spell: those of its role, plus longer and shorter ones for wide and narrow bars.
  * @type {(spell: Spell, row: PeerRow, timeouts: number[]) => string[]}
  */
 function spellTexts({ start, end, role, cause }, row, timeouts) {
@@ -106,7 +118,10 @@ function spellTexts({ start, end, role, cause }, row, timeouts) {
   }
 }
 
-/** @type {(texts: string[], added: string) => string[]} It comes before the first text that is shorter, and so says less. */
+/**
+ * Returns `texts` with `added` inserted before the first text that is shorter, and therefore less detailed.
+ * @type {(texts: string[], added: string) => string[]}
+ */
 function withText(texts, added) {
   const place = texts.findIndex((text) => text.length < added.length);
   return texts.toSpliced(place < 0 ? texts.length : place, 0, added);

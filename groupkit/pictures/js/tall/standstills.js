@@ -1,5 +1,8 @@
-// The standstills of the curve: it is level under a working leader, since the client that would write is stuck.
-// The kernel finds them (band_facts.py). One that is wide enough has a hatching below it, and its reason above. Lengths are pixels.
+// Draws the *standstills* of the commit index curve: periods in which the group is available but nothing is committed,
+// because the client that would write is stuck.
+//
+// The kernel finds them (band_facts.py). If a standstill is wide enough, the area below it is hatched and its reason is
+// written above it. Lengths are in pixels.
 
 import { ownIndexes } from "../chart/chart_plot.js";
 import { SIZE, area, range, rectangle } from "../base/shapes.js";
@@ -12,13 +15,15 @@ import { SIZE, area, range, rectangle } from "../base/shapes.js";
 /** @typedef {{wait: Band, start: number, end: number, index: number}} Standstill */
 
 const HATCHING = 5;
-const LEAST_LINGERING = 12; // Of a wait after an outage.
+const LEAST_LINGERING = 12; // The minimum width of a wait that lingers after an outage.
 const LEAST_STANDSTILL = 10;
-const LEAST_WORDS = 80; // The words of a standstill may be so wide, even if it is narrower.
-const LIFTS = [11, 17, 23]; // From a standstill to its words. They must be clear of the curve after it.
+const LEAST_WORDS = 80; // In a wide chart, a label may be this wide even if its standstill is narrower.
+// The distances to try between a standstill and its label, which must clear the rising curve.
+const LIFTS = [11, 17, 23];
 
 /**
- * The waits of clients. They include those that end soon after an outage, if the curve can be seen to wait for them.
+ * Returns the clients' waits. This includes waits that end soon after an outage, if the delay that they cause is wide
+ * enough to see on the curve.
  * @type {(view: TallView) => Band[]}
  */
 export function waitsOnCurve(view) {
@@ -29,7 +34,10 @@ export function waitsOnCurve(view) {
   return [...view.waits, ...view.visible([...byStart.values()])];
 }
 
-/** @type {(view: TallView, waits: Band[]) => Standstill[]} their parts in the window */
+/**
+ * Returns the standstills of these waits, clipped to the window. Those that are too narrow are omitted.
+ * @type {(view: TallView, waits: Band[]) => Standstill[]}
+ */
 export function visibleStandstills(view, waits) {
   const { time, content } = view;
   return waits.flatMap((wait) => {
@@ -43,7 +51,7 @@ export function visibleStandstills(view, waits) {
 }
 
 /**
- * Says that it is the client's turn, and why, in the first wording that has room above the level line.
+ * Labels a standstill to explain that the client is the cause, using the first wording that fits above the flat line.
  * @type {(view: TallView, plot: Plot, standstill: Standstill) => Shape[]}
  */
 export function standstillLabel(view, plot, { wait, start, end, index }) {
@@ -54,16 +62,20 @@ export function standstillLabel(view, plot, { wait, start, end, index }) {
   for (const lines of standstillTexts(view, wait)) {
     const width = Math.max(...lines.map((text) => measure(text, SIZE)));
     if (width >= room) continue;
-    const x = Math.max((left + right) / 2, left + 2 + width / 2); // No word of a leader stands in the outage before it.
+    // The label may say that the leader is ready, so it must not extend left into the preceding outage.
+    const x = Math.max((left + right) / 2, left + 2 + width / 2);
     for (const lift of LIFTS) {
       const shapes = plot.labels.placeLines(lines, x, y - lift, "soft");
       if (shapes.length) return shapes;
     }
   }
-  return []; // The key and the lane have to do.
+  return []; // Nothing fits, so the reader has to rely on the legend and the lane.
 }
 
-/** @type {(view: TallView, wait: Band) => string[][]} the lines of each wording, the fullest first */
+/**
+ * Returns alternative wordings, the most detailed first. Each is a list of lines.
+ * @type {(view: TallView, wait: Band) => string[][]}
+ */
 function standstillTexts({ content: { leaders } }, wait) {
   const clause = wait.is_failing ? "calls still fail" : `the ${wait.noun} is stuck`;
   const sentence = leaders ? `the leader is ready, but ${clause}` : clause;
@@ -94,7 +106,10 @@ export const standstillSign = (standstills) => ({
   draw: ({ left, right, y }) => hatching(left, y - 6, right, y + 6),
 });
 
-/** @type {(left: number, top: number, right: number, bottom: number) => Shape[]} A solid band would read as an outage. */
+/**
+ * Returns vertical hatching. A solid band would be mistaken for an outage.
+ * @type {(left: number, top: number, right: number, bottom: number) => Shape[]}
+ */
 function hatching(left, top, right, bottom) {
   const places = range(0, Math.ceil((right - left) / HATCHING)).map((step) => Math.round(left) + step * HATCHING);
   return places.map((x) => area(rectangle(x, top, x + 1, bottom), "slate", 0.35));

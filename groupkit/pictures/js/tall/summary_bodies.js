@@ -1,4 +1,5 @@
-// The two bodies of the summary of a crowded run: the curve, and the rows of the peers that have led. Lengths are pixels.
+// Draws the two possible bodies of a crowded run's summary (tall_summary.js): the curve of the commit index, and a row
+// for each peer that has been a leader. Lengths are in pixels.
 
 import { plainCurve } from "./crowded_runs.js";
 import { AXIS_STYLE, indexAxis, indexText, totalInCorner, totalInMargin } from "./index_axis.js";
@@ -11,7 +12,7 @@ import { shareOf } from "./summary_facts.js";
 /** @import {Period, Shape, Strip} from "../base/shapes.js" */
 /** @import {TallView} from "./tall_view.js" */
 
-const COLOUR = "accent"; // As in the overview. The colour of a term would point to one leader.
+const COLOUR = "accent"; // The same as in the overview. A term's colour would suggest one particular leader.
 
 /** @type {Sign} */
 export const LEADER_SIGN = {
@@ -56,7 +57,7 @@ export function* summaryRows(view, { top, bottom }, rows) {
   }
 }
 
-/** @type {(view: TallView, y: number) => Shape} the line behind a row of bars */
+/** @type {(view: TallView, y: number) => Shape} Returns the line behind a row of bars. */
 export const rule = ({ time }, y) => horizontal(time.first, time.last, y + 0.5, "grid");
 
 /** @type {(view: TallView, period: Period, row: {y: number, half: number}, colour: string) => Shape} */
@@ -65,5 +66,8 @@ export function plainBar(view, { start, end }, { y, half }, colour) {
   return pill(left, y - half, right, y + half, colour, 1, 0);
 }
 
-/** @type {(view: TallView, text: string, y: number) => Shape[]} nothing in a narrow chart */
+/**
+ * Returns a label for the right margin, or an empty array if the chart is narrow.
+ * @type {(view: TallView, text: string, y: number) => Shape[]}
+ */
 export const inMargin = ({ time, isWide }, text, y) => (isWide ? [label(text, time.last + 9, y, "soft", "left")] : []);

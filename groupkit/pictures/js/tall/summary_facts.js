@@ -1,11 +1,11 @@
-// The figures and sentences in the summary of a crowded run. tall_summary.js draws them.
+// Computes the statistics and sentences for the summary of a crowded run. tall_summary.js draws them.
 
 /** @import {Lane, Piece} from "../chart/chart_lanes.js" */
 /** @import {Band} from "../chart/chart_layout.js" */
 /** @import {Period, Scale} from "../base/shapes.js" */
 /** @import {TallView} from "./tall_view.js" */
 
-/** @type {Record<string, string>} by the `reason` of an outage */
+/** @type {Record<string, string>} Lane names, keyed by the `reason` of an outage. */
 const CAUSES = { kill: "crash", freeze: "freeze", isolate: "isolation", partition: "split", cut: "cut link" };
 const OTHER_CAUSE = "other";
 
@@ -22,7 +22,10 @@ export function summarySentences(view) {
   return sentences;
 }
 
-/** @type {(periods: Period[], time: Scale) => string} which part of the time they cover. Overlaps count once */
+/**
+ * Returns the percentage of the time range that the periods cover, such as "12 %". Overlaps are counted once.
+ * @type {(periods: Period[], time: Scale) => string}
+ */
 export function shareOf(periods, { low, high }) {
   let [seconds, reached] = [0, low];
   for (const { start, end } of periods.toSorted((one, other) => one.start - other.start)) {
@@ -32,7 +35,7 @@ export function shareOf(periods, { low, high }) {
   return `${Math.round((100 * seconds) / (high - low))} %`;
 }
 
-/** @type {(view: TallView) => Lane[]} the outages, by the kind of fault that began them */
+/** @type {(view: TallView) => Lane[]} Groups the outages into lanes by the kind of fault that started them. */
 export function lanesByCause({ outages }) {
   /** @type {(outage: Band) => Piece} */
   const pieceOf = ({ start, end, open }) => ({

@@ -1,12 +1,16 @@
-// What the charts of the live plots share. Lengths are pixels.
+// The layout shared by the *tall charts*, which are the charts of the CommitPlot, Leadership and TimelinePlot widgets.
+// They are more detailed than the dashboard's compact chart, and use the terms defined in chart_layout.js. Lengths are
+// in pixels.
 //
-// From the top: an overview if a crowded run is enlarged, the labels of the outages, the body, the lanes, the time axis
-// and a key. The body has the rows of the peers (peer_rows.js), the curve (curve.js), or both.
+// From top to bottom, a tall chart has an overview (only if part of a crowded run is enlarged; see crowded_runs.js),
+// the outage labels, the *body*, the lanes, the time axis and the legend. The body contains the rows of the peers
+// (peer_rows.js), the curve of the commit index (curve.js), or both. In the code, the legend is called the *key*, and
+// its entries are *signs*.
 //
-// A chart is made by one function, such as `commitChart`, in three steps:
-// 1. Find what the window holds: the view (tall_view.js), and the lanes.
-// 2. Lay it out: give the body its strip, and `stack` the rest around it.
-// 3. Draw: each part takes the view and its strip, and returns its shapes and its signs for the key.
+// Each chart is built by one function, such as `commitChart`, in three steps:
+// 1. Find what is in the time window: create the view (tall_view.js) and the lanes.
+// 2. Lay it out: give the body a strip, and `stack` the other parts around it.
+// 3. Draw: each part takes the view and its strip, and returns its shapes and its entries for the legend.
 
 import { layOutKey } from "./chart_key.js";
 import { laneShapes } from "../chart/chart_lanes.js";
@@ -23,16 +27,16 @@ import { outageBands, outageLabels } from "./tall_outages.js";
 /** @import {Standstill} from "./standstills.js" */
 /** @import {TallView} from "./tall_view.js" */
 /**
- * The lanes, by their keys, and the texts of the signs that the drawings so far have had. They keep their room, or the
- * height would jump.
+ * The lanes (by key) and the legend entries (by text) that have appeared in earlier redraws. Space stays reserved for
+ * them, so that the chart's height does not jump.
  * @typedef {{lanes: Map<string, Lane>, signs: Set<string>}} Seen
  */
 /** @typedef {Strip & {rows: PeerRow[]}} RowStrip */
 
-export const ROOMY = { labels: 42, lane: 23 }; // The heights of the labels of outages, and of a lane.
-export const TIGHT = { labels: 32, lane: 20 }; // In a chart that has to fit a height.
+export const ROOMY = { labels: 42, lane: 23 }; // The height of the outage labels, and of one lane.
+export const TIGHT = { labels: 32, lane: 20 }; // The same, for a chart that must fit a given height.
 const LANE_GAP = 4;
-const LOOKS = ["leaders", "faults", "stuck", undefined]; // Of the lanes, from the top.
+const LOOKS = ["leaders", "faults", "stuck", undefined]; // The order of the lanes by `look`, from the top.
 
 /** @returns {Seen} */
 export const nothingSeen = () => ({ lanes: new Map(), signs: new Set() });
@@ -46,9 +50,9 @@ export class TallChart extends Chart {
    * @param {Places} parts.places
    * @param {Shape[]} parts.shapes
    * @param {number} parts.height
-   * @param {Seen} parts.seen for the next drawing
+   * @param {Seen} parts.seen to be passed to the next redraw
    * @param {Overview | null} [parts.overview]
-   * @param {RowStrip} [parts.rowStrip] if it has the rows of the peers
+   * @param {RowStrip} [parts.rowStrip] present if the chart has the rows of the peers
    */
   constructor({ view, places, shapes, height, seen, overview = null, rowStrip = { top: 0, bottom: 0, rows: [] } }) {
     super(view, places, shapes);
@@ -67,8 +71,10 @@ export class TallChart extends Chart {
 }
 
 /**
- * The lanes to show, and all that have been `seen` with them. From the top, they have the leaders, the faults, and then
- * what followed from these. While the chart moves, an empty lane keeps its place.
+ * Returns the lanes to show (`shown`), and all lanes that have appeared so far (`known`).
+ *
+ * From the top, the lanes show the leaders, the faults, and then the consequences of the faults. While the clock is
+ * running, a lane that has become empty keeps its position.
  * @type {(view: TallView, lanes: Lane[], seen: Seen) => {shown: Lane[], known: Seen["lanes"]}}
  */
 export function arrangeLanes(view, lanes, seen) {
@@ -96,7 +102,8 @@ export function laneStrip({ bottom, row }, place) {
 }
 
 /**
- * The key below the axis. A sign that has been `seen` leaves its room free, and so does a lane that is not shown.
+ * Lays out the legend below the time axis. The returned `bottom` includes space for the legend entries and lanes that
+ * were `seen` earlier but are not shown now.
  * @type {(view: TallView, places: Places, signs: Sign[], seen: Seen) => {shapes: Shape[], bottom: number, seen: Seen}}
  */
 export function keyBelow({ isWide, width, measure }, { axis, lanes, row }, signs, seen) {
@@ -113,7 +120,7 @@ export function keyBelow({ isWide, width, measure }, { axis, lanes, row }, signs
 }
 
 /**
- * All but the body and the key.
+ * Yields all shapes of the chart except for the body and the legend.
  * @type {(view: TallView, places: Places, overview: Overview | null, standstills: Standstill[]) => Iterable<Shape>}
  */
 export function* frameShapes(view, places, overview, standstills) {
@@ -122,12 +129,12 @@ export function* frameShapes(view, places, overview, standstills) {
   yield* outageBands(view, places);
   yield* outageLabels(view, places.top, standstills);
 
-  // The many lanes of a crowded run part the body from the axis, so lines connect the two.
+  // In a crowded run, many lanes separate the body from the time axis, so grid lines connect the two.
   for (const tick of overview ? timeTicks(time, measure) : [])
     yield vertical(Math.round(time.pixel(tick)) + 0.5, places.bottom, places.axis, "grid");
 
   for (const [place, lane] of places.lanes.entries()) {
-    if (!lane.pieces.length) continue; // It only keeps its room.
+    if (!lane.pieces.length) continue; // An empty lane only reserves its space.
     const strip = laneStrip(places, place);
     if (lane.name) yield laneName(view, lane.name, (strip.top + strip.bottom) / 2);
     yield* laneShapes(view, lane, strip);
@@ -135,7 +142,10 @@ export function* frameShapes(view, places, overview, standstills) {
   yield* timeAxis(view, places.axis);
 }
 
-/** @type {(view: TallView, name: string, y: number) => Shape} in line with the indexes, or with the names of the peers */
+/**
+ * Returns a lane's name, right-aligned with the index labels or the peer names above it.
+ * @type {(view: TallView, name: string, y: number) => Shape}
+ */
 export function laneName({ time, measure }, name, y) {
   return label(name, Math.max(time.first - 10, measure(name, SIZE)), y, "quiet", "right");
 }

@@ -1,8 +1,8 @@
-// The lanes of faults and events in the live plots. Lengths are pixels.
+// The lanes that show faults and events in a tall chart. Lengths are in pixels.
 //
-// Each fault is one bar with its name, on it or after it. It takes the first lane in which both have room. The faults
-// before the chart take part in that, so a bar keeps its lane while the chart moves. If there are too many for this,
-// each kind of fault has one lane, as in the dashboard (chart_lanes.js).
+// Each fault is a bar, with its label on it or after it. It goes in the first lane that has space for both. Faults from
+// before the visible window are assigned to lanes too, so that a bar stays in its lane as the chart scrolls. If this
+// would need too many lanes, each kind of fault gets one lane instead, as in the dashboard (chart_lanes.js).
 
 import { faultLanes, faultPiece } from "../chart/chart_lanes.js";
 import { listNames } from "../base/drawing.js";
@@ -12,25 +12,28 @@ import { SIZE } from "../base/shapes.js";
 /** @import {Bar} from "../chart/chart_layout.js" */
 /** @import {View} from "../chart/chart_view.js" */
 
-/** @type {Record<string, Tone>} by the subject of a fault. Down and frozen look as in the rows of Leadership */
+/**
+ * Colours, keyed by the `subject` of a fault. "down" and "frozen" look the same as in the rows of the peers.
+ * @type {Record<string, Tone>}
+ */
 const TONES = {
   down: ["amber", 0.8, "on_term", "amber_text"],
   frozen: ["amber", 0.3, "ink", "amber_text"],
-  cut: ["accent", 0.2, "ink", "ink"], // Pale amber would say that a peer is cut off from the majority.
+  cut: ["accent", 0.2, "ink", "ink"], // Pale amber would suggest that a peer is cut off from the majority.
 };
 /** @type {Tone} */
 const OTHER_FAULT = ["amber", 0.22, "amber_text", "amber_text"];
-/** @type {Record<string, string>} what the member of a fault is, by its subject */
+/** @type {Record<string, string>} The noun for a fault's `members`, keyed by its `subject`. */
 const NOUNS = { down: "peer", frozen: "peer", isolated: "peer", cut: "link" };
 const NETWORK_FAULTS = new Set(["split", "cut", "isolated", "loss", "latency", "duplicate", "reorder"]);
-const FAULTS_IN_ROWS = new Set(["down", "frozen"]); // The rows of the peers name these.
+const FAULTS_IN_ROWS = new Set(["down", "frozen"]); // The rows of the peers already show these.
 const MOST_LANES = 5;
-const MOST_NAMES = 4; // Of a side of a split. More are counted.
-const PADDING = 8; // Of a text on a bar.
-const AFTER_TEXT = 21; // From a bar to the next one, in addition to the text between them.
+const MOST_NAMES = 4; // A label lists up to this many peers per side of a partition. Above that, they are counted.
+const PADDING = 8; // The total padding around a label on a bar.
+const AFTER_TEXT = 21; // The gap between two bars, in addition to the width of the label between them.
 
 /**
- * The lanes of the faults that the chart has room for. `faults` also has those before its first time.
+ * Returns the lanes for the visible faults. `faults` should also include those from before the window.
  * @type {(faults: Bar[], view: View, name: string) => Lane[]}
  */
 export function lanesOfFaults(faults, view, name) {
@@ -43,18 +46,21 @@ export function lanesOfFaults(faults, view, name) {
   }));
 }
 
-/** @type {(view: View) => Lane[]} the lanes of the faults that the rows of the peers do not show */
+/** @type {(view: View) => Lane[]} Returns the lanes for the faults that the rows of the peers do not show. */
 export function lanesOfOtherFaults(view) {
   const faults = view.content.faults.filter(({ subject }) => !FAULTS_IN_ROWS.has(subject));
-  // "Faults" would seem to lack those in the rows.
+  // The name "Faults" would be misleading, because the faults shown in the rows are missing here.
   const name = faults.every(({ subject }) => NETWORK_FAULTS.has(subject)) ? "Network" : "Other faults";
   return lanesOfFaults(faults, view, name);
 }
 
-/** @type {(marks: Bar[], view: View) => Lane[]} the lane of discards, joins, violations and the like, if there are any */
+/**
+ * Returns the lane for marks such as discarded entries, joins and violations, if there are any.
+ * @type {(marks: Bar[], view: View) => Lane[]}
+ */
 export const lanesOfEvents = (marks, view) => faultLanes(view.visible(marks), view.time, Infinity);
 
-/** @type {(view: View) => Lane[]} the lane of lost writes, for a chart without the curve that would show them */
+/** @type {(view: View) => Lane[]} Returns the lane for lost writes, for a chart that has no curve to show them on. */
 export function lossLanes({ losses }) {
   /** @type {Tone} */
   const tone = ["red", 1, "paper", "red"];
@@ -62,7 +68,10 @@ export function lossLanes({ losses }) {
   return pieces.length ? [{ name: "Lost writes", pieces }] : [];
 }
 
-/** @type {(faults: Bar[], view: View, name: string) => Lane[] | null} null if they need too many lanes */
+/**
+ * Packs the faults into lanes, one labelled bar each. Returns null if that needs too many lanes.
+ * @type {(faults: Bar[], view: View, name: string) => Lane[] | null}
+ */
 function namedBars(faults, view, name) {
   const { time } = view;
   /** @type {{pieces: Piece[], freeFrom: number}[]} */
@@ -81,7 +90,8 @@ function namedBars(faults, view, name) {
 }
 
 /**
- * A piece for each fault, by its start. An isolation has a further bar whenever some of its links are healed or cut again.
+ * Returns one piece per fault, ordered by start time. An isolation consists of several consecutive bars if some of its
+ * links are healed or cut again. These are combined into one piece.
  * @type {(faults: Bar[], leaders: Bar[]) => Piece[]}
  */
 function piecesOf(faults, leaders) {
@@ -105,14 +115,20 @@ function piecesOf(faults, leaders) {
   }));
 }
 
-/** @type {(piece: Piece, view: View) => number} the time up to which a piece takes its lane */
+/**
+ * Returns the time until which a piece and its label occupy their lane.
+ * @type {(piece: Piece, view: View) => number}
+ */
 function endWithText({ start, end, texts, lasts }, { time, measure }) {
   if (lasts) return Infinity;
   const width = measure(texts[texts.length - 1], SIZE);
   return width + PADDING <= time.apart(start, end) ? end : end + (width + AFTER_TEXT) * time.unit;
 }
 
-/** @type {(bars: Bar[], leaders: Bar[]) => string[]} the fullest first. Each says what happened, and to whom */
+/**
+ * Returns alternative labels, the most detailed first. Each says what happened and to whom.
+ * @type {(bars: Bar[], leaders: Bar[]) => string[]}
+ */
 function textsOfFault(bars, leaders) {
   const [{ start, subject, name = subject, members, sides, isPartlyHealed }] = bars;
   if (bars.some((bar) => bar.isPartlyHealed !== isPartlyHealed)) {
@@ -125,7 +141,10 @@ function textsOfFault(bars, leaders) {
   return members.length === 1 && subject in NOUNS ? [`${NOUNS[subject]} ${name}`, name] : [name];
 }
 
-/** @type {(sides: string[][], leader: string | undefined) => string[]} `leader`: of the time when the split began */
+/**
+ * Returns alternative labels for a partition. `leader` is the peer that was leading when it began.
+ * @type {(sides: string[][], leader: string | undefined) => string[]}
+ */
 function textsOfSplit(sides, leader) {
   const [small, large] = sides.toSorted((one, other) => one.length - other.length);
   const [fewer, more] = [

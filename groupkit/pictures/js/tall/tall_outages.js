@@ -1,5 +1,5 @@
-// The bands of outages in the live plots, and the places of the labels above them. outage_texts.js has their words.
-// Lengths are pixels.
+// Draws the outage bands in a tall chart, and positions the labels above them. outage_texts.js provides the wording of
+// the labels. Lengths are in pixels.
 
 import { clamp } from "../base/drawing.js";
 import { isWhole, lengthText, outageTexts, stallText, visibleStall } from "./outage_texts.js";
@@ -10,7 +10,10 @@ import { BOLD, SIZE, boldLabel, label, lengthOf, line, pill } from "../base/shap
 /** @import {Period, Shape, Strip} from "../base/shapes.js" */
 /** @import {Standstill} from "./standstills.js" */
 /** @import {TallView} from "./tall_view.js" */
-/** @typedef {{lines: string[], span: Span, colour: string, bracket?: Period}} OutageLabel `bracket`: its period, if that is longer than the outage */
+/**
+ * `bracket` is the period that the label describes, if that is longer than the outage.
+ * @typedef {{lines: string[], span: Span, colour: string, bracket?: Period}} OutageLabel
+ */
 
 const LABELS_APART = 8;
 const LINE = SIZE + 1;
@@ -30,7 +33,10 @@ export const outageSign = ({ outages }, text = "outage: no leader has a majority
   draw: ({ left, right, y }) => band(left, y - 6, right, y + 6, outages.every(({ open }) => open) ? "red" : "band"),
 });
 
-/** @type {(left: number, top: number, right: number, bottom: number, colour: string) => Shape[]} It is opaque, with a dark cap. */
+/**
+ * Returns an opaque band with a dark cap along its top edge.
+ * @type {(left: number, top: number, right: number, bottom: number, colour: string) => Shape[]}
+ */
 const band = (left, top, right, bottom, colour) => [
   pill(left, top, right, bottom, "paper", 1, 0),
   pill(left, top, right, bottom, colour, 0.1, 0),
@@ -38,7 +44,8 @@ const band = (left, top, right, bottom, colour) => [
 ];
 
 /**
- * Each outage has its length above `top`, if there is room. One that lasts chooses first, and then the longest.
+ * Labels each outage with its duration, above `top`, if there is space. An ongoing outage has priority, followed by the
+ * longest ones.
  * @type {(view: TallView, top: number, standstills: Standstill[]) => Shape[]}
  */
 export function outageLabels(view, top, standstills) {
@@ -56,7 +63,8 @@ export function outageLabels(view, top, standstills) {
 }
 
 /**
- * The labels that an outage could have, the fullest first. Only a bare length may stand above another outage.
+ * Returns the possible labels for an outage, the most detailed first. Only a label that consists of just the duration
+ * may extend above another outage.
  * @type {(view: TallView, outage: Band, stall: (Period & {open: boolean}) | undefined) => OutageLabel[]}
  */
 function labelsOf(view, outage, stall) {
@@ -81,7 +89,10 @@ export function labelAbove({ time, width, measure }, { start, end, open }, lines
   return { lines, span: [x - half, x + half], colour: open ? "red" : "ink" };
 }
 
-/** @type {(view: TallView, label: OutageLabel, top: number) => Shape[]} The first line is bold. */
+/**
+ * Draws a label above `top`, with its first line in bold.
+ * @type {(view: TallView, label: OutageLabel, top: number) => Shape[]}
+ */
 export function labelShapes(view, { lines, span: [left, right], colour, bracket }, top) {
   const words = lines.map((text, place) => {
     const write = place ? label : boldLabel;
@@ -90,7 +101,10 @@ export function labelShapes(view, { lines, span: [left, right], colour, bracket 
   return bracket ? [bracketLine(view, bracket, top), ...words] : words;
 }
 
-/** @type {(view: TallView, period: Period, top: number) => Shape} It carries the cap of the outage on. */
+/**
+ * Returns a line that extends the outage's cap to the end of the period.
+ * @type {(view: TallView, period: Period, top: number) => Shape}
+ */
 function bracketLine(view, { start, end }, top) {
   const [left, right] = view.ends(start, end).map(Math.round);
   const y = top - 1.5;

@@ -1,7 +1,8 @@
-// The panels of the widgets CommitPlot and Leadership. They take the headline, zooming and rewinding from chart.js,
-// and their shapes from roomy_charts.js.
-// Of a crowded run they show a summary (tall_summary.js), until the user picks a time.
-// Then they show a window of time, below an overview (chart_overview.js).
+// The panels of the CommitPlot and Leadership widgets. They inherit the headline, zooming and rewinding from chart.js,
+// and get their shapes from roomy_charts.js.
+//
+// For a crowded run (see crowded_runs.js), they show a summary (tall_summary.js) until the user picks a time. They then
+// show a window that contains it, below an overview of the whole run (chart_overview.js).
 
 import { ChartPanel, linkButton, timeAt } from "../chart/chart.js";
 import { overviewStart, windowSpan } from "./crowded_runs.js";
@@ -15,7 +16,7 @@ import { commitSummary, leadershipSummary } from "./tall_summary.js";
 /** @import {Measure} from "../base/shapes.js" */
 /** @import {Setting} from "./tall_view.js" */
 
-const MAX_TOLD_SPELLS = 6; // For each row, in the text alternative.
+const MAX_TOLD_SPELLS = 6; // The maximum number of spells per row in the description for screen readers.
 const MAX_TOLD_NAMES = 30;
 
 export class TallPanel extends ChartPanel {
@@ -34,7 +35,7 @@ export class TallPanel extends ChartPanel {
     );
   }
 
-  // Whether the protocol has what the summary of this panel shows.
+  // Whether the run has the data that this panel's summary shows.
   get canSumUp() {
     return true;
   }
@@ -43,17 +44,17 @@ export class TallPanel extends ChartPanel {
     return this.span !== null && !this.store.closeUp && this.store.viewTime === null && this.canSumUp;
   }
 
-  // Whether the lanes and signs of earlier drawings keep their room.
+  // Whether to keep space reserved for the lanes and legend entries of earlier redraws.
   get keepsRoom() {
     return !this.store.closeUp && !this.isSummary;
   }
 
-  // The first time of the summary, and of the overview.
+  // The time at which the summary and the overview start.
   get overviewFrom() {
     return overviewStart(this.store.history.bands, this.store.history.first);
   }
 
-  // The seconds in the window of a crowded run, or null.
+  // The length of the window in seconds if the run is crowded, and otherwise null.
   get span() {
     const { history, time } = this.store;
     return windowSpan(history.bars.length, time - history.first);
@@ -64,8 +65,11 @@ export class TallPanel extends ChartPanel {
   }
 
   /**
-   * There is room to say that failed calls have lost nothing, and how many peers there are. A crowded run leaves out the
-   * cause of its longest outage or wait: it would seem to describe the window below. The summary has it at its place.
+   * Returns the line below the headline. These panels have enough space to add that failed requests lost no data, and
+   * how many peers there are.
+   *
+   * For a crowded run, the cause of the longest outage or wait is omitted once it has ended, because it would seem to
+   * describe the window below. The summary shows the cause of the longest outage above that outage instead.
    * @param {{kind: string, protocol: string, cause: string, notes: string, safe: string, lasts: boolean}} headline
    */
   lineBelow({ kind, protocol, cause, notes, safe, lasts }) {
@@ -75,7 +79,7 @@ export class TallPanel extends ChartPanel {
     return parts
       .filter(Boolean)
       .join(" ")
-      .replace(/(\d) (m?s)\b/g, "$1\u00a0$2"); // No line begins with a unit.
+      .replace(/(\d) (m?s)\b/g, "$1\u00a0$2"); // Keep each unit on the same line as its number.
   }
 
   stretch(present = this.now) {
@@ -84,7 +88,8 @@ export class TallPanel extends ChartPanel {
     if (this.isSummary) return [this.overviewFrom, present];
     if (shownTime >= present - span) return [present - span, present];
 
-    // Earlier windows begin at round times, so they stand still while the handle moves within them.
+    // Earlier windows start at multiples of `span`, so that they stay fixed while the user drags the time handle within
+    // them.
     const low = Math.max(store.history.first, Math.floor(shownTime / span) * span);
     return [low, low + span];
   }
@@ -127,7 +132,7 @@ export class TallPanel extends ChartPanel {
     setText(this.watchButton, this.isSummary ? `watch the last ${this.span} s` : "");
   }
 
-  // The box takes the height of the chart, before the canvas takes that of the box.
+  // Set the box's height from the chart first, because the canvas then takes its height from the box.
   begin() {
     if (this.chart instanceof TallChart) setAttribute(this.box, "style", `height:${this.chart.height}px`);
     return super.begin();
@@ -138,14 +143,20 @@ export class TallPanel extends ChartPanel {
     return [...chart.shapes()];
   }
 
-  /** @type {(x: number, y: number) => number | null} the time at this point of the summary or the overview, or null outside them */
+  /**
+   * Returns the time at this point in the summary or the overview, or null if the point is outside them.
+   * @type {(x: number, y: number) => number | null}
+   */
   overviewTime(x, y) {
     if (this.chart && this.isSummary) return timeAt(this.chart.time, x);
     const overview = this.chart instanceof TallChart && this.chart.overview;
     return overview && y < overview.height ? timeAt(overview.time, x) : null;
   }
 
-  /** @type {(x: number, y: number) => Band | undefined} A click in the summary always goes to its time. */
+  /**
+   * Ignores bands in the summary, so that a click there always goes to the time that was clicked.
+   * @type {(x: number, y: number) => Band | undefined}
+   */
   bandAt(x, y) {
     return this.isSummary ? undefined : super.bandAt(x, y);
   }
@@ -195,7 +206,7 @@ export class LeadershipPanel extends TallPanel {
   }
 
   /**
-   * On a row, the tooltip has the exact role of each of its peers.
+   * Returns the sentences of the tooltip. Over a row, they give the exact role of each of the row's peers.
    * @type {(chart: Chart, x: number, y: number) => string[]}
    */
   factsAt(chart, x, y) {

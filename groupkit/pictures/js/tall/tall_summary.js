@@ -1,8 +1,10 @@
-// What the live plots show of a crowded run, until the user enlarges a time. Lengths are pixels.
+// Draws the summary that a tall chart shows for a crowded run (see crowded_runs.js) until the user enlarges a time
+// window. Lengths are in pixels.
 //
-// Hundreds of faults with their names are a blur. So the summary has few signs, each in one colour, and names only the
-// longest outage and broken safety. From the top: a few sentences, the label of that outage, the body
-// (summary_bodies.js), the outages by their causes, and the axis.
+// Hundreds of labelled faults would be unreadable. The summary therefore uses only a few symbols, each in a single
+// colour, and singles out only the longest outage, safety violations and lost writes. From top to bottom, it has a few
+// sentences, the label of the longest outage, the body (summary_bodies.js), the outages grouped by cause, and the time
+// axis.
 
 import { SPACE, timeAxis } from "../chart/chart_layout.js";
 import { brokenSafety, leadersIn, longestOf } from "./crowded_runs.js";
@@ -40,7 +42,10 @@ export function leadershipSummary(setting) {
   return summaryOf(view, setting, rowsBody(view), null);
 }
 
-/** @type {(setting: Setting, options: {show: Show, height: number}) => TallChart} It is higher only if it cannot fit. */
+/**
+ * Returns the summary for a TimelinePlot. It exceeds `height` only if it cannot fit.
+ * @type {(setting: Setting, options: {show: Show, height: number}) => TallChart}
+ */
 export function timelineSummary(setting, { show, height }) {
   const view = new TallView(setting);
   if (show === "commits") return summaryOf(view, setting, curveBody(view), height);
@@ -80,7 +85,10 @@ function rowsAboveCurve(view) {
   return { usualHeight: rows.usualHeight + CURVE, leastHeight, signs: rows.signs, draw };
 }
 
-/** @type {(view: TallView, setting: Setting, body: Body, height: number | null) => TallChart} With null, the body has its usual height. */
+/**
+ * Lays out and draws a summary. If `height` is null, the body gets its usual height.
+ * @type {(view: TallView, setting: Setting, body: Body, height: number | null) => TallChart}
+ */
 function summaryOf(view, { seen }, body, height) {
   const lines = wrapped(view, summarySentences(view));
   const lanes = lanesByCause(view);
@@ -109,7 +117,10 @@ function summaryOf(view, { seen }, body, height) {
   return new TallChart({ view, places, shapes, height: key.bottom, seen: key.seen });
 }
 
-/** @type {(view: TallView, sentences: string[]) => string[]} one line if it fits, or else a line for each sentence */
+/**
+ * Joins the sentences into one line if that fits. Otherwise, each sentence gets its own line.
+ * @type {(view: TallView, sentences: string[]) => string[]}
+ */
 function wrapped({ measure, width }, sentences) {
   const joined = sentences.join(" ");
   return joined && measure(joined, SIZE + 1) <= width ? [joined] : sentences;
@@ -148,7 +159,7 @@ function* causeLanes(view, { bottom, lanes }) {
 /** @type {(view: TallView, y: number) => Iterable<Shape>} */
 function* lanesTitle(view, y) {
   const { time, measure } = view;
-  const ended = view.outages.filter(({ open }) => !open); // The headline counts only these, too.
+  const ended = view.outages.filter(({ open }) => !open); // Like the headline, count only outages that have ended.
   const title = `${ended.length > 1 ? `${ended.length} outages` : "Outages"}, by the fault that began them`;
   yield boldLabel(title, time.first, y, "ink", "left");
 

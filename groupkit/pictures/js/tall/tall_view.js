@@ -1,4 +1,5 @@
-// What a tall chart has to show: the view of chart_view.js, with the width and the state of its panel. Lengths are pixels.
+// `TallView`: what a tall chart (see tall_chart.js) shows in a given time window. It extends `View` from chart_view.js
+// with the width and the state of the panel. Lengths are in pixels.
 
 import { OLD_LEADER } from "../chart/chart_lanes.js";
 import { GUTTER, MARGIN } from "../chart/chart_layout.js";
@@ -13,32 +14,33 @@ import { shortNames } from "./short_names.js";
 /**
  * @typedef {object} Setting
  * @property {Content} content
- * @property {Band[]} bands of the whole run
- * @property {number} low the first time that is shown
- * @property {number} high the last one
+ * @property {Band[]} bands the bands of the whole run
+ * @property {number} low the start of the time window
+ * @property {number} high the end of the time window
  * @property {number} election the election timeout
  * @property {number} width
  * @property {Measure} measure
- * @property {number | null} overviewFrom the first time of the overview, or null for none
+ * @property {number | null} overviewFrom the time at which the overview starts, or null for no overview
  * @property {boolean} isZoomed
  * @property {boolean} isPaused
- * @property {Seen} seen of the drawing before
+ * @property {Seen} seen the lanes and legend entries of earlier redraws
  */
 
-const WIDE = 560; // From this width on, there is a margin for the total.
+const WIDE = 560; // A chart at least this wide has a right margin for the total number of commits.
 const WIDE_MARGIN = 74;
 const ROW_NAME = GUTTER - 12;
 
 export class TallView extends View {
   /**
    * @param {Setting} setting
-   * @param {PeerRow[]} rows if the chart has them
+   * @param {PeerRow[]} rows the rows of the peers, if the chart has them
    */
   constructor(setting, rows = []) {
     const { content, bands, low, high, election, width, measure, overviewFrom, isZoomed, isPaused, seen } = setting;
     const isWide = width >= WIDE;
     const right = width - (isWide ? WIDE_MARGIN : MARGIN);
-    const time = new Scale(low, high, GUTTER, Math.max(GUTTER + 40, right)); // A time has the same x in all tall charts.
+    // All tall charts use the same margins, so their time axes line up when they have the same width and window.
+    const time = new Scale(low, high, GUTTER, Math.max(GUTTER + 40, right));
     super({ content, bands, time, measure, detailed: true, hadOldLeader: seen.lanes.has(OLD_LEADER) });
 
     this.end = Math.min(high, content.now); // The run may not have reached the end of the window yet.
@@ -49,7 +51,7 @@ export class TallView extends View {
     this.isZoomed = isZoomed;
     this.isPaused = isPaused;
     this.hasOverview = overviewFrom !== null;
-    this.isCrowded = this.hasOverview && !isZoomed; // Then the chart leaves out details.
+    this.isCrowded = this.hasOverview && !isZoomed; // If so, the chart omits some details.
     this.marks = content.marks.filter(({ subject }) => subject !== "discard" || !this.isCrowded);
     this.waits = this.bands.filter(({ look }) => look === "stuck");
 

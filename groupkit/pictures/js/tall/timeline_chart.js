@@ -1,8 +1,8 @@
-// The chart of the widget TimelinePlot: the rows of the peers above the curve, with one axis, one band for each outage, and
-// one key. See tall_chart.js. Lengths are pixels.
+// Builds the chart of the TimelinePlot widget: the rows of the peers above the curve of the commit index. The two share
+// the time axis, the outage bands and the legend. See tall_chart.js for the parts of a chart. Lengths are in pixels.
 //
-// It has a given height. The lanes and the key take what they need, and the body takes the rest. If that is too little for
-// the words of the rows, or for a curve, the chart grows.
+// The chart has a given height. The lanes and the legend take the space that they need, and the body gets the rest. If
+// that is too little for the labels in the rows or for the curve, the chart grows.
 
 import { curveAlone, rowsAboveCurve, rowsAlone } from "./chart_bodies.js";
 import { overviewOf } from "./chart_overview.js";
@@ -14,7 +14,10 @@ import { TallView } from "./tall_view.js";
 /** @import {PeerRow} from "../run/peer_roles.js" */
 /** @import {Setting} from "./tall_view.js" */
 /** @typedef {"both" | "leadership" | "commits"} Show */
-/** @typedef {{rows: PeerRow[], show: Show, height: number, shownTime: number}} Options The total is that of `shownTime`. */
+/**
+ * The number of commits is shown as of `shownTime`.
+ * @typedef {{rows: PeerRow[], show: Show, height: number, shownTime: number}} Options
+ */
 
 /** @type {(setting: Setting, options: Options) => TallChart} */
 export function timelineChart(setting, options) {

@@ -1,11 +1,14 @@
-// The words above a TimelinePlot that shows a window: what happened in it, and what has come after it.
-// Times are virtual seconds.
+// Builds the heading of a TimelinePlot that is zoomed in on a time window: what happened in the window, and what has
+// happened since. A `Stretch` is the window's time range. Times are in virtual seconds.
 
 import { formatTime, plural } from "../base/drawing.js";
 import { durationText, textsOf } from "../base/shapes.js";
 
 /** @import {Band, Content} from "../chart/chart_layout.js" */
-/** @typedef {{text: string, isRed: boolean, detail: string}} Finding `detail` is a sentence for the line below */
+/**
+ * `text` goes in the headline, and `detail` is a sentence for the line below it.
+ * @typedef {{text: string, isRed: boolean, detail: string}} Finding
+ */
 /** @typedef {{low: number, high: number}} Stretch */
 
 /** @param {string} text */
@@ -14,14 +17,18 @@ const capitalised = (text) => text[0].toUpperCase() + text.slice(1);
 /** @type {(period: {start: number, end: number}, stretch: Stretch) => number} */
 const secondsInside = ({ start, end }, { low, high }) => Math.min(end, high) - Math.max(start, low);
 
-/** @type {(stretch: Stretch) => string} such as "17.5 to 31.0 s", with as many digits as tell the two apart */
+/**
+ * Formats a time range, such as "17.5 to 31.0 s", with enough digits to tell its two ends apart.
+ * @type {(stretch: Stretch) => string}
+ */
 export function stretchText({ low, high }) {
   const digits = high > low ? Math.min(6, Math.max(1, Math.ceil(1 - Math.log10(high - low)))) : 1;
   return `${low.toFixed(digits)} to ${high.toFixed(digits)} s`;
 }
 
 /**
- * What happened in a stretch of the run, the worst first. `bands` have an end also while they last.
+ * Returns what happened in a time range, the most serious finding first. Every band must have an `end`, even if it is
+ * still open.
  * @type {(content: Content, bands: Band[], stretch: Stretch) => Finding[]}
  */
 export function findingsIn(content, bands, stretch) {
@@ -34,12 +41,15 @@ export function findingsIn(content, bands, stretch) {
   if (waits.length) findings.push(waitFinding(waits, stretch));
   if (findings.length || !content.leaders) return findings;
 
-  // The time before the first leader is no outage, but it is no service either.
+  // The time before the first leader does not count as an outage, but "no outage" would be misleading there.
   const hasLeader = content.leaders.some((bar) => secondsInside(bar, stretch) >= 0);
   return [{ text: hasLeader ? "no outage" : "no leader", isRed: false, detail: "" }];
 }
 
-/** @type {(content: Content, stretch: Stretch) => Finding[]} lost writes, violations and a split brain */
+/**
+ * Returns the findings about lost writes, safety violations and diverged peers.
+ * @type {(content: Content, stretch: Stretch) => Finding[]}
+ */
 function damageIn({ commits, marks, now }, stretch) {
   const isInside = (/** @type {number} */ time) => stretch.low <= time && time <= stretch.high;
   const findings = [];
@@ -82,7 +92,7 @@ function waitFinding(waits, stretch) {
   const lasts = open && end <= stretch.high;
   const ofOne = `a ${noun} ${lasts ? "is" : "was"} ${word}`;
 
-  // The waits of one client never overlap.
+  // One client's waits never overlap, so overlapping waits belong to other clients.
   const others = waits.filter((wait) => wait !== longest && wait.start < end && start < wait.end);
   const areSeveral = others.some(
     (wait) => wait.noun === noun && wait.is_failing === longest.is_failing && (wait.open || !lasts),
@@ -96,11 +106,12 @@ const longestInside = (bands, stretch) =>
   bands.reduce((one, other) => (secondsInside(other, stretch) > secondsInside(one, stretch) ? other : one));
 
 /**
- * The faults and the won elections after the time `end`, such as "Later: 2 faults, 1 election", or "" if there are none.
+ * Counts the faults and the won elections after the time `end`. Returns a text such as "Later: 2 faults, 1 election",
+ * or "" if there are none.
  * @type {(content: Content, end: number) => string}
  */
 export function laterText({ faults, leaders, first }, end) {
-  // A leader has a new bar each time that it regains its majority.
+  // Count terms rather than bars, because a leader gets a new bar each time it regains its majority.
   const termOf = (/** @type {{leader: string, term: number | null}} */ bar) => `${bar.leader} ${bar.term}`;
   const terms = new Set((leaders ?? []).filter(({ start }) => start > end).map(termOf));
   for (const bar of leaders ?? []) if (bar.start <= end && bar.term !== null) terms.delete(termOf(bar));
