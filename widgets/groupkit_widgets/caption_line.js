@@ -1,17 +1,18 @@
-// The sentence of slow motion, or why the clock stands still. While slow motion is on, it has a band: see panels.css.
+// The dashboard's caption, which describes the current slow-motion scene or explains why the clock is paused. While
+// slow motion is on, the caption has its own fixed-height strip; see panels.css.
 
 import { h } from "../../groupkit/pictures/js/base/drawing.js";
 import { storyOf } from "../../groupkit/pictures/js/run/story.js";
 
-const SCALES = [1, 0.9, 0.8, 0.7]; // of the type. The band keeps its height, so a long sentence gets smaller
+const SCALES = [1, 0.9, 0.8, 0.7]; // font scales to try, so that a long caption fits into the fixed height
 
 export class CaptionLine {
   /** @param {any} store */
   constructor(store) {
     this.store = store;
     this.element = h("p", { class: "gk-change", role: "status" });
-    this.written = ""; // the parts that the element has
-    this.fitted = ""; // the parts and the size for which the type was chosen
+    this.written = ""; // the caption parts that the element currently shows
+    this.fitted = ""; // the caption parts and element size for which the font scale was chosen
   }
 
   draw() {

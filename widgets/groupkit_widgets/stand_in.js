@@ -1,5 +1,6 @@
-// Stands in for the bundle of a dashboard that no page showed when this page was loaded; see `get_state` in live_widget.py.
-// If it is shown after all, it asks for the bundle, and anywidget renders it again with that.
+// A small substitute for a live widget's JavaScript bundle. When a page loads, the kernel sends this module for widgets
+// that are no longer shown on any page; see `get_state` in live_widget.py. If such a widget is displayed after all,
+// this module requests the real bundle, and anywidget renders the widget again with it.
 
 import { showLostOutputs } from "./revive.js";
 

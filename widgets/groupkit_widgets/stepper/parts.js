@@ -1,4 +1,4 @@
-// Parts of the stepper: icons, the row of a peer, and the diagram.
+// Builds parts of the Stepper widget's interface: the icons, the row for each peer, and the space-time diagram.
 
 import { h, zoomOf } from "../../../groupkit/pictures/js/base/drawing.js";
 
@@ -19,11 +19,12 @@ const ICONS = {
 };
 
 /**
- * @param {string} inside SVG, in which the kernel has escaped all texts
+ * @param {string} inside SVG markup, in which the kernel has escaped all text
  * @param {Record<string, string | number>} attributes
  */
 function svg(inside, attributes) {
-  // Nothing runs in a parsed document, and only shapes leave it: a text that was not escaped can do no harm.
+  // As a safeguard against unescaped text, parse the markup in a separate document, where scripts do not run. Then keep
+  // only known SVG elements that have no event handlers.
   const element = new DOMParser().parseFromString(`<svg>${inside}</svg>`, "text/html").getElementsByTagName("svg")[0];
   for (const part of element.querySelectorAll("*")) {
     const isShape = part.matches("svg, g, path, line, rect, circle, marker, text, title");
@@ -33,16 +34,17 @@ function svg(inside, attributes) {
   return element;
 }
 
-/** @param {string} kind of an effect or of a choice */
+/** @param {string} kind the kind of an effect or of a choice */
 export const icon = (kind) =>
   svg(`<path d="${ICONS[kind] ?? ICONS.state}"/>`, { class: "gk-icon", viewBox: "0 0 12 12", "aria-hidden": "true" });
 
 /**
- * A peer of Raft shows its role, term and log. A click on the role opens its other attributes.
+ * Returns the row for one peer. A Raft peer shows its role, term and log, and clicking the role reveals its other
+ * attributes.
  * @param {Peer} peer
  * @param {View} view
  * @param {HTMLElement[]} buttons
- * @param {Set<string>} opened the peers that show all attributes; a click changes it
+ * @param {Set<string>} opened the names of the peers whose attributes are expanded; a click updates this set
  */
 export function peerRow({ name, token, role, term, acted, log, values }, { peers, folded }, buttons, opened) {
   const longest = Math.max(1, ...peers.map((peer) => peer.log?.length ?? 0));
@@ -85,7 +87,7 @@ export function peerRow({ name, token, role, term, acted, log, values }, { peers
 /** @param {Value} what */
 function attribute({ name, value, before }) {
   const changed = value !== before;
-  // For a peer of Raft, the kernel sends None as "–".
+  // For a Raft peer, the kernel sends None as "–".
   const old = changed && before !== "–" ? [h("span", {}, ` (was ${before})`)] : [];
   return h("div", { "data-changed": changed }, h("span", {}, name), ` ${value}`, ...old);
 }
@@ -106,7 +108,7 @@ function cell(entry, index) {
 }
 
 /**
- * The names, which stay in view, and beside them the diagram.
+ * Returns two elements: the peer names, which stay in view during scrolling, and the diagram next to them.
  * @param {View} view
  */
 export function diagramOf({ peers, diagram: { svg: inside, lane, width, height } }) {
@@ -117,7 +119,7 @@ export function diagramOf({ peers, diagram: { svg: inside, lane, width, height }
 }
 
 /**
- * Scrolls `box`, and nothing around it, until `part` can be seen.
+ * Scrolls `box` so that `part` is visible, without scrolling any of the elements around `box`.
  * @param {HTMLElement} box
  * @param {Element | null} part
  */

@@ -1,6 +1,7 @@
-// What `view.py` sends. A `step` is the sentence that `take` accepts.
+// The types of the data that view.py sends to the Stepper widget.
 //
-// The `waits` of a choice is the reason why it cannot happen now, or "".
+// A `step` is the sentence that describes an event, in the form that `take` accepts. In a `Choice`, `waits` is the
+// reason why the event cannot happen yet, or "" if it can.
 
 /**
  * @typedef {{label: string, step: string}} Fault
@@ -11,22 +12,23 @@
  * @typedef {{outlook: string, back: number | null, solved: string}} Outlook
  *
  * @typedef {object} View
- * @property {string} name of the protocol
+ * @property {string} name the name of the protocol
  * @property {string[]} off the rules that are switched off
- * @property {string[]} steps those from `place` on were taken back
- * @property {number} place
+ * @property {string[]} steps all steps; those from index `place` on have been undone
+ * @property {number} place the number of steps that lead to the current state
  * @property {string | null} about the peer to keep in view
  * @property {string} violation
  * @property {string[]} notes
  * @property {{text: string, state: "holds" | "broken" | "open"}[]} checks
  * @property {Peer[]} peers
- * @property {number} folded entries at the beginning of all logs, which are left out of `log`
+ * @property {number} folded the number of entries at the start of every log that are omitted from `log`
  * @property {Choice[]} events
- * @property {string} left of the limits
- * @property {{kind: string, text: string}[]} effects of the last step
- * @property {{svg: string, lane: number, width: number, height: number}} diagram in pixels; it may be drawn wider
+ * @property {string} left how much of each limit remains, as text
+ * @property {{kind: string, text: string}[]} effects the effects of the last step
+ * @property {{svg: string, lane: number, width: number, height: number}} diagram sizes are in pixels; the diagram may
+ *   be drawn wider
  * @property {string} [hint]
- * @property {string} [marked] the step that the hint names
+ * @property {string} [marked] the step that the hint suggests
  */
 
 export {};
