@@ -23,7 +23,7 @@
  * @property {Peer[]} peers
  * @property {number} folded the number of entries at the start of every log that are omitted from `log`
  * @property {Choice[]} events
- * @property {string} left how much of each limit remains, as text
+ * @property {string} left how much remains of each nonzero limit other than `requests`, as text
  * @property {{kind: string, text: string}[]} effects the effects of the last step
  * @property {{svg: string, lane: number, width: number, height: number}} diagram sizes are in pixels; the diagram may
  *   be drawn wider

@@ -58,7 +58,8 @@ const HEAD = 6; // the length of an arrowhead, in pixels
 const [NARROW, TOUCHING] = [6, 3]; // in pixels: faults narrower than NARROW are merged if closer than TOUCHING
 const MOST_NAMES = 3; // a label lists up to this many peers or links; above that, it shows a count
 export const MOST_LISTED = 6; // the maximum number of faults listed in a label or a menu
-const MOST_BESIDE = 6; // in a lane with more pieces than this, no labels are placed next to pieces
+// In a lane with more pieces than this, no labels are placed next to pieces, unless the lane has `hasRoomForTexts`.
+const MOST_BESIDE = 6;
 
 // Lane names, keyed by the `subject` of the lane's bars. Because the name says what kind of fault it is, a piece only
 // needs to say who is affected (BY_MEMBERS) or by how much (BY_VALUE).
@@ -121,7 +122,7 @@ export function harmLanes(bands, time) {
 
 /** @type {(band: Band, tone: Tone) => Piece} */
 function pieceOfBand(band, tone) {
-  const atLeast = band.began_earlier ? "≥ " : ""; // it started before the recording does
+  const atLeast = band.began_earlier ? "≥ " : ""; // its start is not in the recording
   return {
     start: band.start,
     end: band.end,
@@ -200,7 +201,7 @@ function laneName({ look, subject }) {
 function faultPieces(bars, time, isNamed) {
   const [periods, instants] = [bars.filter((bar) => lengthOf(bar) > 0), bars.filter((bar) => lengthOf(bar) <= 0)];
   const moments = [...new Set(periods.flatMap(({ start, end }) => [start, end]))].sort((a, b) => a - b);
-  // latest first, so the next to start is at the end
+  // Sort the latest first, so that the next fault to start is at the end of the array.
   const waiting = periods.toSorted((one, other) => other.start - one.start);
   const stretches = instants.map((bar) => ({ start: bar.start, end: bar.end, bars: [bar] }));
   /** @type {Bar[]} */

@@ -46,11 +46,11 @@ const LEAST_BRANCH = 8; // a branch that is shorter than this is not drawn
 const [LAG_LENGTH, LAG_DEPTH] = [6, 4]; // a shorter or shallower lag would be hidden by the group's line
 
 const FEWEST_INDEXES = 3; // the minimum range of the index axis, in entries
-const MOST_LABELS = 3; // the maximum number of labels, except in a close-up
+const MOST_LABELS = 3; // the maximum number of labels, except in a `detailed` view
 
 /**
  * Whether a history's index increases. A flat line, such as that of a dead peer, can be far from the other lines, so
- * only rising histories affect the range of the axis.
+ * a branch affects the range of the axis only if it rises.
  * @type {(history: History) => boolean}
  */
 const rises = ({ indexes }) => indexes[0] < indexes[indexes.length - 1];
@@ -75,7 +75,7 @@ export class Plot {
     this.times = view.columns();
     this.own = ownIndexes(commits, this.times);
     this.original = originalIndexes(commits, this.times);
-    // In a fork, the first column in which it differs from the original run. Otherwise, or if there is none, -1.
+    // The first column in which a fork differs from its original run, or -1 if there is no such column.
     this.parting = this.original.findIndex((value, column) => value !== this.own[column]);
     this.others = otherHistories(commits, this.times);
     this.leads = view.leaderRows.flat().filter(({ look }) => look === "leads");
@@ -271,8 +271,8 @@ export class Plot {
   /**
    * Draws a history as a series of segments, each in one colour.
    *
-   * The area under the group's own history is tinted, except during outages and in close-ups. Lost writes get a red
-   * wedge under the line.
+   * The area under the group's own history is tinted, except during outages and in `detailed` views (close-ups and
+   * tall charts). Lost writes get a red wedge under the line.
    * @type {(history: History) => Shape[]}
    */
   history({ branch, first, indexes }) {

@@ -12,7 +12,7 @@ import { range } from "../base/shapes.js";
  * @property {Band[]} bands the bands of the whole run
  * @property {Scale} time
  * @property {Measure} measure
- * @property {boolean} detailed whether to show the details of a close-up
+ * @property {boolean} detailed whether to show the details of a close-up; always true for a tall chart
  * @property {boolean} hadOldLeader whether an earlier redraw had the lane for leaders without a majority. If so, the
  *   lane stays even when its bars become narrow.
  */

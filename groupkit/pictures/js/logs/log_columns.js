@@ -19,8 +19,8 @@ import { termAt } from "../run/log_facts.js";
  */
 /** @typedef {Range & {term: number | null, look: "committed" | "uncommitted" | "down" | "unknown" | "missing"}} Piece */
 
-// The number of newest entries that are given priority for columns of their own. With a busy client, the logs keep
-// ending at different ones of these entries.
+// The number of newest entries that are given priority for columns of their own. With a busy client, the logs
+// constantly differ in how many of these entries they have.
 const LEAST_UNFOLDED = 3;
 const NARROWEST_CELL = 27; // in pixels
 

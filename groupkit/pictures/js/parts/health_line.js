@@ -6,7 +6,7 @@
 // - `level`: "starting" (the first election, or a handover), "well", "hurt" (the group works despite a fault) or
 //   "stopped" (an outage, a split brain, lost writes or a violation).
 // - `present` and `phrases`: the first line on screen shows `present` in bold, followed by as many `phrases` as fit.
-//   The second line shows the remaining phrases, the warnings, and how the group differs from standard Raft.
+//   The second line shows the problems that did not fit, the warnings, and how the group differs from standard Raft.
 // - `head` and `rests`: the health as a single line of text, which is `head` followed by one of `rests`.
 // - `leaders`: the names of the working leaders.
 
@@ -97,7 +97,7 @@ export class HealthLine {
   /**
    * Writes the bold start of the line. If `present` begins with the name of the only leader, pass that as `name`. The
    * name gets its own styled element, because a plain "a" would be read as an article.
-   * @type {(present: string, name?: string) => void} `name`: the leader's, if `present` begins with it
+   * @type {(present: string, name?: string) => void}
    */
   writeHead(present, name) {
     if (this.head.textContent === present) return;

@@ -41,7 +41,8 @@ import { isFocused, labelsOf, namedPeers, storyOf } from "../run/story.js";
 /** @typedef {{text: string, look: "quiet" | "plain" | "bold" | "votes" | "harm", variant?: number[], isBallot?: boolean}} Line */
 
 const LINE = 14; // the line height, in pixels
-export const MOST_WITH_FACTS = 12; // with more peers than this, attributes are generally not shown next to them
+// With more peers than this, at most one peer (normally the leader) has its attributes shown next to it.
+export const MOST_WITH_FACTS = 12;
 const MOST_NAMES = 26; // with more peers than this, only leaders get their name next to them
 const LONGEST_NAMES = 16; // a list of peers with more characters than this is replaced by a count
 const MOST_ALIKE = 2; // the most peers that may have the same fault or vote count next to them
@@ -354,8 +355,8 @@ function takeRepeated(beside, sides) {
 }
 
 /**
- * In a ring with many peers, removes a block of lines that several peers have in common. Returns it as a single text to
- * show below the ring, or an empty array if there is no such block.
+ * In a ring with more than MOST_WITH_ROOM peers, removes a block of lines that several peers have in common. Returns it
+ * as a single text to show below the ring, or an empty array if there is no such block.
  * @type {(beside: Map<string, Line[]>) => string[]}
  */
 function takeEqualBlocks(beside) {
@@ -486,8 +487,9 @@ export class FreeRoom {
 }
 
 /**
- * Draws the lines of text next to a peer. They go to its left or right where possible, because the panel has more width
- * than height. `aside` is an extra distance from the peer, in pixels.
+ * Draws the lines of text next to a peer. In a ring of up to eight peers, they go to its left or right where possible,
+ * because the panel is wider than it is tall. In a larger ring, they preferably go on the side facing away from the
+ * centre. `aside` is an extra distance from the peer, in pixels.
  *
  * In a ring with many peers, a label that consists only of the name is omitted if it does not fit. The hint still shows
  * the name.

@@ -38,7 +38,8 @@ export function layoutRing({ width, height, names, groups, widest, widestName, h
   const below = radius + (hasPlaces ? 12 : 9);
   const beside =
     radius + (big ? 10 + clamp(widest, width * (count > 5 ? 0.1 : 0.115), width * 0.2) : namesInside ? 16 : 40);
-  // Rotate the ring so that two peers are side by side, or so that the first place is centred at the top.
+  // If there are only two peers, rotate the ring so that they are side by side. Otherwise, if there are places, centre
+  // the first one at the top.
   const first = count === 2 ? -0.25 : hasPlaces ? -Math.max(0, groups[0].length - 1) / 2 / count : 0;
   const turns = names.map((_, number) => first + number / count); // clockwise from the top
   const room = height - above - below;
@@ -83,8 +84,10 @@ function evenAngles(rx, ry) {
 }
 
 /**
- * Returns the names in seating order, with each group on adjacent seats. If peers have to move, this tries both
- * directions around the ring and every starting seat, and picks the arrangement with the fewest moves.
+ * Returns the names in seating order, with each group on adjacent seats.
+ *
+ * If peers have to move and there are no places, this tries both directions around the ring and every starting seat,
+ * and picks the arrangement with the fewest moves. With places, the peers are simply reseated in the order of `groups`.
  * @type {(names: string[], groups: string[][], hasPlaces: boolean) => string[]}
  */
 function seated(names, groups, hasPlaces) {

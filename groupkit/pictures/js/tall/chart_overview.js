@@ -38,7 +38,7 @@ const TICK_GAP = 18;
 const [TITLE, ROW, CURVE, AXIS] = [30, 15, 60, 20];
 const [FUNNEL, TITLED_FUNNEL] = [10, 28];
 
-/** @type {BodyOf} An empty body, which makes the overview as low as possible. */
+/** @type {BodyOf} An empty body, which minimizes the height of the overview. */
 export const outagesOnly = () => ({ subject: "Outages", height: 0, shapes: [] });
 
 /** @type {BodyOf} A body that shows the commit index. */

@@ -7,7 +7,8 @@ import { SIZE, boldLabel, horizontal, label } from "../base/shapes.js";
 /** @import {Label, Scale, Shape} from "../base/shapes.js" */
 
 export const AXIS_STYLE = { above: 16, below: 4 }; // The padding above the highest index and below the lowest.
-const TICKS_APART = 30; // The distance between ticks. A low chart uses less, or it would get only one tick.
+// The minimum distance between ticks. It is reduced in a short chart, which would otherwise get only one tick.
+const TICKS_APART = 30;
 const TOTAL_SIZE = 17;
 
 /** @param {number} index */

@@ -12,7 +12,8 @@ import { durationText, fitting, label, pill } from "../base/shapes.js";
 
 const LEAST_NAMED = 12; // In pixels. A leader's bar that is narrower than this has its name next to it.
 const ROOM_FOR_NAME = 24; // The space for the name next to such a narrow bar, in pixels.
-const LEAST_RIVALRY = 6; // How far an old leader's bar must extend beyond a freeze or an outage, in pixels.
+// How far an old leader's bar must extend beyond a freeze or an outage to count as a rival, in pixels.
+const LEAST_RIVALRY = 6;
 
 /**
  * Returns the lanes of the leaders, for a chart that does not have the rows of the peers.

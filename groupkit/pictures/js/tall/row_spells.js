@@ -45,8 +45,9 @@ export function spellsToDraw({ time, isZoomed }, rows) {
 }
 
 /**
- * Returns the spells that are wide enough to see, or too important to omit. Adjacent spells of a peer that is cut off
- * are merged if they are narrower than `joinedBelow`, which makes space for the label "cut off".
+ * Returns the spells that are wide enough to see, or too important to omit. Adjacent spells in which a cut-off peer is
+ * following, waiting or a candidate are merged if they are narrower than `joinedBelow`. This makes space for the label
+ * "cut off".
  * @type {(time: Scale, row: PeerRow, joinedBelow: number) => Spell[]}
  */
 function visibleSpells(time, { spells }, joinedBelow) {
