@@ -87,14 +87,14 @@ class Apps:
         returned = None if setup is None else _call_setup(cluster, setup)
         if not all(map(belongs_to_apps, asyncio.all_tasks() - before)):
             raise WrongSetup(
-                "setup has started a task outside its apps, whose timers and failures a storm does not follow: put "
-                "its code into an app, or give it to the storm in invariants=[...]"
+                "setup started a task outside its apps, and a storm cannot track the timers and failures of such a "
+                "task. Move its code into an app or, if it is a check, pass it in invariants=[...]"
             )
         # ``lambda cluster: cluster.on_leader(job)`` returns an app. Neither an app nor a client is a final check.
         apps = returned if isinstance(returned, list | tuple) and returned else [returned]
         self.check = None if all(isinstance(app, App | Client | None) for app in apps) else returned
         if self.check is not None:
-            check_function(self.check, "setup returns nothing, or a function that checks the end: return lambda: ...")
+            check_function(self.check, "setup must return None or a final check (return lambda: ...)")
         self.checked = "" if self.check is None else name_of(self.check).replace("<lambda>", "the check of setup")
         self.doubt = NO_APP if setup is not None and not (cluster.apps or cluster.clients) else ""
 
@@ -160,7 +160,7 @@ class Apps:
                 self.doubt = CANNOT_FAIL
         elif not is_verdict(result):
             raise WrongSetup(
-                f"{self.checked} returned {short_repr(result)}: let it return True or False, or use assert"
+                f"{self.checked} returned {short_repr(result)}, but it must return True or False, or use assert"
             )
         elif not result:
             none_passes = isfunction(check) and may_return_none(check.__code__)
@@ -188,13 +188,13 @@ class Apps:
                 idle = 0
         if check.cancelled():  # by the alarm above
             raise WrongSetup(
-                f"{self.checked} has not ended in {LONGEST_CHECK} virtual seconds: give its waits a timeout="
+                f"{self.checked} did not finish within {LONGEST_CHECK} virtual seconds: pass timeout= to its waits"
             )
         # True if the task is still pending, which means that the loop reached ``MAX_IDLE_ITERATIONS``
         if check.cancel():
             raise WrongSetup(
-                f"{self.checked} waits for something other than the cluster, so virtual time stands still: await "
-                "cluster.clock.sleep(seconds), and then assert what must be true"
+                f"{self.checked} is waiting for something other than the cluster, so virtual time cannot advance. "
+                "Use await cluster.clock.sleep(seconds), and then assert the condition"
             )
         return check.result()
 

@@ -145,5 +145,5 @@ class StormCall:
         if self.hash_seed is None:
             return None
         if whole(self.hash_seed, "hash_seed") > MAX_HASH_SEED:
-            raise ValueError(f"hash_seed is a whole number from 0 to {MAX_HASH_SEED}, not {self.hash_seed!r}")
+            raise ValueError(f"hash_seed must be an integer from 0 to {MAX_HASH_SEED}, not {self.hash_seed!r}")
         return int(self.hash_seed)

@@ -111,7 +111,7 @@ def main(arguments: Sequence[str]) -> int:
         parser.error(f"there is no file {path!r}")
     for file in (given.json, given.junit):
         if file and not os.path.isdir(os.path.dirname(os.path.abspath(file))):
-            parser.error(f"there is no folder for {file!r}")
+            parser.error(f"the folder for {file!r} does not exist")
     names = {name: getattr(given, name) for name in FUNCTIONS if getattr(given, name)}
     options = {"peers": given.peers, "seconds": given.seconds, "faults": given.faults and given.faults.split(",")}
     if given.deep:
@@ -147,27 +147,39 @@ def main(arguments: Sequence[str]) -> int:
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="groupkit storm",
-        description="Run a protocol, a state machine or apps with random faults, once for each seed, on all cores.",
-        epilog="requests, settled, commands, queries, setup and invariants are those of groupkit.storm. What is not "
-        "named is taken from the file, if it defines that name. Exit status: 0 if every storm held, 1 if one failed, "
-        "2 for a wrong call or if nothing was checked.",
+        description="Test a protocol, a state machine or apps under random faults. Runs one storm per seed, using all "
+        "CPU cores.",
+        epilog="The options --requests, --settled, --commands, --queries, --setup and --invariants correspond to the "
+        "arguments of groupkit.storm. If you omit one, the function or variable of that name in FILE is used, if "
+        "there is one. Exit status: 0 if every storm passed, 1 if any failed, 2 for a usage error or if too little "
+        "was checked.",
     )
-    parser.add_argument("file", metavar="FILE[:CLASS]", help="such as locks.py:Locks; default: the last class in it")
-    parser.add_argument("--seeds", type=_seeds, default=range(100), help="a count, or such as 100-299 (default: 100)")
-    parser.add_argument("--invariants", metavar="A,B", help="functions or classes in the file")
+    parser.add_argument(
+        "file",
+        metavar="FILE[:CLASS]",
+        help="the file and class to test, such as locks.py:Locks (default: the last Node or StateMachine class)",
+    )
+    parser.add_argument(
+        "--seeds",
+        type=_seeds,
+        default=range(100),
+        help="the number of seeds, or a range such as 100-299 (default: 100)",
+    )
+    parser.add_argument("--invariants", metavar="A,B", help="the names of functions or classes in the file")
     for name in ("requests", "settled", "commands", "queries", "setup"):
-        parser.add_argument(f"--{name}", metavar="NAME", help="a function in the file")
-    parser.add_argument("--peers", type=int, help="how many")
-    parser.add_argument("--seconds", type=float, help="how long the faults last, in virtual time")
-    parser.add_argument("--faults", metavar="A,B", help="the kinds of faults, such as crash,partition")
+        parser.add_argument(f"--{name}", metavar="NAME", help="the name of a function in the file")
+    parser.add_argument("--peers", type=int, help="the number of peers")
+    parser.add_argument("--seconds", type=float, help="how long to inject faults for, in virtual seconds")
+    parser.add_argument("--faults", metavar="A,B", help="the kinds of fault to inject, such as crash,partition")
     parser.add_argument(
         "--deep",
         action="store_true",
-        help="for a protocol: aim the faults; run both kinds of storms. For a state machine: also compare twins of it, "
-        "with each tenth seed in new processes, which have only the patches that the import of your file makes",
+        help="for a protocol, aim the faults at the peer that has just made progress (test both with and without "
+        "this option). For a state machine, also compare two instances of it (twins). Every tenth seed compares them "
+        "in new processes too, where the only patches are those made by importing your file",
     )
-    parser.add_argument("--json", metavar="FILE", help="write the results to this file, too")
-    parser.add_argument("--junit", metavar="FILE", help="the same as JUnit's XML")
+    parser.add_argument("--json", metavar="FILE", help="also write the results to this file as JSON")
+    parser.add_argument("--junit", metavar="FILE", help="also write the results to this file as JUnit XML")
     return parser
 
 
@@ -209,7 +221,9 @@ def _shrink_one(task: StormTask, seed: int) -> Failure:
     with silence(logs=True):  # another worker has already printed and logged this run
         result = _storm(task, seed, shrink=True)
     if result:
-        return Failure(report=f"storm {seed} held when it ran again: it depends on something other than its seed")
+        return Failure(
+            report=f"storm {seed} passed when it was run again, so it depends on something other than its seed"
+        )
     again = with_variable(_command(task, seed), own_hash_seed() or result.hashing.seed)  # PYTHONHASHSEED=1 groupkit ...
     harm = (result if result.shown is None else result.shown).harm  # ``shown`` is the run of the shrunk plan
     return Failure(harm, result.script, report(result, again))
@@ -287,12 +301,12 @@ def _class_to_run(task: StormTask) -> type:
             imported = [cls for cls in imported if cls not in READY_MADE]
         if len(imported) > 1:
             raise LookupError(
-                f"{file} imports several classes: name the one for its apps, as in {file}:{imported[0].__name__}"
+                f"{file} imports several classes: specify which one its apps use, as in {file}:{imported[0].__name__}"
             )
         return imported[0] if imported else KeyValue
     if not named:
         problem = f"{file} has no class {task.subject}" if task.subject else f"{file} defines no class"
-        others = f"; it has {', '.join(defined)}" if defined else ""
+        others = f"; it defines {', '.join(defined)}" if defined else ""
         raise LookupError(f"{problem} that inherits from Node or StateMachine{others}")
     # After ``from groupkit.textbook import Raft as Base`` and ``class Raft(Base)``, two classes have that name.
     return next((cls for cls in named if cls is vars(module).get(name)), named[0])
@@ -300,7 +314,7 @@ def _class_to_run(task: StormTask) -> type:
 
 def _value_in_file(module: ModuleType, name: str) -> Any:
     if not hasattr(module, name):
-        raise LookupError(f"{os.path.basename(str(module.__file__))} has no {name!r}")
+        raise LookupError(f"{os.path.basename(str(module.__file__))} does not define {name!r}")
     return getattr(module, name)
 
 
@@ -363,7 +377,7 @@ def _table(
     if not failed:
         if issubclass(_class_to_run(task), Node):
             other = "without" if "deep" in task.options else "with"
-            counts += f"\nRun both kinds of storms: {other} --deep, they find other mistakes."
+            counts += f"\nAlso run the storms {other} --deep, which can find different bugs."
         coverages = [result.twins for result in results if result.twins is not None]
         if coverages:
             counts += "\n" + without_secrets(str(sum(coverages, Coverage())))
@@ -375,9 +389,9 @@ def _table(
         *[f"{result.seed:5}  {result.harm.splitlines()[0]}" for result in failed[:MAX_FAILURES_SHOWN]],
     ]
     if len(failed) > MAX_FAILURES_SHOWN:
-        lines.append(f"       and {len(failed) - MAX_FAILURES_SHOWN} more; --json FILE has all of them")
+        lines.append(f"       and {len(failed) - MAX_FAILURES_SHOWN} more; use --json FILE to see them all")
     lines.append(f"\n{counts}\n{len(failed)} of {len(results)} storms over {subject} failed, in {seconds:.1f} s.")
-    return "\n".join([*lines, f"The failure of seed {failed[0].seed}, as short as was found:\n", failure.report])
+    return "\n".join([*lines, f"The failure of seed {failed[0].seed}, in the shortest form found:\n", failure.report])
 
 
 def _as_json(task: StormTask, results: Sequence[SeedResult], checked: CheckSummary, failure: Failure) -> str:

@@ -79,7 +79,7 @@ def start(call: Callable[[], Any], hash_seed: int, stack: ExitStack) -> Future[b
 def in_new_process(call: Callable[[], Storm], hash_seed: int) -> Storm:
     """Runs ``call()`` in a new process with the given hash seed, and returns its result."""
     if pyodide.IN_BROWSER:
-        raise RuntimeError("hash_seed needs a new process, which a browser cannot start: leave it out")
+        raise RuntimeError("hash_seed requires a new process, which cannot be started in a browser: omit hash_seed")
     with ExitStack() as stack:
         result: Storm = pickle.loads(start(call, hash_seed, stack).result())
     return result
@@ -103,7 +103,9 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
         return HashSeed(given)
     own = own_hash_seed() if given is None else given
     again = partial(again, hash_seed=None)  # each new process uses its own
-    unchecked = HashSeed(own, "not checked whether the failure depends on the order of a set" if own is None else "")
+    unchecked = HashSeed(
+        own, "groupkit did not check whether the failure depends on the order of a set" if own is None else ""
+    )
     if failed.has_adapter:  # A new process might run the real transport of the wrapped library.
         return unchecked
     if failed.note == INTERRUPTED:  # the user does not want to wait
@@ -122,7 +124,7 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
     except KeyboardInterrupt:
         return unchecked
     except Exception as error:  # such as an argument that cannot be pickled
-        return HashSeed(own, unchecked.note and f"{unchecked.note}: a new process gave {error!r}")
+        return HashSeed(own, unchecked.note and f"{unchecked.note}: running it in a new process failed with {error!r}")
     ours = tuple(map(_failure_text, [failed, *([] if failed.shown is None else [failed.shown])]))
     if own is not None:
         outcomes = {own: ours, **outcomes}
@@ -130,12 +132,13 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
     holding = [seed for seed, failures in outcomes.items() if not all(failures)]
     if not failing:
         return HashSeed(
-            None, f"none of {MAX_HASH_SEEDS} new processes has repeated the failure: it needs something of this one"
+            None,
+            f"none of {MAX_HASH_SEEDS} new processes reproduced the failure, so it is specific to this process",
         )
     same_everywhere = ours in outcomes.values() and len(set(outcomes.values())) == 1
     if same_everywhere:
         return HashSeed(failing[0])
-    how = f"holds with {holding[0]}" if holding else "fails in another way with others"
+    how = f"passes with {holding[0]}" if holding else "fails differently with other values"
     note = f"the run depends on the order of a set, or on hash(): it fails with PYTHONHASHSEED={failing[0]}, and {how}"
     return HashSeed(failing[0], note, decides=True)
 

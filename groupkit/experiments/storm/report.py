@@ -82,8 +82,8 @@ def _outside_memories(run: Storm) -> Iterator[str]:
                 names = Outside([check]).names
         if names:
             yield (
-                f"note: {name_of(check)} uses {', '.join(names)}, which outlives a run. If it remembers something "
-                "there, an earlier run may have caused this failure: keep its memory in an object with __call__"
+                f"note: {name_of(check)} uses {', '.join(names)}, which outlives a run. If the invariant stores state "
+                "there, an earlier run may have caused this failure. Keep the state in an object with a __call__ method"
             )
 
 
@@ -113,7 +113,7 @@ def _shrunk_to(storm: Storm) -> Iterator[str]:
     if storm.shown is not None:
         plan = storm.shown.plan
         peers = f" on {_count(plan.peers, 'peer')}" if plan.peers != storm.plan.peers else ""
-        yield f"shrunk to {_count(len(plan.actions), 'action')}{peers}; all below belongs to that run"
+        yield f"shrunk to {_count(len(plan.actions), 'action')}{peers}; everything below describes that run"
     if storm.note:
         yield storm.note
 

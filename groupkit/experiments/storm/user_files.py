@@ -30,12 +30,12 @@ def load_file(path: str) -> ModuleType:
         if str(root / parts[0]) in getattr(package, "__path__", ()):
             return importlib.import_module(".".join(parts).removesuffix(".__init__"))
         if _relative_import_depth(file):
-            raise ImportError(f"Python has another module {parts[0]!r} already: rename the folder {root / parts[0]}")
+            raise ImportError(f"another module is already named {parts[0]!r}: rename the folder {root / parts[0]}")
     if name in sys.modules or name in sys.stdlib_module_names:
         name += "_"
     spec = importlib.util.spec_from_file_location(name, path)
     if spec is None or spec.loader is None:
-        raise ImportError(f"{file.name} is no Python file: put the class into a file whose name ends with .py")
+        raise ImportError(f"{file.name} is not a Python file: put the class in a file whose name ends with .py")
     module = sys.modules[name] = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return module

@@ -14,7 +14,7 @@ from groupkit.experiments.storm.command import main
 
 pytestmark = pytest.mark.further
 
-NOT_CHECKED = "not checked whether the failure depends on the order of a set"
+NOT_CHECKED = "groupkit did not check whether the failure depends on the order of a set"
 
 
 class Plain(Node):

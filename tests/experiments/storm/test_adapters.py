@@ -204,7 +204,7 @@ def test_tcp_goes_with_other_kinds_and_stays_in_the_line_that_repeats_it():
     result = storm(1, node=textbook.Raft, seconds=1, invariants=[], faults=iter(["slow disk", "tcp"]))
     assert "faults=['tcp', 'slow disk']" in result.replay_line
     assert result.note == ""
-    with pytest.raises(ValueError, match=r"no kind of fault 'udp'; .*, tcp"):
+    with pytest.raises(ValueError, match=r"unknown kind of fault 'udp'; .*, tcp"):
         storm(0, faults="udp")
 
 

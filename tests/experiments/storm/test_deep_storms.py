@@ -260,7 +260,7 @@ def test_requests_do_not_pile_up_if_no_round_needs_a_failover():
 
 
 def test_it_needs_nodes():
-    with pytest.raises(TypeError, match="deep=True belongs to protocols of your own: give node="):
+    with pytest.raises(TypeError, match="deep=True requires your own protocol or state machine: pass node="):
         storm(0, deep=True)
     with pytest.raises(TypeError, match="deep"):
         storm(0, node=Store, deep="yes")
@@ -289,7 +289,7 @@ def test_the_command_has_deep_storms(tmp_path, capsys):
         f"from {__name__} import AnyLogStore, Store, requests, LINEARIZABLE as invariants\n", encoding="utf-8"
     )
     assert main(["storm", f"{path}:Store", "--seeds", "2"]) == 0
-    assert "Run both kinds of storms: with --deep" in capsys.readouterr().out
+    assert "Also run the storms with --deep" in capsys.readouterr().out
     assert main(["storm", f"{path}:AnyLogStore", "--seeds", "3", "--deep"]) == 1
     assert re.search(
         r"Changes of the leader: \d+.*again: .*groupkit storm [^\n]* --deep\n", capsys.readouterr().out, re.S

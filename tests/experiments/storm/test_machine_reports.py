@@ -183,7 +183,7 @@ def test_a_pass_admits_that_the_order_inside_a_dict_has_differed():
             self.names = data
 
     result = storm(2, machine=Sorting, queries=names, peers=1, deep=True, **SMALL)
-    assert result and "Not compared: the order within answers" in str(result)
+    assert result and "Not compared: the order of items within answers" in str(result)
 
 
 @pytest.mark.parametrize("reads_the_date", [False, True])

@@ -26,7 +26,7 @@ def test_a_failure_that_does_not_come_again_is_named(failing_runs):
 
     result = storm(0, node=Flaky, peers=1, seconds=5, requests=digit, invariants=[])
     assert not result and not result.shrunk()
-    assert ("warning: the failure did not come again" in str(result)) == (failing_runs < 10)
+    assert ("warning: the failure did not recur" in str(result)) == (failing_runs < 10)
 
 
 def in_a_global(nodes):

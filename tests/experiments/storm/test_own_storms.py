@@ -399,16 +399,22 @@ def test_a_weak_read_of_old_data_violates_linearizability() -> None:
     [
         (
             {"node": Echo, "commands": word},
-            r"commands=.*word.* belongs to groupkit's own Raft: leave it out with node=",
+            r"commands=.*word.* applies only to the built-in Raft: omit it when you test your own protocol",
         ),
-        ({"requests": word}, r"requests=.*word.* belongs to protocols of your own: give node="),
+        ({"requests": word}, r"requests=.*word.* applies only to your own protocols: pass node="),
         (
             {"machine": Bank},
-            r"machine=.*Bank.* and commands=None: give both, or neither\. commands\(random\) makes the next",
+            r"pass both .*, or neither \(got machine=.*Bank.* and commands=None\)\. commands\(random\) must return",
         ),
-        ({"node": Echo, "requests": "x"}, r"requests takes a function of a random.Random that makes one, not 'x'"),
-        ({"node": Echo, "settled": True}, r"settled takes a function of the nodes, not True"),
-        ({"node": Node, "requests": word}, r"no peer takes any: define on_client_request\(self, request, value\)"),
+        (
+            {"node": Echo, "requests": "x"},
+            r"requests must be a function that takes a random.Random and returns a value, not 'x'",
+        ),
+        ({"node": Echo, "settled": True}, r"settled must be a function that takes the nodes, not True"),
+        (
+            {"node": Node, "requests": word},
+            r"no peer accepts requests: define on_client_request\(self, request, value\)",
+        ),
         ({"node": Echo, "invariants": atomic}, r"write invariants=\[atomic\]"),
     ],
 )
@@ -418,7 +424,7 @@ def test_arguments_that_do_not_fit_are_refused(arguments: dict[str, Any], text: 
 
 
 def test_an_unknown_kind_of_fault_is_refused() -> None:
-    with pytest.raises(ValueError, match="there is no kind of fault 'rain'; the kinds are restarts, crash, freeze, "):
+    with pytest.raises(ValueError, match="unknown kind of fault 'rain'; choose from restarts, crash, freeze, "):
         storm(1, node=Echo, faults="rain")
 
 

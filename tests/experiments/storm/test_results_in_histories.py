@@ -244,11 +244,11 @@ def test_a_query_that_raises_fails_the_storm_and_its_script():
 
 
 def test_queries_need_a_machine_and_an_invariant_that_reads_them():
-    with pytest.raises(TypeError, match="queries= needs machine= and commands="):
+    with pytest.raises(TypeError, match="queries= requires machine= and commands="):
         storm(0, queries=looking)
-    with pytest.raises(TypeError, match=r"queries=.* belongs to groupkit's own Raft"):
+    with pytest.raises(TypeError, match=r"queries=.* applies only to the built-in Raft"):
         storm(0, node=Node, queries=looking)
-    assert "answers to queries were not checked" in str(storm(0, machine=Lock, commands=locking, queries=looking))
+    assert "results of queries were not checked" in str(storm(0, machine=Lock, commands=locking, queries=looking))
 
 
 def lease_with(read):

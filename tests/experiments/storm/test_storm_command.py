@@ -67,10 +67,10 @@ def test_many_storms_have_a_table_an_exit_status_and_files(tmp_path: Path, capsy
 @pytest.mark.parametrize(
     ("arguments", "text"),
     [
-        (["{file}:Getter"], "setter_to_storm.py has no class Getter that inherits from .*; it has Setter"),
+        (["{file}:Getter"], "setter_to_storm.py has no class Getter that inherits from .*; it defines Setter"),
         (["missing.py"], "there is no file 'missing.py'"),
         (["{file}", "--seeds", "none"], "argument --seeds: invalid"),
-        (["{file}", "--junit", "no/such/folder.xml"], "there is no folder for 'no/such/folder.xml'"),
+        (["{file}", "--junit", "no/such/folder.xml"], "the folder for 'no/such/folder.xml' does not exist"),
     ],
 )
 def test_wrong_calls_are_refused(

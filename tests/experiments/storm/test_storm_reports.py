@@ -180,7 +180,7 @@ def test_the_work_is_bounded_and_does_not_depend_on_the_clock(monkeypatch, capsy
     monkeypatch.setattr(shrink, "WORK_IN_RUNS", 1)
     monkeypatch.setattr(shrink, "BAR_AFTER", 1e9)
     quick = failing()
-    assert "has reached its limit" in str(quick) and not quick.shrunk() and not capsys.readouterr().err
+    assert "shrinking reached its limit" in str(quick) and not quick.shrunk() and not capsys.readouterr().err
     monkeypatch.setattr(shrink, "BAR_AFTER", 0)
     assert failing().smallest == quick.smallest and "shrinking storm 0" in capsys.readouterr().err
 
@@ -359,4 +359,4 @@ def test_the_replay_line_checks_the_same_invariants(given):
 def test_the_line_again_has_the_hash_seed_that_was_given(tmp_path):
     unlucky = int(shell(tmp_path, """python -c 'print(hash("x"))'""", 77))
     report = str(storm(1, node=Node, invariants=[lambda nodes: hash("x") != unlucky], hash_seed=77, shrink=False))
-    assert re.search(r"again: .*hash_seed=77\)", report) and "PYTHONHASHSEED=77, and holds with 0" in report
+    assert re.search(r"again: .*hash_seed=77\)", report) and "PYTHONHASHSEED=77, and passes with 0" in report

@@ -54,7 +54,7 @@ def test_the_same_seed_gives_the_same_storm() -> None:
 def test_arguments_out_of_range_are_refused() -> None:
     with pytest.raises(ValueError, match="seconds must be at most 3600, got 5000; run several seeds instead"):
         storm(1, seconds=5000)
-    with pytest.raises(ValueError, match="peers is a count from 1 to 100, not 0"):
+    with pytest.raises(ValueError, match="peers must be an integer from 1 to 100, not 0"):
         storm(1, peers=0)
 
 

@@ -114,7 +114,7 @@ def test_a_pass_says_if_the_order_of_answers_has_differed():
             return super().query(name)[:: self.step]
 
     assert "the order" not in str(deep(Listing))
-    assert "Not compared: the order within answers" in str(deep(Reversing))
+    assert "Not compared: the order of items within answers" in str(deep(Reversing))
 
 
 def test_a_deep_storm_is_the_ordinary_one_and_200_more_commands():
@@ -132,7 +132,7 @@ def test_a_deep_storm_is_the_ordinary_one_and_200_more_commands():
     assert result.cluster.timeline.digest() == ordinary.cluster.timeline.digest()
     assert "twins" not in str(ordinary)
     assert f"the results of {len(many)} commands" in str(result)
-    assert "Not compared: answers, since queries= was not given.\nNot compared: other hash seeds" in str(result)
+    assert "Not compared: answers, since queries= was not passed.\nNot compared: other hash seeds" in str(result)
 
 
 def test_commands_may_end_and_may_be_refused():
@@ -162,9 +162,9 @@ def test_the_commands_of_apps_reach_the_twins():
 
 
 def test_bad_arguments_are_refused():
-    with pytest.raises(TypeError, match=r"needs a class as machine=.*For settings only"):
+    with pytest.raises(TypeError, match=r"machine= must be a class.*If you only need to pass settings"):
         deep(lambda: Present())
-    with pytest.raises(ValueError, match="there is no step 'restrat'"):
+    with pytest.raises(ValueError, match="the step 'restrat' is not valid"):
         compare_twins(Present, [("restrat",)])
 
 

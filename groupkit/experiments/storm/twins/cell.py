@@ -31,7 +31,7 @@ def compare_twins(
     verbs = ["apply", "query"] if hash_seeds else list(MEANINGS)
     for step in trial.steps:
         if step.verb not in verbs:
-            raise ValueError(f"there is no step {step.verb!r} here; use {', '.join(map(repr, verbs))}")
+            raise ValueError(f"the step {step.verb!r} is not valid here; choose from {', '.join(map(repr, verbs))}")
 
     finding = None
     if hash_seeds:

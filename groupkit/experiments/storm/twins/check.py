@@ -49,7 +49,7 @@ def check_twins(storm: Storm, make: MakeMachine, workload: Workload, *, shrink: 
         if played.failed_queries:
             gaps.add("queries that raise an error on both twins")
         if played.reordered_answers:
-            gaps.add("the order within answers, which has differed")
+            gaps.add("the order of items within answers, which differed between the twins")
 
     coverage = Coverage(commands=len(workload.turns), answers=answers, gaps=frozenset(gaps))
     if storm.plan.seed % SEEDS_PER_HASH_TRIAL == 0:

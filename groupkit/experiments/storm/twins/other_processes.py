@@ -131,7 +131,7 @@ def _call(pickled: bytes) -> Any:
     except (NotCompared, ModuleNotFoundError):
         raise
     except (Exception, SystemExit) as error:  # Importing the user's module may call ``sys.exit``.
-        raise NotCompared(f"a new process gave {short_repr(error)}") from None
+        raise NotCompared(f"a new process raised {short_repr(error)}") from None
 
 
 def _play(make: MakeMachine, steps: Sequence[Step]) -> _Report:

@@ -15,8 +15,8 @@ from groupkit.timeline.sentences import counted
 
 DETERMINISTIC: Final = "must not use random numbers, the time, or a class attribute or global variable that changes"
 EQUAL_SNAPSHOTS: Final = (
-    "If clients cannot see this difference: keep caches out of the snapshot, and let equal states give equal "
-    "snapshots. For example, sort each set, and save the rows of a database instead of its file."
+    "If clients cannot see this difference, keep caches out of the snapshot, and make sure that equal states produce "
+    "equal snapshots. For example, sort each set, and save the rows of a database instead of its file."
 )
 
 # For each kind of disturbance: a phrase that says when the twin differed, and advice for the user.
@@ -38,7 +38,7 @@ def failure_text(make: MakeMachine, finding: Finding) -> str:
     name = getattr(without_partial(make), "__name__", "machine")
 
     if difference.kind is Kind.SNAPSHOT_ERROR:
-        advice = ADVICE["miss"] if trial.disturbance == "miss" else "snapshot() and restore() must work in each state."
+        advice = ADVICE["miss"] if trial.disturbance == "miss" else "snapshot() and restore() must work in every state."
         return f"{name}.{difference.original}\n{advice}"
 
     happened = f"{name}.{_last_call(finding)} {difference.original}"
@@ -73,7 +73,7 @@ def _twins_differ(happened: str, finding: Finding) -> str:
         lines.append(f"The difference comes from {attributes_text(finding.attributes)}.")
     lines.append(ADVICE[trial.disturbance])
     if difference.only_order:
-        lines.append("Only the order differs. If it is that of a set, use sorted().")
+        lines.append("Only the order differs. If the order comes from a set, use sorted().")
     elif not finding.attributes and trial.disturbance != "read":
         lines.append("Also look for code that depends on the order of a set, which restore() can change.")
     if difference.kind is Kind.ANSWER:
@@ -121,7 +121,7 @@ class Coverage:
         compared = f"the results of {counted(self.commands, 'command')}"
         if self.answers:
             compared += f" and {counted(self.answers, 'answer')} to queries"
-        lines = [f"Compared between twins: {compared}, also after restarts and after restore() on a running machine."]
+        lines = [f"Compared between twins: {compared}, including after restarts and restore() on a running machine."]
         if self.hash_seeds:
             what = "the results, and the answers at the end" if self.answers else "the results"
             lines.append(f"Compared between processes with different hash seeds: {what}.")
@@ -130,5 +130,5 @@ class Coverage:
         if self.hash_obstacle:
             gaps.append(f"other hash seeds, since {self.hash_obstacle}")
         elif not self.hash_seeds:
-            gaps.append("other hash seeds, which only the seeds 0, 10, 20 and so on try")
+            gaps.append("other hash seeds, which are tried only for seeds 0, 10, 20 and so on")
         return "\n".join([*lines, *[f"Not compared: {gap}." for gap in gaps]])

@@ -23,8 +23,8 @@ MORE_COMMANDS: Final = 200
 RECENT_QUERIES: Final = 5  # After each command, one of this many most recent queries is repeated.
 PAUSE_SECONDS: Final = (0.05, 1.0)  # The minimum and maximum virtual time between two commands.
 WITHOUT_FUNCTION: Final = {
-    "commands": "other commands than those of the apps, since commands= was not given",
-    "queries": "answers, since queries= was not given",
+    "commands": "commands other than those sent by the apps, since commands= was not passed",
+    "queries": "answers, since queries= was not passed",
 }
 
 
