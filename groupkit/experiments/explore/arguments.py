@@ -54,11 +54,11 @@ def check_down(limits: Limits, model: ProtocolModel) -> None:
     """Raises an error if ``down`` is used without a goal, or would leave no peer running."""
     if limits.down and limits.settled is None:
         raise TypeError(
-            f"down={limits.down} needs settled=goal. To check only invariants, give settled=lambda nodes: True. "
-            "For a crash with a restart, give crashes=1"
+            f"down={limits.down} requires settled=goal. To check only invariants, pass settled=lambda nodes: True. "
+            "For a crash followed by a restart, pass crashes=1"
         )
     if limits.down >= (up := len(model.peers) - len(model.down)):
-        raise ValueError(f"down={limits.down} leaves none of the {up} peers: give a smaller number")
+        raise ValueError(f"down={limits.down} would leave none of the {up} peers running: pass a smaller number")
 
 
 def model_of(subject: Subject) -> ProtocolModel:
@@ -68,17 +68,17 @@ def model_of(subject: Subject) -> ProtocolModel:
     """
     node, peers, rules, ignore, _ = subject
     if isinstance(node, Mapping):
-        raise TypeError("a dict of classes is given as peers: explore(peers={...})")
+        raise TypeError("a dict of classes must be passed as peers: explore(peers={...})")
     if node is not None or isinstance(peers, Mapping):
         if rules is not None:
-            raise TypeError("rules belongs to groupkit's own Raft: leave it out for a protocol of your own")
+            raise TypeError("rules= applies only to the built-in Raft: omit it when you explore your own protocol")
         return NodeModel(peers, node, ignore)
     if ignore:
         raise TypeError(
-            f"ignore={ignore!r} names attributes of a protocol of your own, and this searches groupkit's Raft"
+            f"ignore={ignore!r} applies only to your own protocols, but this call explores the built-in Raft"
         )
     if rules is not None and not isinstance(rules, Rules):
-        raise TypeError(f"rules takes Rules(...), not {rules!r}")
+        raise TypeError(f"rules must be a Rules object, not {rules!r}")
     return RaftModel(checked_peers(peers), rules or ALL_RULES)
 
 
@@ -86,7 +86,7 @@ def _checked_names(ignore: Any) -> tuple[str, ...]:
     names = (ignore,) if isinstance(ignore, str) else tuple(ignore)
     for name in names:
         if not isinstance(name, str):
-            raise TypeError(f"ignore takes names of attributes in quotes, not {name!r}")
+            raise TypeError(f"ignore must contain attribute names as strings, not {name!r}")
     return names
 
 
@@ -96,7 +96,7 @@ def _checked_requests(requests: Any) -> Mapping[str, Any] | list[tuple[str, Any]
     pairs = list(requests) if isinstance(requests, list | tuple) else [requests]
     if not all(isinstance(pair, tuple) and len(pair) == 2 for pair in pairs):
         raise TypeError(
-            f"requests is a dict of peers and what they are asked for, such as {{'a': 'x'}}, or a list of such pairs, "
+            f"requests must be a dict that maps peers to requests, such as {{'a': 'x'}}, or a list of pairs, such as "
             f"[('a', 'x'), ('a', 'y')], not {requests!r}"
         )
     return [(peer, plain_copy(value, f"the request of {peer}")) for peer, value in pairs]
@@ -107,9 +107,10 @@ def _checked_voters(voters: Any, subject: Subject) -> dict[str, Wanted]:
     if not voters:
         return {}
     if subject.node is not None or isinstance(subject.peers, Mapping):
-        raise TypeError("voters belongs to groupkit's own Raft: leave it out for a protocol of your own")
+        raise TypeError("voters= applies only to the built-in Raft: omit it when you explore your own protocol")
     if not isinstance(voters, Mapping) or any(isinstance(names, str) for names in voters.values()):
         raise TypeError(
-            f"voters is a dict of peers and the voters they are asked for, such as {{'a': ['a', 'b']}}, not {voters!r}"
+            "voters must be a dict that maps peers to the voters requested from them, such as {'a': ['a', 'b']}, "
+            f"not {voters!r}"
         )
     return {peer: Wanted(checked_peers(names)) for peer, names in voters.items()}

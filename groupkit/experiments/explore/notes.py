@@ -36,34 +36,37 @@ def assumptions(search: Search) -> Iterator[str]:
     sizes = [counted(len(model.peers), "peer"), counted(len(limits.requests) + len(limits.voters), "request")]
     yield "the limits are " + ", ".join([*sizes, *[f"{name}={getattr(limits, name)}" for name in names]])
     if limits.crashes:
-        yield "a crash takes no time and loses no message, unlike a real one: losses= lets messages be lost"
+        yield "a crash takes no time and loses no messages, unlike a real crash: pass losses= to allow message loss"
     if model.down:
         yield "these peers stay down: " + ", ".join(model.down)
     if search.subject.ordered:
-        yield "links keep the order of messages: ordered=False tries any order"
+        yield "links deliver messages in order: pass ordered=False to try any order"
     if search.subject.ignore:
         yield "nothing depends on " + ", ".join(f"self.{name}" for name in search.subject.ignore)
     reads_history = "history" in search.invariants.asked or (goal is not None and "history" in goal.wanted)
     if reads_history and not search.space.exact_order:
-        yield "the order of consecutive calls or answers in history does not matter: raise most_states and seconds"
+        yield (
+            "the order of consecutive requests or responses in history does not matter: increase most_states and "
+            "seconds to avoid this assumption"
+        )
     for name in sorted(search.invariants.need_all_nodes):
-        yield f"{name} holds while a peer is down: it was not checked there, since it raises an error without that node"
+        yield f"{name} holds while a peer is down: this was not checked, because it raises an error without that node"
     yield from model.assumptions()
     if goal is not None:
         yield "the faults end, and an unlucky order of events does not repeat for ever"
         if any(model.seconds.values()):
             yield "after the faults, messages are faster than timers"
         if goal.excused:
-            yield f"{goal.name} counts as reached where it asks for a peer that is down"
+            yield f"{goal.name} counts as reached whenever it looks up a peer that is down"
 
 
 def notes(search: Search, verdict: str) -> Iterator[str]:
     """Yields notes on what was not tried, why the search did not finish, and what a counterexample depends on."""
     walks, model = search.walks, search.model
     if walks is not None:
-        tried = f"{search.states:,} states were tried completely up to step {search.depth}"
+        tried = f"{search.states:,} states were tried, and the search is exhaustive up to step {search.depth}"
         success = "found this" if walks.why else "found nothing"
-        yield f"{walks.count:,} walks of up to {MAX_STEPS} steps {success}; {tried}"
+        yield f"{walks.count:,} random walks of up to {MAX_STEPS} steps {success}; {tried}"
     if verdict == "broken":
         for peer, state in search.waiting.items():
             shown = ", ".join(f"{name}={value}" for name, value in model.attributes(state).items())
@@ -72,12 +75,12 @@ def notes(search: Search, verdict: str) -> Iterator[str]:
         yield from overtaken(model, search.way())
         return
     if search.earlier:
-        yield f"the search began after the {len(search.earlier)} steps of start: it says nothing about other ways"
+        yield f"the search began after the {len(search.earlier)} steps of start, so it says nothing about other paths"
     checks = search.limits.checks(model)
     if search.goal is None or search.limits.invariants:
         yield from search.invariants.notes()
     if checks and not search.limits.invariants and checks != RAFT_SAFETY:
-        yield f"only one_leader_a_term was checked, since {model.name} has its own term_at: give invariants for its log"
+        yield f"only one_leader_a_term was checked, since {model.name} has its own term_at: pass invariants for its log"
     yield from model.notes()
     yield from _unused_timers(search)
     if verdict == "gave up":
@@ -90,9 +93,10 @@ def _broken_by_stop(search: Search) -> Iterator[str]:
     if way and way[-1].kind == "stop" and not search.waiting:
         peer, count = way[-1].peer, len(search.model.peers) - len(search.model.down)
         yield (
-            f"the invariant held until {peer} stayed down. From then on nodes lacks {peer}, so counts and places such "
-            f"as nodes[0] change. If the invariant needs all peers, begin it with: if len(nodes) < {count}: return "
-            f"True. Or ask for a peer by its name, nodes[{str(peer)!r}]: then it is skipped while that peer is down"
+            f"the invariant held until {peer} went down for good. From then on, {peer} is missing from nodes, so "
+            "len(nodes) changes, and an index such as nodes[0] may refer to a different peer. If the invariant needs "
+            f"all peers, begin it with: if len(nodes) < {count}: return True. Alternatively, look up a peer by name, "
+            f"as in nodes[{str(peer)!r}], so that the invariant is skipped while that peer is down"
         )
 
 
@@ -109,25 +113,25 @@ def doubts(search: Search, used_modules: Sequence[str]) -> Iterator[str]:
         yield f"the module {module} was used, and only one result of each draw was tried. Use self.random"
     # ``chose_timers`` is true if the caller passed ``timers=`` explicitly, even as 0.
     if not search.chose_timers:
-        yield from (f"{text}. Write timers=0 if you mean that" for text in _unused_timers(search))
+        yield from (f"{text}. Pass timers=0 if this is intended" for text in _unused_timers(search))
     if search.goal is not None and search.goal.excused:
-        yield "the goal asked for a peer that was down, and counted as reached. Write all(... for node in nodes)"
+        yield "the goal looked up a peer that was down, so it counted as reached. Write all(... for node in nodes)"
     for name in search.invariants.without_effect():
-        yield f"{name} cannot fail. Let it return True or False, or use assert"
+        yield f"{name} cannot fail. Make it return True or False, or use assert"
     # ``goal.asserts`` means that the goal returns nothing, so it counts as reached unless an ``assert`` fails.
     # ``model.shared`` holds the user's objects that the nodes can reach, including their methods.
     handlers = filter(isfunction, search.model.shared.values())
     if search.goal is not None and search.goal.asserts and not can_fail(limits.settled, *handlers):
-        yield f"{search.goal.name} cannot fail, so it counted as reached everywhere. Let it return True or False"
+        yield f"{search.goal.name} cannot fail, so it counted as reached everywhere. Make it return True or False"
     # ``model.seconds`` maps local state -> timer -> (shortest, longest duration).
     shortest = min((most for timers in search.model.seconds.values() for _, most in timers.values()), default=inf)
     if search.goal is not None and 0 < shortest < ROUND_TRIP:
         yield (
-            f"messages were taken to be faster than a timer of {shortest:g} s, and in a cluster an answer takes up to "
-            f"{ROUND_TRIP:g} s. Use a longer timer, or try storms"
+            f"messages were assumed to be faster than a timer of {shortest:g} s, but in a cluster a round trip takes "
+            f"up to {ROUND_TRIP:g} s. Use a longer timer, or try storms"
         )
     if _only_writes(search):
-        yield "no answer shows the state, so a system that stores nothing would pass, too. Add reads to requests"
+        yield "no response reveals the state, so a system that stores nothing would also pass. Add reads to requests"
     if search.invariants.broken_before:
         yield f"within the steps of start, {search.invariants.broken_before}. Search without start"
 
@@ -149,7 +153,7 @@ def _only_writes(search: Search) -> bool:
 
 def _unused_timers(search: Search) -> Iterator[str]:
     if not search.limits.timers and any(state.due for state in search.model.states.values):
-        yield f"no timer ran out{' before the faults ended' if search.goal else ''}: timers=1 allows one"
+        yield f"no timer expired{' before the faults ended' if search.goal else ''}: pass timers=1 to allow one"
 
 
 class _TimerBounds(NamedTuple):
@@ -184,9 +188,10 @@ def overtaken(model: ProtocolModel, way: Sequence[Action]) -> Iterator[str]:
                 passed = max(passed, timer.passed[fired.step] + fired.least)
                 if passed > timer.most + INSTANT / 2:
                     yield (
-                        f"this way needs a later timer to overtake an earlier one: in step {step}, "
-                        f"{model.describe(action)} before {model.describe(other)}, which is due first. That happens "
-                        "if a clock drifts or a peer pauses. Lost messages can have the same effect with exact clocks"
+                        f"these steps need a later timer to overtake an earlier one: in step {step}, "
+                        f"{model.describe(action)} before {model.describe(other)}, although the latter is due first. "
+                        "This can happen if a clock drifts or a peer pauses. With exact clocks, lost messages can have "
+                        "the same effect"
                     )
                     return
             timer.passed[step] = passed

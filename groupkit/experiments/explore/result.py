@@ -21,7 +21,7 @@ def check_same(given: Any, before: Any, defaults: Any) -> None:
     """Raises ``ValueError`` if a field of ``given`` differs from both its value in ``before`` and its default."""
     for name, now, earlier, default in zip(given._fields, given, before, defaults):
         if now not in (earlier, default):
-            raise ValueError(f"{name} is not the same as in start, which this search continues: leave out {name}")
+            raise ValueError(f"{name} differs from its value in start, which this search continues: omit {name}")
 
 
 class Exploration:
@@ -167,9 +167,11 @@ def continued(start: Exploration, subject: Subject, limits: Limits) -> Search:
     - After "gave up", ``start._search`` is the unfinished search. It is resumed, so its limits cannot change.
     """
     if start.verdict == "holds":
-        raise ValueError("start holds, so nothing is left to continue: leave out start, and give larger limits")
+        raise ValueError(
+            "start has the verdict 'holds', so there is nothing to continue: omit start, and pass larger limits"
+        )
     if start._stopped:
-        raise ValueError("start ended with an exception in a handler: mend it, and begin again without start")
+        raise ValueError("start ended with an exception in a handler: fix the handler, and search again without start")
     check_same(subject, start._subject, Subject())
     if start._search is None:
         judge = new_judge(start._model, start._subject, limits, start._actions, collect=True)

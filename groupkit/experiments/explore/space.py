@@ -591,6 +591,6 @@ def allowed(model: ProtocolModel, limits: Limits) -> Left:
     asked = [*asked, *limits.voters.items()]
     for peer, _ in asked:
         if peer not in model.peers:
-            raise ValueError(f"requests names {peer!r}, and the peers are {', '.join(model.peers)}")
+            raise ValueError(f"a request is addressed to {peer!r}, but the peers are {', '.join(model.peers)}")
     requests = tuple(model.request(peer, value) for peer, value in asked)
     return Left(requests, limits.losses, limits.crashes, limits.timers, limits.duplicates)

@@ -137,7 +137,7 @@ def test_with_too_many_orders_of_calls_holds_names_its_assumption(monkeypatch):
     monkeypatch.setattr(search, "WALK_STEPS", 0)
     for most, assumed in [(30, True), (100, False)]:
         result = result_of(lambda nodes, history: len(history) < 5, most)
-        assert result and ("assumed: the order of consecutive calls" in repr(result)) == assumed
+        assert result and ("assumed: the order of consecutive requests" in repr(result)) == assumed
     assert result_of(lambda nodes, history: all(one.call >= 0 for one in history), 30).verdict == "gave up"
 
 

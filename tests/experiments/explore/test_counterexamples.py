@@ -92,7 +92,7 @@ def test_holds_says_that_a_crash_loses_no_message():
 
 
 def test_holds_warns_if_the_clients_only_write():
-    with pytest.warns(ExploreWarning, match="no answer shows the state"):
+    with pytest.warns(ExploreWarning, match="no response reveals the state"):
         assert search({"a": ("write", 1), "b": ("write", 2)})
     assert search([("a", ("write", 1)), ("a", ("read",))])
 
@@ -112,7 +112,7 @@ def test_the_note_on_timers_names_lost_messages():
             self.alone = True
 
     (note,) = explore(Impatient, 1, invariants=[lambda nodes: not nodes[0].alone], timers=1).notes
-    assert "Lost messages can have the same effect" in note and "only if" not in note
+    assert "lost messages can have the same effect" in note and "only if" not in note
 
 
 class Tickets(Node):

@@ -106,7 +106,7 @@ class DrawsBesides(Waits):
     ],
 )
 def test_a_sampled_draw_warns_if_it_decides_more_than_a_timeout(node, more, warns):
-    with pytest.warns(RuntimeWarning, match="only samples.*at most 12 results") if warns else nullcontext():
+    with pytest.warns(RuntimeWarning, match="only samples.*at most 12 possible results") if warns else nullcontext():
         assert explore(node, 2, timers=1, **more)
 
 

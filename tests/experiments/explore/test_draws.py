@@ -149,8 +149,8 @@ def test_holds_names_its_assumptions_and_each_history_is_judged_once(monkeypatch
     result = explore(course.ABDLazy, invariants=[check.Linearizable(check.KeyValueModel)], requests=requests)
     assert repr(result).splitlines()[1:] == [
         "assumed: the limits are 3 peers, 2 requests, losses=0, duplicates=0, crashes=0, timers=0",
-        "assumed: links keep the order of messages: ordered=False tries any order",
-        "assumed: a message that a peer sends to itself arrives at once, and is never lost",
+        "assumed: links deliver messages in order: pass ordered=False to try any order",
+        "assumed: a message that a peer sends to itself arrives immediately, and is never lost",
     ]
     assert 5 < len(judged) == len(set(judged)) < result.states / 10
     assert len(explore(course.Ring, requests=AB, ordered=False).assumptions) == 1
@@ -166,7 +166,7 @@ def test_holds_warns_where_the_clock_is_read():
 
 def test_a_way_says_that_a_timer_overtakes_another():
     (note,) = explore(course.Lease, invariants=[course.one_holder], requests={"b": 1, "c": 1}, timers=1).notes
-    assert "needs a later timer to overtake an earlier one" in note
+    assert "these steps need a later timer to overtake an earlier one" in note
     assert "the timer free of a runs out before the timer drop of b runs out" in note
 
 

@@ -365,7 +365,7 @@ def test_an_exception_in_a_handler():
     )
     assert result.steps == ["a client asks a for 0", "a -> b: value(value=0)"]
     assert not result.cluster["b"].alive
-    with pytest.raises(ValueError, match="start ended with an exception in a handler: mend it, and begin again"):
+    with pytest.raises(ValueError, match="start ended with an exception in a handler: fix the handler, and search"):
         explore(start=result, progress=False)
 
     class Wrong(Node):
@@ -713,11 +713,11 @@ def test_a_search_that_gave_up_goes_on():
     assert 500 <= first.states < 600
     with pytest.raises(LookupError, match="there is no counter-example: the verdict is 'gave up'"):
         first.cluster
-    with pytest.raises(ValueError, match="losses is not the same as in start, which this search continues"):
+    with pytest.raises(ValueError, match="losses differs from its value in start, which this search continues"):
         explore(start=first, losses=1, progress=False)
     whole = explore(Paxos, **given, start=first)
     assert (whole.verdict, whole.states) == ("holds", 2_068)
-    with pytest.raises(ValueError, match="start holds, so nothing is left to continue"):
+    with pytest.raises(ValueError, match="start has the verdict 'holds', so there is nothing to continue"):
         explore(start=whole, progress=False)
     late = explore(Paxos, **given, seconds=1e-9)
     assert late.why == "not everything was tried within 1e-09 seconds"
@@ -795,27 +795,27 @@ def test_the_same_steps_in_every_process():
         ({"most_states": None}, TypeError, "most_states is a whole number from 0"),
         ({"seconds": 0}, ValueError, "seconds is a finite number of seconds, more than 0, not 0"),
         ({"ordered": 1}, TypeError, "ordered is True or False"),
-        ({"ignore": [1]}, TypeError, "ignore takes names of attributes in quotes, not 1"),
+        ({"ignore": [1]}, TypeError, "ignore must contain attribute names as strings, not 1"),
         ({"invariants": agreement}, TypeError, r"write invariants=\[agreement\]"),
-        ({"requests": "a"}, TypeError, "requests is a dict of peers and what they are asked for"),
-        ({"requests": {"z": 1}}, ValueError, "requests names 'z', and the peers are a, b, c"),
+        ({"requests": "a"}, TypeError, "requests must be a dict that maps peers to requests"),
+        ({"requests": {"z": 1}}, ValueError, "a request is addressed to 'z', but the peers are a, b, c"),
         ({"requests": {"a": print}}, TypeError, "the request of a is not plain data"),
-        ({"start": 3}, TypeError, "start takes an earlier result of explore, not 3"),
-        ({"rules": Rules()}, TypeError, "rules belongs to groupkit's own Raft"),
+        ({"start": 3}, TypeError, "start must be an earlier result of explore, not 3"),
+        ({"rules": Rules()}, TypeError, "rules= applies only to the built-in Raft"),
         ({"node": {"a": Paxos}}, TypeError, r"explore\(peers=\{...\}\)"),
-        ({"node": None, "ignore": "x"}, TypeError, r"ignore=\('x',\) names attributes of a protocol of your own"),
-        ({"node": None, "rules": 1}, TypeError, r"rules takes Rules\(...\), not 1"),
-        ({"node": None, "requests": {"z": 1}}, ValueError, "requests names 'z', and the peers are a, b, c"),
-        ({"voters": {"a": ["a"]}}, TypeError, "voters belongs to groupkit's own Raft: leave it out for a protocol of"),
+        ({"node": None, "ignore": "x"}, TypeError, r"ignore=\('x',\) applies only to your own protocols"),
+        ({"node": None, "rules": 1}, TypeError, "rules must be a Rules object, not 1"),
+        ({"node": None, "requests": {"z": 1}}, ValueError, "a request is addressed to 'z', but the peers are a, b, c"),
+        ({"voters": {"a": ["a"]}}, TypeError, "voters= applies only to the built-in Raft: omit it when you explore"),
         (
             {"node": None, "voters": {"a": "ab"}},
             TypeError,
-            "voters is a dict of peers and the voters they are asked for, such as .*, not {'a': 'ab'}",
+            "voters must be a dict that maps peers to the voters requested from them, such as .*, not {'a': 'ab'}",
         ),
         (
             {"node": None, "timers": 1, "invariants": [lambda nodes, history: True]},
             TypeError,
-            "an invariant asks for history, which is not known in a search of groupkit's own Raft",
+            "an invariant asks for history, which is not available in a search of the built-in Raft",
         ),
     ],
 )

@@ -141,9 +141,9 @@ def forgets_return(nodes):
 @pytest.mark.parametrize(
     ("given", "note"),
     [
-        ({"node": Clock, "invariants": [in_time], "timers": 1}, "Clock uses self.now, which stands still: what"),
+        ({"node": Clock, "invariants": [in_time], "timers": 1}, "Clock uses self.now, which does not advance"),
         ({"node": Clock, "invariants": [in_time], "timers": 1}, "Clock uses self.random, and only samples of random()"),
-        ({"node": Raft, "requests": {"a": 1}}, "no timer ran out: timers=1 allows one"),
+        ({"node": Raft, "requests": {"a": 1}}, "no timer expired: pass timers=1 to allow one"),
         ({"node": Raft, "invariants": [], "requests": {"a": 1}}, "there are no invariants: only an exception in a"),
         ({"node": Raft, "timers": 1, "invariants": [forgets_return]}, "forgets_return cannot fail: it returns nothing"),
         ({"node": Counts, "peers": 2, "requests": {"a": 1}, "most_states": 400}, "with ignore='count'"),
@@ -196,7 +196,7 @@ def test_a_search_from_a_violation_says_where_it_began():
 
     led = explore(timers=1, invariants=[no_leader], progress=False)
     result = explore(start=led, requests={"a": "x"}, timers=0, progress=False)
-    assert f"the search began after the {len(led.steps)} steps of start: it says nothing about" in repr(result)
+    assert f"the search began after the {len(led.steps)} steps of start, so it says nothing about" in repr(result)
 
 
 def test_time_and_chance_are_noticed_inside_a_generator_or_a_lambda():

@@ -69,7 +69,7 @@ def test_a_reused_key_gives_a_warning():
         def on_client_request(self, request, call):
             self.answer(request, None)
 
-    with pytest.warns(ExploreWarning, match="the key of an earlier one counts as its retry"):
+    with pytest.warns(ExploreWarning, match="the key of an earlier one counts as a retry"):
         assert search(Forgets, 2, invariants=[lambda nodes, history: len(history) < 2])
 
 
@@ -95,11 +95,11 @@ def test_an_invariant_that_a_stop_alone_breaks_gets_advice_that_works():
         return [node.id for node in nodes] == ["a", "b", "c"]
 
     result = search(Greets, invariants=[all_there], down=1, settled=lambda nodes: True)
-    assert "nodes lacks a" in str(result) and "if len(nodes) < 3: return True" in str(result)
+    assert "a is missing from nodes" in str(result) and "if len(nodes) < 3: return True" in str(result)
     assert search(
         Greets, invariants=[lambda nodes: len(nodes) < 3 or all_there(nodes)], down=1, settled=lambda nodes: True
     )
-    assert "nodes lacks" not in str(search(Greets, down=1, settled=all_there))
+    assert "is missing from nodes" not in str(search(Greets, down=1, settled=all_there))
 
 
 def test_a_step_that_an_invariant_has_failed_with_an_exception_leaves_no_memory():

@@ -165,21 +165,21 @@ def test_a_goal_may_assert_and_take_messages_or_the_history():
 def test_a_goal_about_a_peer_that_is_down_is_named():
     with pytest.warns(RuntimeWarning, match="counted as reached"):
         result = explore(Counts, 2, settled=lambda nodes: nodes["a"].count > 0, down=1, timers=0)
-    assert "assumed: the goal counts as reached where it asks for a peer that is down" in repr(result)
+    assert "assumed: the goal counts as reached whenever it looks up a peer that is down" in repr(result)
 
 
 @pytest.mark.parametrize(
     ("given", "text"),
     [
-        ({"settled": [a_leader]}, "settled takes one function of the nodes"),
-        ({"settled": True}, "settled takes one function of the nodes"),
-        ({"settled": lambda: True}, "settled takes one function of the nodes"),
+        ({"settled": [a_leader]}, "settled must be a single function that takes the nodes"),
+        ({"settled": True}, "settled must be a single function that takes the nodes"),
+        ({"settled": lambda: True}, "settled must be a single function that takes the nodes"),
         ({"settled": lambda nodes: {}.get("done")}, "must return True or False, not None"),
         ({"settled": lambda nodes: (node.leads for node in nodes)}, "must return True or False, not <gen"),
-        ({"settled": lambda nodes, seen=[]: not seen.append(1)}, "a goal must only read"),
-        ({"settled": lambda nodes: not setattr(nodes[0], "leads", 5)}, "the goal has changed a node"),
-        ({"down": 1}, "down=1 needs settled=goal"),
-        ({"settled": a_leader, "down": 3}, "down=3 leaves none of the 3 peers"),
+        ({"settled": lambda nodes, seen=[]: not seen.append(1)}, "a goal must not modify anything"),
+        ({"settled": lambda nodes: not setattr(nodes[0], "leads", 5)}, "the goal modified a node"),
+        ({"down": 1}, "down=1 requires settled=goal"),
+        ({"settled": a_leader, "down": 3}, "down=3 would leave none of the 3 peers"),
         ({"settled": a_leader, "down": "a"}, "down"),
     ],
 )

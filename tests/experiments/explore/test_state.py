@@ -188,7 +188,7 @@ def one_leader_a_term(nodes):
 
 
 def test_an_invariant_with_a_global_memory_is_refused():
-    with pytest.raises(TypeError, match="an invariant changes LEADERS, which all branches of the search share: keep"):
+    with pytest.raises(TypeError, match=r"an invariant changes LEADERS, which all branches of the search share\. Keep"):
         explore(Raft, invariants=[one_leader_a_term], timers=1, progress=False)
 
 
@@ -203,7 +203,7 @@ def test_an_invariant_that_changes_a_node_is_refused():
         def on_client_request(self, request, value):
             self.seen.append(value)
 
-    with pytest.raises(TypeError, match="an invariant has changed a node, which it must only read"):
+    with pytest.raises(TypeError, match="an invariant modified a node, but it must only read"):
         explore(Keeps, 1, invariants=[last_is_largest], requests={"a": "y"}, progress=False)
 
 

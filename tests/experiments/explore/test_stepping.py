@@ -124,7 +124,11 @@ def test_nodes_are_copies():
 
 @pytest.mark.parametrize(
     ("step", "text"),
-    [("b -> c", "step 2, 'b -> c', cannot happen now. Take one"), ("a -> ", "fits several"), (0, "takes sentences")],
+    [
+        ("b -> c", "step 2, 'b -> c', cannot happen now. Take one"),
+        ("a -> ", "matches several"),
+        (0, "must be a string"),
+    ],
 )
 def test_a_wrong_step_changes_nothing(step, text):
     play = Stepping(**BLOCKS)
@@ -140,7 +144,7 @@ def test_wrong_arguments():
             while value:
                 value += 1
 
-    with pytest.raises(TypeError, match="for others, give start=result"):
+    with pytest.raises(TypeError, match="to use different limits, pass start=result"):
         Stepping(explore(**BLOCKS), losses=1)
     with pytest.raises(TimeoutError, match="'a client asks a for 1' did not end"):
         Stepping(Endless, requests={"a": 1}, seconds=0.01)

@@ -35,7 +35,7 @@ def test_other_ways_to_need_all_nodes_are_named_too():
 
     result = explore(Greeter, 2, invariants=[by_name, by_count, share], down=1, settled=lambda nodes: True)
     assert result.verdict == "holds"
-    assert sum("not checked there" in text for text in result.assumptions) == 3
+    assert sum("this was not checked" in text for text in result.assumptions) == 3
 
 
 def test_an_invariant_that_asks_for_a_stopped_node_is_named_among_the_assumptions():

@@ -199,7 +199,7 @@ def test_a_deadlock_behind_the_limit_of_timers(limits):
 
 def test_holds_warns_if_timers_were_left_out():
     for checks in ({"settled": course.nobody_waits}, {"invariants": [course.exclusive], "requests": {"a": 1}}):
-        with pytest.warns(RuntimeWarning, match="no timer ran out.*timers=1 allows one"):
+        with pytest.warns(RuntimeWarning, match="no timer expired.*timers=1 to allow one"):
             assert explore(by_a_timer(course.Ricart), **checks)
         assert explore(by_a_timer(course.Ricart), timers=0, **checks)
 

@@ -31,7 +31,7 @@ class Goal:
         self.wanted: frozenset[str] = frozenset()
         with suppress(TypeError, ValueError):  # it cannot be called, or is written in C
             self.wanted = frozenset(signature(function).parameters) & {"messages", "history"}
-        check_condition(function, "settled takes one function of the nodes", *self.wanted)
+        check_condition(function, "settled must be a single function that takes the nodes", *self.wanted)
         self.name = name_of(function).replace("<lambda>", "the goal")
         self.excused = False
         self._function = function
@@ -46,7 +46,9 @@ class Goal:
         except NodeDown:
             reached = self.excused = True
         if name := self._outside.changed():
-            raise TypeError(f"settled changes {name}, but a goal must only read: let the nodes keep what has happened")
+            raise TypeError(
+                f"settled changes {name}, but a goal must not modify anything: record what has happened in the nodes"
+            )
         return reached
 
     def _call(self, nodes: Nodes, extra: Mapping[str, Any]) -> bool:

@@ -195,8 +195,8 @@ class Stepping:
         self._most, self._seconds = whole(most_states, "most_states"), checked_seconds(seconds, "seconds")
         if result is not None and (start is not None or subject != Subject() or limits != Limits()):
             if isinstance(result, Story):
-                raise TypeError("an answer has its own limits: for others, give the situation in its place")
-            raise TypeError("a result of explore has its own limits: for others, give start=result")
+                raise TypeError("an answer has its own limits: to use different limits, pass the situation instead")
+            raise TypeError("a result of explore has its own limits: to use different limits, pass start=result")
         self._board, earlier, way = _from_result(result) if result is not None else _from_start(start, subject, limits)
         self._turn = RLock()  # clicks may arrive on another thread
         self._hints: dict[tuple[Action, ...], Hint] = {}  # hints that lead to a violation, keyed by the steps so far
@@ -270,8 +270,8 @@ class Stepping:
         why = self._violation()
         if why is None:
             text = (
-                f"the goal was not reached in {MIN_STATES_TRIED:,} states after these steps, so it may be lost: "
-                "ask hint()"
+                f"the goal was not reached in {MIN_STATES_TRIED:,} states after these steps, so it may be "
+                "unreachable: call hint() to search further"
             )
             warnings.warn(text, ExploreWarning, stacklevel=2)
         return why or ""
@@ -448,7 +448,9 @@ class Stepping:
 def _chosen(position: Position, step: Any) -> Action:
     """Returns the choice that equals ``step`` or begins with it, preferring a delivery to a loss or a duplicate."""
     if not isinstance(step, str):
-        raise TypeError(f"take takes sentences from choices, not {short_repr(step)}: for a list, write take(*steps)")
+        raise TypeError(
+            f"each step must be a string from choices, not {short_repr(step)}: to pass a list, write take(*steps)"
+        )
     if step in position.choices:
         return position.choices[step]
     fitting = [text for text in position.choices if step and text.startswith(step)]
@@ -456,7 +458,7 @@ def _chosen(position: Position, step: Any) -> Action:
     fitting = [text for text in fitting if position.choices[text].kind not in ("lose", "repeat")] or fitting
     if len(fitting) == 1:
         return position.choices[fitting[0]]
-    problem = "fits several choices" if fitting else "cannot happen now"
+    problem = "matches several choices" if fitting else "cannot happen now"
     others = "".join(f"\n  {text}" for text in fitting or position.choices)
     way_out = f"Take one of these:{others}" if others else "Nothing can happen within the limits: undo a step"
     raise ValueError(f"step {len(position.actions) + 1}, {step!r}, {problem}. {way_out}")
@@ -493,7 +495,7 @@ def _from_result(result: Exploration | Story) -> Opening:
 def _from_start(start: Any, subject: Subject, limits: Limits) -> Opening:
     """Opens a new ``Stepping``. With ``start``, it opens after that result's steps, and ``limits`` apply from there."""
     if start is not None and not isinstance(start, Exploration):
-        raise TypeError(f"start takes an earlier result of explore, not {short_repr(start)}")
+        raise TypeError(f"start must be an earlier result of explore, not {short_repr(start)}")
     model = model_of(subject) if start is None else start._model
     check_down(limits, model)
     if start is None:
