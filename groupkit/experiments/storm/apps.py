@@ -188,7 +188,7 @@ class Apps:
                 idle = 0
         if check.cancelled():  # by the alarm above
             raise WrongSetup(
-                f"{self.checked} did not finish within {LONGEST_CHECK} virtual seconds: pass timeout= to its waits"
+                f"{self.checked} has not ended in {LONGEST_CHECK} virtual seconds: give its waits a timeout="
             )
         # True if the task is still pending, which means that the loop reached ``MAX_IDLE_ITERATIONS``
         if check.cancel():

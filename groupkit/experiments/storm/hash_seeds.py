@@ -124,7 +124,7 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
     except KeyboardInterrupt:
         return unchecked
     except Exception as error:  # such as an argument that cannot be pickled
-        return HashSeed(own, unchecked.note and f"{unchecked.note}: running it in a new process failed with {error!r}")
+        return HashSeed(own, unchecked.note and f"{unchecked.note}: the attempt in a new process failed with {error!r}")
     ours = tuple(map(_failure_text, [failed, *([] if failed.shown is None else [failed.shown])]))
     if own is not None:
         outcomes = {own: ours, **outcomes}

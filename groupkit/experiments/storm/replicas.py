@@ -60,7 +60,7 @@ def compare_replicas(make: Callable[[], StateMachine], commands: Sequence[Any], 
             restarted.restore(restarted.snapshot(), index)
         except Exception as error:
             cause = short_repr(error.__cause__ or error)
-            return Comparison(warning=f"{name} cannot resume from a snapshot: {cause}. Check snapshot() and restore()")
+            return Comparison(warning=f"{name} cannot go on from a snapshot: {cause}. Check snapshot() and restore()")
     if not guess:
         return Comparison()
     if lost := ", ".join(_lost_attributes(first, restarted.machine, make())):

@@ -127,7 +127,7 @@ def test_nodes_are_copies():
     [
         ("b -> c", "step 2, 'b -> c', cannot happen now. Take one"),
         ("a -> ", "matches several"),
-        (0, "must be a string"),
+        (0, "each step must be a string from choices"),
     ],
 )
 def test_a_wrong_step_changes_nothing(step, text):

@@ -184,7 +184,7 @@ def with_a_task(cluster):
         (checked_by(lambda cluster: 0), "returned 0"),
         (checked_by(lambda cluster: asyncio.Event().wait()), "is waiting for something other than the cluster"),
         (checked_by(lambda cluster: asyncio.wait_for(asyncio.Event().wait(), 5)), "something other than the cluster"),
-        (checked_by(lambda cluster: cluster.clock.sleep(1e6)), "did not finish within 600 virtual seconds"),
+        (checked_by(lambda cluster: cluster.clock.sleep(1e6)), "has not ended in 600 virtual seconds"),
     ],
 )
 def test_what_a_storm_cannot_judge_is_refused(setup, text, given):

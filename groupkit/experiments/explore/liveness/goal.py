@@ -47,7 +47,7 @@ class Goal:
             reached = self.excused = True
         if name := self._outside.changed():
             raise TypeError(
-                f"settled changes {name}, but a goal must not modify anything: record what has happened in the nodes"
+                f"settled changes {name}, but a goal must not modify anything: make the nodes record what has happened"
             )
         return reached
 

@@ -121,7 +121,9 @@ class Coverage:
         compared = f"the results of {counted(self.commands, 'command')}"
         if self.answers:
             compared += f" and {counted(self.answers, 'answer')} to queries"
-        lines = [f"Compared between twins: {compared}, including after restarts and restore() on a running machine."]
+        lines = [
+            f"Compared between twins: {compared}, including after restarts and after restore() on a running machine."
+        ]
         if self.hash_seeds:
             what = "the results, and the answers at the end" if self.answers else "the results"
             lines.append(f"Compared between processes with different hash seeds: {what}.")
