@@ -42,7 +42,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     except MemoryBound as error:
         reason = str(error)
     except MemoryError:
-        reason = "the memory ran out. Check a shorter history"
+        reason = "the process ran out of memory. Check a shorter history"
     _print(f"Not known whether linearizable: {reason}.", sys.stdout)
     return NOT_KNOWN
 
@@ -50,18 +50,39 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="groupkit check",
-        description="Check whether a history is linearizable. Takes Jepsen's history (EDN, JSON or text) and CSV files "
-        "with the columns client, call, start, end and result.",
-        epilog="Exit status: 0 if it is, 1 if it is not, 2 if the file or an option is refused, 3 if it is not known.",
+        description=(
+            "Check whether a history is linearizable. FILE must be a Jepsen history (EDN, JSON or text), or a CSV file "
+            "with the columns client, call, start, end and result."
+        ),
+        epilog=(
+            "Exit status: 0 if the history is linearizable, 1 if it is not, 2 if the file or an option is invalid, "
+            "3 if the verdict is unknown."
+        ),
     )
     add = parser.add_argument
     add("file", metavar="FILE")
-    add("--model", choices=MODELS, help="default: the one that takes all calls")
-    add("--initial", metavar="VALUE", help="the value at the start, in a store of each key (default: none; counter: 0)")
-    add("--budget", metavar="STEPS", type=_limit, help="the most steps to search (default: none)")
-    add("--seconds", type=float, help="the longest time to search (default: no limit)")
-    add("--max-bytes", metavar="N", type=_limit, default=MAX_BYTES, help=f"of the file (default: {MAX_BYTES:,})")
-    add("--max-memory", metavar="N", type=_limit, default=MAX_MEMORY, help=f"in bytes (default: {MAX_MEMORY:,})")
+    add("--model", choices=MODELS, help="the model to check against (default: the one that supports all the calls)")
+    add(
+        "--initial",
+        metavar="VALUE",
+        help="the initial value (of every key, in a key-value store; default: no value, or 0 for a counter)",
+    )
+    add("--budget", metavar="STEPS", type=_limit, help="the maximum number of search steps (default: no limit)")
+    add("--seconds", type=float, help="the maximum search time (default: no limit)")
+    add(
+        "--max-bytes",
+        metavar="N",
+        type=_limit,
+        default=MAX_BYTES,
+        help=f"the maximum size of the file, in bytes (default: {MAX_BYTES:,})",
+    )
+    add(
+        "--max-memory",
+        metavar="N",
+        type=_limit,
+        default=MAX_MEMORY,
+        help=f"the memory limit, in bytes (default: {MAX_MEMORY:,})",
+    )
     return parser
 
 
@@ -72,7 +93,9 @@ def _limit(text: str) -> int:
     except (ValueError, OverflowError):
         number = 0
     if number < 1:
-        raise argparse.ArgumentTypeError(f"write a number from 1, such as 5000 or 1e9, or none, not {text!r}")
+        raise argparse.ArgumentTypeError(
+            f"must be a number of at least 1, such as 5000 or 1e9, or 'none' for no limit, not {text!r}"
+        )
     return number
 
 
@@ -122,11 +145,12 @@ def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
         fitting = model_for(operation.input)
         if fitting is None:
             raise ValueError(
-                f"no ready-made model takes {operation}. They take read, write V, cas OLD NEW; get K, put K V, "
-                f"append K V, delete K, cas K OLD NEW; value, inc N, dec N, reset; {OWN_MODEL}"
+                f"no built-in model supports {operation}. The supported calls are read, write V, cas OLD NEW "
+                "(register); get K, put K V, append K V, delete K, cas K OLD NEW (key-value); and value, inc N, dec N, "
+                f"reset (counter); {OWN_MODEL}"
             )
         if fitting != name:
-            raise ValueError(f"{operation} is a call of the {fitting} model, not of the {name} model; {OWN_MODEL}")
+            raise ValueError(f"{operation} belongs to the {fitting} model, not to the {name} model; {OWN_MODEL}")
     # A history that contains only reads looks like that of a register. But if the reads return lists or dicts, it may
     # come from a different workload, and "not linearizable" would be misleading. By passing --model or --initial, the
     # user confirms that it is a register.
@@ -135,7 +159,7 @@ def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:
         for operation in calls:
             if isinstance(operation.output, dict | list):
                 raise ValueError(
-                    f"nothing writes what {operation} returns. For a register, give --initial; {OWN_MODEL}"
+                    f"no call writes the value returned by {operation}. For a register, pass --initial; {OWN_MODEL}"
                 )
     return str(name)
 
@@ -153,14 +177,14 @@ def _summary(history: ParsedHistory, model: Model) -> Iterator[str]:
     # itself in this dict, which does not count.
     ends = {(operation.client, operation.ret): operation for operation in reversed(returned)}
     if any(ends.get((operation.client, operation.call), operation) is not operation for operation in returned):
-        yield "Some calls start at the time at which another of the same client ends. They count as concurrent."
+        yield "Some calls start exactly when another call from the same client ends. They are treated as concurrent."
 
 
 class ProgressPrinter:
     """Reports the progress of a long search on standard error, after two seconds and then every five seconds."""
 
     def __init__(self, summary: str) -> None:
-        self._introduction = f"{summary}\nThis search may take long; --seconds or --budget sets a limit.\n"
+        self._introduction = f"{summary}\nThis search may take a long time. Use --seconds or --budget to limit it.\n"
         self._began = monotonic()
         self._due = QUIET_SECONDS
 

@@ -117,7 +117,10 @@ def coarse_times(history: Sequence[Operation]) -> str:
     returned = [operation for operation in history if operation.ret is not None]
     instants = Counter(operation.call for operation in returned if operation.call == operation.ret)
     if 2 * sum(count for count in instants.values() if count > 1) > len(returned):
-        return "Most calls start and end at the same time as another, so their order is not checked: use finer times."
+        return (
+            "Most calls start and end at the same time as another call, so their order is not checked: use more "
+            "precise times."
+        )
     return ""
 
 

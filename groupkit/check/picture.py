@@ -117,7 +117,7 @@ def plot_history(history: Iterable[Operation], ax: Axes | None = None) -> Axes:
     operations = tuple(history)
     for operation in operations:
         if not isinstance(operation, Operation):
-            raise TypeError(f"a history is a list of Operation, but this one has {short_repr(operation)}")
+            raise TypeError(f"history must be a list of Operation objects, but it contains {short_repr(operation)}")
     return plot(lay_out("", operations, (), None, 0), ax)
 
 
@@ -131,7 +131,7 @@ def plot(drawn: Drawing, ax: Axes | None) -> Axes:
 
         _, ax = pyplot.subplots(figsize=(10, 1.6 + 0.5 * len(drawn.rows)), layout="constrained")
     elif not hasattr(ax, "barh"):
-        raise TypeError(f"ax takes matplotlib axes, such as plt.figure().subplots(), not {short_repr(ax)}")
+        raise TypeError(f"ax must be a matplotlib Axes, such as plt.figure().subplots(), not {short_repr(ax)}")
 
     min_width = (drawn.end - drawn.start) * 0.004  # so that calls of zero duration are visible
     for bar in drawn.bars:

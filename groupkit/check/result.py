@@ -315,7 +315,7 @@ def _table(result: LinearizabilityResult) -> str:
 def drawing(result: LinearizabilityResult, limit: int) -> Drawing:
     """Lays out the plot of the failing prefix, or of the history if nothing failed."""
     if isinstance(limit, bool) or not isinstance(limit, int) or limit < 1:
-        raise ValueError(f"limit is at least 1 operation, not {limit!r}")
+        raise ValueError(f"limit must be an integer of at least 1, not {limit!r}")
     whole = result.prefix or tuple(sorted(result.history, key=lambda operation: operation.call))
     shown = _tail(result, limit) if result.prefix else whole[:limit]
     return lay_out(_headline(result), shown, result.order, result.failed, len(whole) - len(shown))

@@ -36,7 +36,7 @@ def table(folder: Path, *rows: str, more: str = "") -> list[Operation]:
 
 @pytest.mark.parametrize("call", ["put x, 1", "put x: 1", "put x= 1", "put (x, 1)", "put 'x', 1", "cas x 1, 2"])
 def test_punctuation_between_words_is_refused(call: str, tmp_path: Path) -> None:
-    with pytest.raises(ValueError, match=r"line \d: .* separate the words of a call by spaces only"):
+    with pytest.raises(ValueError, match=r"line \d: .* separate the words of a call with spaces only"):
         table(tmp_path, f"a|{call}|0|1|ok", "b|get x|2|3|")
 
 
@@ -70,7 +70,7 @@ def test_a_verdict_that_says_little_warns(rows: tuple[str, ...], text: str, tmp_
 
 
 def test_rounded_times_warn(tmp_path: Path) -> None:
-    with pytest.warns(RuntimeWarning, match="use finer times"):
+    with pytest.warns(RuntimeWarning, match="use more precise times"):
         table(tmp_path, "a|put x 1|1.7E+12|1.7E+12|ok", "a|get x|1.7E+12|1.7E+12|")
 
 

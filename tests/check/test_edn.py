@@ -31,8 +31,8 @@ def test_elements(text: str, values: list[Any]) -> None:
 
 
 @pytest.mark.parametrize(("text", "error"), [
-    ("[1}", "} cannot close"), ("]", "] closes nothing"), ("{:a}", "a key without a value"),
-    ("{:a 1 :a 2}", "'a' stands twice"), ("[#a/b]", "has no value"), ("#_", "a value is missing"),
+    ("[1}", "} does not match"), ("]", "] has no matching opening"), ("{:a}", "a key without a value"),
+    ("{:a 1 :a 2}", "'a' appears twice"), ("[#a/b]", "has no value"), ("#_", "a value is missing"),
     ('"a', "a quote is never closed"), (r'"\q"', "unknown escape"), ("\\ ", "cannot be read"),
     (r"\abc", "cannot be read"), ("#_" * 2000, "100 levels"), ("9" * 5000, "too many digits"),
 ], ids=lambda text: text[:20])  # fmt: skip

@@ -118,16 +118,19 @@ def test_registers_with_keys_are_a_store(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "error"),
     [
-        ("", "history, line 1 is '': this is neither Jepsen's history .* nor a CSV file with the columns client, call"),
+        ("", "history, line 1 is '': the file must be a Jepsen history .* or a CSV file with the columns client, call"),
         ("client,call,start,end,result\n", "history has no operations"),
-        ("client,call,start,end,result\na,read,0,1\n", "history, line 2 has 4 columns, and the header has 5"),
+        ("client,call,start,end,result\na,read,0,1\n", "history, line 2 has 4 columns, but the header has 5"),
         ("client,call,start,end,result\na,read,0,1,\nb,read,'1,5',2,\n", "line 3: start is"),
         ("client,call,start,end,result\na,,0,1,\n", "line 2: call is empty"),
         ("client,call,start,end,result\na,read,2,1,\n", "line 2: ret=1.0 is before call=2.0"),
         ("{:process 0, :type :invoke,\n :f", r"history, line 1: { is never closed; is the file complete\?"),
-        ("{:process 0, :type :begin, :f :read}", "event 1 has the :type 'begin', which is none of invoke, ok"),
-        ("{:process 0, :type :ok, :f :read}", "event 1: process 0 returns 'read', and has not called it"),
-        ("{:process 0, :f :read}", "event 1 is {'f': 'read', 'process': 0}: it needs :process, :type"),
+        ("{:process 0, :type :begin, :f :read}", "event 1 has the :type 'begin', but it must be one of invoke, ok"),
+        ("{:process 0, :type :ok, :f :read}", "event 1: process 0 returns from 'read' without a matching :invoke"),
+        (
+            "{:process 0, :f :read}",
+            "event 1 is {'f': 'read', 'process': 0}: an event must be a map with :process, :type",
+        ),
         ('[{"process": 0, "type": "invoke", "f": "read"},\n', r"history, line 2: .*; is the file complete\?"),
     ],
 )

@@ -20,7 +20,7 @@ def test_each_operation_is_a_bar_from_its_call_to_its_return():
 
 
 def test_what_is_no_operation_is_named():
-    with pytest.raises(TypeError, match="has 'write'"):
+    with pytest.raises(TypeError, match="contains 'write'"):
         plot_history(["write"])
 
 

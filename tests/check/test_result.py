@@ -175,7 +175,7 @@ def test_plot_of_a_long_history_says_what_it_leaves_out(figures: Any) -> None:
     axes = result.plot(limit=20)
     assert len(axes.patches) == 20
     assert f"{len(result.prefix) - 20:,} more calls are not drawn" in axes.get_title()
-    with pytest.raises(ValueError, match="limit is at least 1 operation, not 0"):
+    with pytest.raises(ValueError, match="limit must be an integer of at least 1, not 0"):
         result.plot(limit=0)
 
 

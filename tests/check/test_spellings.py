@@ -225,7 +225,7 @@ def test_a_file_with_separators_of_thousands_keeps_its_verdict_or_is_refused(mod
                 assert verdict(read_history(table(tmp_path, rows, delimiter)), model(start)) == expected, rows
             except ValueError as error:
                 assert of_calls or of_times or of_results
-                assert any(cause in str(error) for cause in ("thousands", "one number", "write a number")), rows
+                assert any(cause in str(error) for cause in ("thousands", "the same number", "write a number")), rows
 
 
 @pytest.mark.parametrize(
@@ -252,7 +252,9 @@ def test_a_file_with_one_reading_is_read(delimiter, rows, last, tmp_path):
 @pytest.mark.parametrize("raw", [False, True])
 @pytest.mark.parametrize("call, result", [("deposit 1,200", ""), ("balance", "1,200"), ("balance", "1,200.50")])
 def test_a_model_of_ones_own_gets_no_guessed_number(call, result, raw, tmp_path):
-    with pytest.raises(ValueError, match=r"line 2: in '1,200[.50]*', ',' may separate thousands: write numbers as"):
+    with pytest.raises(
+        ValueError, match=r"line 2: in '1,200[.50]*', ',' could be a thousands separator: write numbers like"
+    ):
         read_history(table(tmp_path, [["a", call, 0.5, 1, result]], ","), raw_results=raw)
 
 

@@ -137,9 +137,9 @@ def read(
 ) -> ParsedHistory:
     """Reads a history like ``read_history``, but also returns the name of its format and the calls that failed."""
     if isinstance(max_bytes, bool) or not isinstance(max_bytes, int) or max_bytes < 1:
-        raise ValueError(f"max_bytes is a whole number from 1, not {short_repr(max_bytes)}")
+        raise ValueError(f"max_bytes must be an integer of at least 1, not {short_repr(max_bytes)}")
     if not isinstance(raw_results, bool):
-        raise TypeError(f"raw_results is True or False, not {short_repr(raw_results)}")
+        raise TypeError(f"raw_results must be True or False, not {short_repr(raw_results)}")
     monitor = WorkMonitor(max_memory)
     if is_frame(source):
         name, text = "the DataFrame", None
@@ -176,7 +176,7 @@ def _from_text(text: str, raw_results: bool, monitor: WorkMonitor) -> ParsedHist
         if not EDN_START.match(text):
             first = text[:200].partition("\n")[0]
             raise ValueError(
-                f"line 1 is {short_repr(first)}: this is neither Jepsen's history (EDN, JSON or text) nor a CSV file "
+                f"line 1 is {short_repr(first)}: the file must be a Jepsen history (EDN, JSON or text) or a CSV file "
                 f"with the columns {', '.join(table.COLUMNS)}"
             )
     return events.pair_events("EDN", edn.items(text), monitor)

@@ -123,14 +123,14 @@ class WrittenValues:
 
 def _two_spellings(first: str, second: str) -> ValueError:
     return ValueError(
-        f"{short_repr(first)} and {short_repr(second)} may be one number or two texts: spell a number in one way, "
-        "and put text in quotes"
+        f"{short_repr(first)} and {short_repr(second)} could be the same number or two different strings: write each "
+        "number the same way throughout, and put strings in quotes"
     )
 
 
 def _punctuation(problem: str) -> ValueError:
     return ValueError(
-        f"{problem}: separate the words of a call by spaces only, as in put x 3, or put the text in quotes"
+        f"{problem}: separate the words of a call with spaces only, as in put x 3, or put the text in quotes"
     )
 
 
@@ -149,7 +149,9 @@ class Cells:
         if is_literal:
             parts = value_of(text)
             if not isinstance(parts, tuple | list) or not parts:
-                raise ValueError(f'call is {short_repr(text)}: write it as put x 3, or as ("put", "x", 3)')
+                raise ValueError(
+                    f'cannot parse the call {short_repr(text)}: write it as put x 3, or as ("put", "x", 3)'
+                )
             parts, words = list(parts), list(map(repr, parts))
         else:
             words = WORD.findall(text)
@@ -184,7 +186,9 @@ class Cells:
         bare = word.strip(PUNCTUATION).strip("\"'")
         other = self._key_words.setdefault(bare, word)
         if bare and other != word and any(spelling != spelling.strip(PUNCTUATION) for spelling in (other, word)):
-            raise _punctuation(f"{short_repr(other)} and {short_repr(word)} may be one key or two")
+            raise _punctuation(
+                f"{short_repr(other)} and {short_repr(word)} could be the same key or two different keys"
+            )
 
     def _written(self, call: Call) -> WrittenValues:
         """Returns the values recorded for the call's key. All calls without a key share one ``WrittenValues``."""
@@ -205,7 +209,9 @@ class Cells:
             # "ok", but that is a response.
             if status or value_of(text) is None or (word != "ok" and AMBIGUOUS_RESULT.search(word)):
                 return status or CallStatus.UNKNOWN
-            raise ValueError(f"the result is {short_repr(text)}, but end is empty: add the end, or remove the result")
+            raise ValueError(
+                f"the result is {short_repr(text)}, but end is empty: add the end time, or remove the result"
+            )
         if model is not None and call[0] not in READS:
             return _result_of_change(call, text)
         # This is a read, or a call for a user's model (``model`` is None). A result such as ``timeout`` is a value if a
@@ -216,7 +222,9 @@ class Cells:
             if status is CallStatus.UNKNOWN or (status and model):
                 return status
             if model and not written.appended and AMBIGUOUS_RESULT.search(word):  # appends can build any word
-                raise _not_understood(call, text, "the value (nothing if there was none, in quotes if it is this text)")
+                raise _not_understood(
+                    call, text, "the value (empty if there was none, or in quotes if it really is this string)"
+                )
         return written.read(text)
 
 
@@ -234,7 +242,9 @@ def _result_of_change(call: Call, text: str) -> Any:
     if status:
         if not repeats:
             return status
-        raise ValueError(f"the result {text!r} may be the outcome or the value written: write ok, :fail or :info")
+        raise ValueError(
+            f"the result {text!r} could be a status or the value that was written: use ok, :fail or :info instead"
+        )
     if name == "append" and word in SUCCESS_WORDS and not repeats and str(value).endswith(str(call[-1])):
         return None  # the model would mistake the result "done" of ``append x e`` for the new value
     if value is None or word in SUCCESS_WORDS or repeats:

@@ -101,7 +101,9 @@ class EdnParser:
                 raise self._error(opening, f"{opening['open']} is never closed; is the file complete?")
             yield token
         if token["close"] != CLOSED_BY[opening["open"]]:
-            raise self._error(token, f"{token['close']} cannot close {opening['open']} of line {self.line(opening)}")
+            raise self._error(
+                token, f"{token['close']} does not match the {opening['open']} on line {self.line(opening)}"
+            )
 
     def value(self, token: Token, depth: int) -> Any:
         """Reads the value that begins with this token."""
@@ -126,7 +128,10 @@ def _simple(kind: str, text: str) -> Any:
         try:
             return json.loads(text, strict=False)
         except ValueError:
-            raise ValueError(f"{short_repr(text)} has an unknown escape; write a backslash twice") from None
+            raise ValueError(
+                f"{short_repr(text)} contains an unknown escape sequence; for a literal backslash, write two "
+                "backslashes"
+            ) from None
     if kind == "character":
         name = text[1:]
         if len(name) == 1 or name in CHARACTERS:
@@ -134,7 +139,7 @@ def _simple(kind: str, text: str) -> Any:
         if re.fullmatch("u[0-9a-fA-F]{4}", name):
             return chr(int(name[1:], 16))
     if kind == "close":
-        raise ValueError(f"{text} closes nothing")
+        raise ValueError(f"{text} has no matching opening bracket")
     if kind == "end" or text[0] == '"':
         raise ValueError(f"{'a quote is never closed' if text else 'a value is missing'}; is the file complete?")
     raise ValueError(f"{short_repr(text)} cannot be read")
@@ -170,7 +175,7 @@ def as_dict(pairs: list[tuple[Any, Any]]) -> dict[Any, Any]:
     mapping = dict(pairs)
     if len(mapping) < len(pairs):
         [(twice, _)] = Counter(key for key, _ in pairs).most_common(1)
-        raise ValueError(f"the key {short_repr(twice)} stands twice in one map; remove one")
+        raise ValueError(f"the key {short_repr(twice)} appears twice in the same map; remove one of them")
     return mapping
 
 

@@ -47,7 +47,9 @@ def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMoni
     keyed = _has_keys([event for event in events if event.kind == "invoke"])
     history = ParsedHistory(format)
     if any(event.time is None for event in events):
-        history.notes.append("Times are missing, so the events count in the order of the file.")
+        history.notes.append(
+            "Times are missing, so the events are taken in the order in which they appear in the file."
+        )
     open_calls: dict[Any, tuple[float, JepsenEvent]] = {}  # by process: the time and the event of its call
     for now, event in monitor.track(_in_order(events), "Pairing: {:,} events"):
         called_at, call = open_calls.pop(event.process, (now, None))
@@ -57,8 +59,8 @@ def pair_events(format: str, items: Iterable[tuple[int, Any]], monitor: WorkMoni
             open_calls[event.process] = now, event
             continue
         if call is None or call.name != event.name:
-            returns = f"process {short_repr(event.process)} returns {short_repr(event.name)}"
-            raise ValueError(f"{event.where}: {returns}, and has not called it before")
+            returns = f"process {short_repr(event.process)} returns from {short_repr(event.name)}"
+            raise ValueError(f"{event.where}: {returns} without a matching :invoke event")
         operation = _pending_operation(called_at, call, keyed)
         if event.kind == "ok":
             operation = Operation(operation.client, called_at, now, operation.input, _output(call, event, keyed))
@@ -87,26 +89,26 @@ def _client_events(items: Iterable[tuple[int, Any]]) -> list[JepsenEvent]:
 def _parse_event(item: Any, where: str, times: Times) -> JepsenEvent:
     """Validates one map from the file, and returns it as an event."""
     if not isinstance(item, dict) or not {"process", "type", "f"} <= item.keys():
-        raise ValueError(f"{where} is {short_repr(item)}: it needs :process, :type, :f and :value")
+        raise ValueError(f"{where} is {short_repr(item)}: an event must be a map with :process, :type, :f and :value")
     process, value, key = item["process"], item.get("value"), (item["key"],) if "key" in item else ()
     time = item.get("time", item.get("timestamp", item.get("ts")))
     kind = item["type"].strip(": ").lower() if isinstance(item["type"], str) else ""
     if kind not in KINDS:
-        raise ValueError(f"{where} has the :type {short_repr(item['type'])}, which is none of {', '.join(KINDS)}")
+        raise ValueError(f"{where} has the :type {short_repr(item['type'])}, but it must be one of {', '.join(KINDS)}")
     try:
         for part in (process, item["f"], time, *key, value if kind in ("invoke", "ok") else None):
             check_value(part)
     except ValueError as error:
         raise ValueError(f"{where}: {error}") from None
     if not isinstance(process, int | float | str):
-        raise ValueError(f"{where} has the :process {short_repr(process)}: write a number or a name")
+        raise ValueError(f"{where} has the :process {short_repr(process)}, but it must be a number or a name")
     name = call_name(str(item["f"]).strip(": "))
     if kind == "invoke" and name in ("write", "put") and "value" not in item:
-        raise ValueError(f"{where} is a {name} without :value: add what was written")
+        raise ValueError(f"{where} is a {name} without a :value: add the value that was written")
     if kind == "ok" and value is None and name in READS:
         for other in ("result", "output", "val"):
             if item.get(other) is not None:
-                raise ValueError(f"{where} has no :value, but :{other}: write what was read as :value")
+                raise ValueError(f"{where} has :{other} but no :value: put the value that was read in :value")
     return JepsenEvent(
         where, process, kind, name, key, value, None if time is None else times.read(time, f"{where}: time")
     )
@@ -119,7 +121,9 @@ def _in_order(events: list[JepsenEvent]) -> Iterator[tuple[float, JepsenEvent]]:
     if len(times) < len(events):
         if not ordered:
             where = next(event.where for event in events if event.time is None)
-            raise ValueError(f"{where} has no :time, and the others are not in the order of time: give each a time")
+            raise ValueError(
+                f"{where} has no :time, and the other events are not in chronological order: add a :time to every event"
+            )
         yield from enumerate(events)
         return
     unit = 1e-9 if all(isinstance(time, int) for time in times) else 1  # Jepsen's integer times are in nanoseconds
@@ -191,17 +195,24 @@ def _output(call: JepsenEvent, answer: JepsenEvent, keyed: bool) -> Any:
     """
     call_value, result = call.value, answer.value
     if call.key and answer.key and not same(call.key, answer.key):
-        raise ValueError(f"{answer.where} has the :key {short_repr(answer.key[0])}, and its call has another one")
+        raise ValueError(
+            f"{answer.where} has the :key {short_repr(answer.key[0])}, but its :invoke event has a different key"
+        )
     if keyed and _is_pair(call_value) and result is not None:
         key, value_without_key = call_value
         if _is_pair(result) and same(result[0], key):
             _, result = result
             call_value = value_without_key
         elif call.name in READS:
-            raise ValueError(f"{answer.where} has the :value {short_repr(result)}: write [{short_repr(key)} value]")
+            raise ValueError(
+                f"{answer.where} has the :value {short_repr(result)}, but it must have the form [{short_repr(key)} "
+                "value]"
+            )
     if call.name == "cas":
         if not (result in (None, "ok") or isinstance(result, bool) or same(result, call_value)):
-            raise ValueError(f"{answer.where}: a cas returns its [old new], true or false, not {short_repr(result)}")
+            raise ValueError(
+                f"{answer.where}: a cas must return its [old new] pair, true or false, not {short_repr(result)}"
+            )
         return result is not False
     if call.name in NAMES and call.name not in READS and same(result, call_value):
         return None  # the ``ok`` event only repeats the argument of the call

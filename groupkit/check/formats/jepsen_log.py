@@ -45,7 +45,7 @@ def items(text: str) -> Iterator[tuple[int, dict[str, Any]]]:
         match = EVENT.search(line)
         if match is None:
             if DAMAGED_EVENT.search(line):
-                raise ValueError(f"line {number} is {short_repr(line)}: write an event as 0 :ok :read 3")
+                raise ValueError(f"line {number} is {short_repr(line)}: an event must look like 0 :ok :read 3")
             continue
         process, kind, name = match.groups()
         process_value, _ = edn.first_value(process, number)
@@ -54,7 +54,7 @@ def items(text: str) -> Iterator[tuple[int, dict[str, Any]]]:
         if rest and kind.lower() in ("invoke", "ok"):  # other events may end with an arbitrary error message
             event["value"], rest = edn.first_value(rest, number)
             if re.search(TYPE_AND_FUNCTION, rest):
-                raise ValueError(f"line {number} has two events: write each in a line of its own")
+                raise ValueError(f"line {number} has two events: put each event on its own line")
         if date := DATE.search(line, 0, match.start()):
             event["time"] = date[0]
         yield number, event

@@ -11,7 +11,7 @@ from groupkit.history.short_text import short_repr
 
 MAX_BYTES: Final = 250_000_000
 MAX_DEPTH: Final = 100  # the nesting limit for a value, because the checker processes values recursively
-TOO_DEEP: Final = f"a value is nested more than {MAX_DEPTH} levels deep; write a flatter one"
+TOO_DEEP: Final = f"a value is nested more than {MAX_DEPTH} levels deep; reduce the nesting"
 TOO_LONG: Final = "a number has too many digits; write it as text, in quotes"
 NOT_UTF8: Final = re.compile("[\ud800-\udfff]")
 OTHER_FILES: Final = {  # unsupported file types, identified by their first bytes
@@ -45,7 +45,7 @@ def read_text(path: Path, max_bytes: int) -> str:
     except UnicodeDecodeError:
         raise ValueError(f"{path.name} is neither UTF-8 nor UTF-16: save it as UTF-8") from None
     if "\0" in text:
-        raise ValueError(f"{path.name} is no text file, or UTF-16 without a mark: save it as UTF-8")
+        raise ValueError(f"{path.name} is not a text file, or is UTF-16 without a byte order mark: save it as UTF-8")
     # In concatenated files, each of the original files may start with a byte order mark.
     return text.replace("\r\n", "\n").replace("\r", "\n").replace("\n\ufeff", "\n")
 

@@ -74,8 +74,8 @@ def check_thousands(rows: Callable[[], Iterable[TableRow]], decimal_marks: set[s
         if is_text:
             continue
         if has_other_spelling or is_computed or is_unexplained:
-            other = f" ({as_thousands} and {word} may be one number or two)" if has_other_spelling else ""
+            other = f" ({as_thousands} and {word} may or may not be the same number)" if has_other_spelling else ""
             raise ValueError(
-                f"{row.where}: in {word!r}, {mark!r} may separate thousands{other}: write numbers as 1200 or 1.2, "
-                "and put text in quotes"
+                f"{row.where}: in {word!r}, {mark!r} could be a thousands separator{other}: write numbers like 1200 or "
+                "1.2, and put strings in quotes"
             )

@@ -59,7 +59,7 @@ class Times:
         if len(self._kinds) > 1:
             first_kind, example = next(iter(self._kinds.items()))
             raise ValueError(
-                f"{name} is {value!r}, {kind}, but {example!r} is {first_kind}: write all times in one way"
+                f"{name} is {value!r}, {kind}, but {example!r} is {first_kind}: write all times in the same format"
             )
         return time
 
@@ -100,7 +100,9 @@ class Times:
             if mixed or (mark == "," and not self._decimal_marks and not self._decimal_comma):
                 raise _may_be_thousands(mark, where)
         if any(later - earlier > 12 * 3600 for earlier, later in pairwise(sorted(self._of_day))):
-            raise ValueError("the times of day have a gap of over 12 hours, so they may pass midnight: add the dates")
+            raise ValueError(
+                "the times of day have a gap of more than 12 hours, so the history may cross midnight: add the dates"
+            )
 
     @property
     def decimal_marks(self) -> set[str]:
@@ -127,7 +129,7 @@ class Times:
 
 
 def _may_be_thousands(mark: str, where: str) -> ValueError:
-    return ValueError(f"{where}, where {mark!r} may separate thousands: write times as 1500 or 1.5")
+    return ValueError(f"{where}, where {mark!r} could be a thousands separator: write times like 1500 or 1.5")
 
 
 def as_floats(times: Iterable[Time]) -> dict[Time, float]:
