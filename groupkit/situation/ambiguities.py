@@ -112,7 +112,7 @@ def _shared_rows(table: Table) -> Ambiguity | None:
     if not (names_differ and len(table.rows) < len(rows) <= MOST_PEERS):
         return None
     shared = next(row for row, names in named if len(names) > 1)
-    return Ambiguity(f"{_quoted(shared)} can be the log of one peer, or of several", [table._replace(rows=rows)])
+    return Ambiguity(f"{_quoted(shared)} could be the log of one peer or of several", [table._replace(rows=rows)])
 
 
 def _several_logs(table: Table) -> Ambiguity | None:
@@ -121,7 +121,9 @@ def _several_logs(table: Table) -> Ambiguity | None:
     if others or row.name or not (logs := logs_on_one_line(row.text)):
         return None
     rows = [row_of(None, log, "") for log in logs]
-    return Ambiguity(f"{_quoted(row)} can be one log, or {len(logs)}", [table._replace(rows=rows, is_stacked=False)])
+    return Ambiguity(
+        f"{_quoted(row)} could be one log or {len(logs)} logs", [table._replace(rows=rows, is_stacked=False)]
+    )
 
 
 def logs_on_one_line(text: str) -> list[str]:
@@ -174,7 +176,7 @@ def _other_rows(table: Table) -> Ambiguity | None:
     quoted = listed([*named, "others"] if len(positions) > 3 else named)
     what = "the indexes" if all(_may_be_indexes(table, position) for position in positions) else "something else"
     return Ambiguity(
-        f"{quoted} can be {'the log of a peer' if len(positions) == 1 else 'logs of peers'}, or {what}", others
+        f"{quoted} could be {'the log of a peer' if len(positions) == 1 else 'logs of peers'}, or {what}", others
     )
 
 
@@ -272,7 +274,7 @@ def _numbered_rows(table: Table) -> Ambiguity | None:
         for name, row in zip(column, rows):
             rest = re.sub(r"^\d+ +(?=[-–—])", "", row.text)  # ``_first_dashes`` needs "- 1 2", not "3 - 1 2"
             named.append(row._replace(name=str(name), cells=(row.cells or ())[1:], text=rest))
-        return Ambiguity("the first number of each line can be a name or a term", [table._replace(rows=named)])
+        return Ambiguity("the first number on each line could be a name or a term", [table._replace(rows=named)])
     return None
 
 
@@ -288,7 +290,7 @@ def _first_dashes(table: Table) -> Ambiguity | None:
     dashed = [row for row in filled if FIRST_DASH.match(row.text)]
     if 2 * len(dashed) <= len(filled):
         return None
-    why = f"in {_quoted(dashed[0])}, the first {dashed[0].text[0]!r} can be a gap in the log, or only a separator"
+    why = f"in {_quoted(dashed[0])}, the first {dashed[0].text[0]!r} could be a gap in the log, or just a separator"
     return Ambiguity(why, _read_again(table, lambda text: FIRST_DASH.sub("", text)))
 
 
@@ -302,7 +304,7 @@ def _dashes_between(table: Table) -> Ambiguity | None:
     if dashes < 2 or not all(DASHES_BETWEEN.fullmatch(row.text) for row in long):
         return None
     without = _read_again(table, lambda text: re.sub("[-–—]", " ", text))
-    return Ambiguity(f"the dashes in {_quoted(long[0])} can be gaps in the log, or only separate its entries", without)
+    return Ambiguity(f"the dashes in {_quoted(long[0])} could be gaps in the log, or just separators", without)
 
 
 def _read_again(table: Table, change: Callable[[str], str]) -> list[Table]:
@@ -334,7 +336,7 @@ def _grouped_numbers(table: Table) -> Ambiguity | None:
             others.append(table._replace(rows=rows))
         # Brackets rule out the plain reading, unless they group equal terms: [1,1] [2,2] may be four entries.
         by_term = all(len(set(group)) == 1 for groups in grouped for group in groups)
-        why = f"in {_quoted(table.rows[position])}, each group can be one entry, and any of its numbers can be the term"
+        why = f"in {_quoted(table.rows[position])}, each group could be one entry, with any of its numbers as the term"
         return Ambiguity(why, others, certain=pattern is BRACKETS and not by_term)
     return None
 
@@ -369,7 +371,7 @@ def _glued_digits(table: Table) -> Ambiguity | None:
     digits = [row._replace(cells=tuple(map(int, re.findall(r"\d", row.text)))) for row in rows]
     split = [new if row in glued or alone else row for row, new, alone in zip(rows, digits, is_alone)]
     return Ambiguity(
-        f"{_quoted(glued[0])} can have one entry for each number, or for each digit", [table._replace(rows=split)]
+        f"{_quoted(glued[0])} could mean one entry per number or one entry per digit", [table._replace(rows=split)]
     )
 
 
@@ -388,7 +390,7 @@ def _skipped_columns(table: Table) -> Ambiguity | None:
     row = next((row for row, other in zip(table.rows, spaced) if row != other), None)
     if row is None or all(other.cells[0] is None for other in spaced if other.cells):  # only the heading is shifted
         return None
-    return Ambiguity(f"the spaces in {_quoted(row)} can be a gap in the log", [table._replace(rows=spaced)])
+    return Ambiguity(f"the spaces in {_quoted(row)} could be a gap in the log", [table._replace(rows=spaced)])
 
 
 def _spans(line: str) -> list[range]:

@@ -76,7 +76,7 @@ class Answer(Story):
 
     def _played(self) -> Play:
         if self._start is None:
-            raise ValueError(f"only a 'yes' has a story, and this answer is {self.verdict!r}: {self.why}")
+            raise ValueError(f"only a 'yes' has a story, but this answer is {self.verdict!r}: {self.why}")
         play = Play(self._start)
         for turn in self._turns:
             play.turn(turn)
@@ -99,7 +99,7 @@ class Answer(Story):
         Axes
         """
         if not self._panels:
-            raise ValueError(f"only a 'yes' has a story to draw, and this answer is {self.verdict!r}: {self.why}")
+            raise ValueError(f"only a 'yes' has a story to draw, but this answer is {self.verdict!r}: {self.why}")
         return draw(self._panels, ax)
 
     def __repr__(self) -> str:

@@ -29,10 +29,10 @@ def checked_names(logs: Given, argument: str, names: Any) -> list[str]:
     several = isinstance(names, Iterable) and not isinstance(names, str)
     names = list(islice(names, 10 * len(logs) + 1)) if several else [names]
     if len(names) > 10 * len(logs):
-        raise ValueError(f"{argument} has far more names than there are peers: name each peer once")
+        raise ValueError(f"{argument} has far more names than there are peers: list each peer at most once")
     for name in names:
         if not isinstance(name, str) or name not in logs:
-            problem = f"{argument} names {short_repr(name)}, and the peers are {', '.join(logs)}"
+            problem = f"{argument} refers to {short_repr(name)}, but the peers are {', '.join(logs)}"
             raise ValueError(problem + _why_no_name(name, logs))
     return list(names)
 
@@ -41,10 +41,10 @@ def _why_no_name(given: Any, logs: Given) -> str:
     """Returns a hint to append to the error for an invalid peer name, or "" if the list of peers explains enough."""
     if not isinstance(given, str):
         meant = [name for name in logs if is_whole(given) and re.findall(r"\d+", name) == [short_repr(given)]]
-        return f": write a name as text, such as {(meant or list(logs))[0]!r}, not as {type(given).__name__}"
+        return f": a name must be a string, such as {(meant or list(logs))[0]!r}, not {type(given).__name__}"
     parts = re.split(r"[,\s]+", given.strip())
     if len(parts) > 1 and all(part in logs for part in parts):
-        return f": this text has {len(parts)} names, but each is a text of its own, {parts}"
+        return f": this string contains {len(parts)} names, but each name must be a separate string, as in {parts}"
     return ""
 
 
@@ -52,7 +52,7 @@ def checked_first(first: Any) -> int:
     """Returns the index at which the given logs begin."""
     if not 1 <= whole(first, "first") <= MAX_FIRST_INDEX:
         raise ValueError(
-            f"first is an index from 1 to {MAX_FIRST_INDEX}, not {short_repr(first)}: renumber the entries"
+            f"first must be an index from 1 to {MAX_FIRST_INDEX}, not {short_repr(first)}: renumber the entries"
         )
     return int(first)
 
@@ -63,13 +63,13 @@ def checked_states(
     """Returns the initial state of each peer. All logs are padded with entries of term 1 before the index ``first``."""
     logs = {name: None if log is None else (1,) * (first - 1) + log for name, log in shown.items()}
     if len(set(down)) == len(logs):
-        raise ValueError("down names all peers: leave at least one of them up")
+        raise ValueError("all peers are down or gone: leave at least one of them up")
     if leader is not None:
         checked_names(logs, "leader", [leader])
         if leader in down:
-            raise ValueError(f"{leader} is down, so it does not lead: leave out leader=, and keep its term with term=")
+            raise ValueError(f"{leader} is down, so it cannot be the leader: omit leader=, and set its term with term=")
         if logs[leader] is None:
-            raise ValueError(f'the log of the leader {leader} is "?": give its entries, or leave out leader=')
+            raise ValueError(f'the log of the leader {leader} is "?": specify its entries, or omit leader=')
     terms, indexes = _terms(logs, term, leader), _committed(logs, committed, leader)
     roles = dict.fromkeys(down, "down") | {leader: "leader"}
     return {name: GivenPeer(log, terms[name], indexes[name], roles.get(name, "follower")) for name, log in logs.items()}
@@ -83,12 +83,12 @@ def _terms(logs: Given, term: Any, leader: str | None) -> dict[str, int]:
     terms = {name: whole(given.get(name, newest), "term") for name in logs}
     if (highest := max(terms.values())) > MAX_TERM_OR_LENGTH:
         raise ValueError(
-            f"term is at most {MAX_TERM_OR_LENGTH}, not {short_repr(highest)}: only the order of terms matters, so "
-            "renumber them"
+            f"term must be at most {MAX_TERM_OR_LENGTH}, not {short_repr(highest)}: only the order of the terms "
+            "matters, so renumber them"
         )
     if leader is not None and leader not in given and (why := _foreign_entry(logs, leader, newest)):
         raise ValueError(
-            f"{why}. If {leader} was just elected, give term={newest + 1}; for an earlier term, "
+            f"{why}. If {leader} was just elected, pass term={newest + 1}; if it leads an earlier term, pass "
             f"term={{{leader!r}: ...}}"
         )
     return terms
@@ -109,14 +109,16 @@ def _committed(logs: Given, committed: Any, leader: str | None) -> dict[str, int
     all logs with at least three entries must agree on those entries.
     """
     if committed is not None and None in logs.values():
-        raise ValueError('committed needs all logs, and one of them is "?": give its entries, or leave out committed=')
+        raise ValueError(
+            'committed= requires all logs to be known, but one of them is "?": specify its entries, or omit committed='
+        )
     if committed is not None and not isinstance(committed, Mapping):
         index = whole(committed, "committed")
         prefixes = {name: log[:index] for name, log in logs.items() if log is not None and len(log) >= index}
         committed_prefixes = {prefix for name, prefix in prefixes.items() if leader is None or name == leader}
         if len(committed_prefixes) > 1:
             raise ValueError(
-                f"the logs differ up to index {index}: say whose entries are committed, such as "
+                f"the logs are not identical up to index {index}: specify whose entries are committed, for example "
                 f"committed={{{next(iter(prefixes))!r}: {index}}}"
             )
         longest = max(logs, key=lambda name: len(logs[name] or ()))

@@ -70,19 +70,20 @@ def split_off_name(line: str) -> tuple[str | None, str]:
         line = line.replace('"', "")
     quoted = short_repr(line.strip())
     if TITLE.fullmatch(line):
-        raise ValueError(f"{quoted} can be a title or a log: remove the line, or give the peer another name")
+        raise ValueError(f"{quoted} could be a title or a log: remove the line, or rename the peer")
 
     match = COLON_FORM.fullmatch(line) or _match_short_form(line) or TABLE_FORM.fullmatch(line)
     if match is None:
         if re.match(LETTER, line) and not EMPTY.fullmatch(line.strip()):
-            raise ValueError(f"the line {quoted} has no colon behind its name: write it like {EXAMPLE_LINE}")
+            raise ValueError(f"the line {quoted} has no colon after the name: write it like {EXAMPLE_LINE}")
         return None, line
 
     name = match["name"].strip().strip("\"' ")
     log = match["log"]
     if _suggests_argument(name, log):
         raise ValueError(
-            f"the line {quoted} says more than a name and a log: give the rest as term=, leader=, down= or committed="
+            f"the line {quoted} contains more than a name and a log: pass the rest as term=, leader=, down= or "
+            "committed="
         )
     if match.re is TABLE_FORM and EMPTY_CELL.match(log):
         log = BLANK + log  # Without this marker, the empty first cell would be stripped as the edge of the table.

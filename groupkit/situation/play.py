@@ -115,7 +115,9 @@ class Play:
                 return
             action = self._under_way.popleft()
             self._take(action if arrives(self._message(action)) else action._replace(kind="lose"))
-        raise RuntimeError(f"the peers of {self._model.name} still answer each other after {MAX_MESSAGES:,} messages")
+        raise RuntimeError(
+            f"the peers of {self._model.name} are still responding to each other after {MAX_MESSAGES:,} messages"
+        )
 
     def time_out(self, name: str) -> None:
         """Makes a peer's election timer expire. A leader has no such timer, so it is crashed and restarted first."""
@@ -126,7 +128,9 @@ class Play:
         # exactly one timer, which is used instead.
         named = [timer for timer in timers if self._model.describe(timer).startswith("the timer start_election ")]
         if len(named or timers) != 1:
-            raise TypeError(f"{name} has no election timer: {self._model.name} has to set one for self.start_election")
+            raise TypeError(
+                f"{name} has no election timer: {self._model.name} must set a timer that calls self.start_election"
+            )
         self._take(*named or timers)
 
     def turn(self, turn: Turn) -> None:
@@ -154,7 +158,7 @@ class Play:
             self.pass_messages(arrives)
         node, differs = self.node(leader), any(self.log(name) != log for name, log in logs.items())
         if node.role != "leader" or differs or (commits and node.committed < commits + self._skipped):
-            raise RuntimeError(f"the handlers do not repeat {turn}: this is a mistake in groupkit")
+            raise RuntimeError(f"the handlers did not reproduce {turn}: this is a bug in groupkit")
 
     def sentences(self) -> list[str]:
         """Returns a description of each step."""

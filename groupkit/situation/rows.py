@@ -17,7 +17,7 @@ from groupkit.internal.arguments import is_whole
 from groupkit.plain import short_repr
 from groupkit.situation.terms import GAP, MAX_TERM_OR_LENGTH, Log, log_text
 
-EXAMPLE: Final = 'such as ["1 1 3", "1 1", "1 2"], or a text with lines such as "S1: 1 1 3"'
+EXAMPLE: Final = 'such as ["1 1 3", "1 1", "1 2"], or a string with lines like "S1: 1 1 3"'
 LONGEST_ROW: Final = 10 * MAX_TERM_OR_LENGTH  # characters
 BLANK: Final = "␣"  # a marker for an empty table cell
 EMPTY: Final = re.compile(rf"[-–—_.∅{BLANK}]?|empty( log)?|none", re.IGNORECASE)  # a cell without an entry
@@ -55,8 +55,8 @@ def plain(text: str, max_chars: int = LONGEST_ROW) -> str:
     """
     if len(text) > max_chars:
         raise ValueError(
-            f"the text that begins with {short_repr(text[:30])} has {len(text):,} characters, and at most "
-            f"{max_chars:,} are read: give only the logs, with at most {MAX_TERM_OR_LENGTH} entries in each"
+            f"the text that begins with {short_repr(text[:30])} has {len(text):,} characters, but the limit is "
+            f"{max_chars:,}: pass only the logs, with at most {MAX_TERM_OR_LENGTH} entries in each"
         )
     text = unicodedata.normalize("NFKC", text).replace("│", "|").replace("**", "")
     return "".join(letter for letter in text if unicodedata.category(letter) != "Cf")
@@ -70,8 +70,8 @@ def row_of(name: str | None, given: Any, called: str, line: str = "") -> Row:
         return Row(name, None if text.strip("\t|,; ") == "?" else _cells(called, text), text, line)
     if not isinstance(given, Iterable) or isinstance(given, Set | Mapping | bytes):
         raise TypeError(
-            f"the log of {called} is {short_repr(given)}: give a text or a list for each peer, {EXAMPLE}. "
-            '"" is an empty log, and "?" any log'
+            f'the log of {called} is {short_repr(given)}: pass a string or a list for each peer, {EXAMPLE}. Use "" for '
+            'an empty log, and "?" for an unknown log'
         )
     cells = list(map(_cell, islice(given, LONGEST_ROW)))
     while cells and cells[-1] is None:  # a row of a DataFrame is padded with empty cells
@@ -98,7 +98,8 @@ def _cells(name: str, text: str) -> tuple[Any, ...]:
         text = text.replace("\t", " ")
     if re.search(r"\d +\d", text) and re.search(r"\d *\| *\d", text):  # "1 1 3 | 2"
         raise ValueError(
-            f"the log of {name} has a column with several terms, and another one: {short_repr(text)}. Keep only the log"
+            f"the log of {name} has an extra column besides the one with its terms: {short_repr(text)}. Keep only the "
+            "log"
         )
     cells = [word for cell in re.split(r"[,;|\t]", text) for word in cell.split() or [BLANK]]
     while cells and EMPTY.fullmatch(cells[-1]):
@@ -124,12 +125,13 @@ def _log(name: str, cells: tuple[Any, ...] | None, indexes: int) -> Log | None:
         return None
     if len(cells) > MAX_TERM_OR_LENGTH:
         raise ValueError(
-            f"the log of {name} has more than {MAX_TERM_OR_LENGTH} entries: leave out a common beginning, with first="
+            f"the log of {name} has more than {MAX_TERM_OR_LENGTH} entries: omit a prefix that all logs share, and "
+            "pass first="
         )
     if other := next((cell for cell in cells if _looks_like_name(cell, name)), None):
         raise ValueError(
-            f"the log of {name} has {short_repr(other)}, which looks like the name of another peer: give each log a "
-            "line of its own"
+            f"the log of {name} contains {short_repr(other)}, which looks like the name of another peer: put each log "
+            "on its own line"
         )
     terms = []
     for index, cell in enumerate(cells, 1):
@@ -139,8 +141,8 @@ def _log(name: str, cells: tuple[Any, ...] | None, indexes: int) -> Log | None:
             raise ValueError(f"entry {index} of {name} is an empty cell: remove it, or write _ for a gap in the log")
         if not (cell is None or is_blank or (type(cell) is int and 1 <= cell <= MAX_TERM_OR_LENGTH)):
             raise ValueError(
-                f"entry {index} of {name} is {short_repr(cell)}: write the term of each entry, a whole number from 1 "
-                f"to {MAX_TERM_OR_LENGTH}, such as '1 1 3'"
+                f"entry {index} of {name} is {short_repr(cell)}: write each entry as its term, an integer from 1 to "
+                f"{MAX_TERM_OR_LENGTH}, as in '1 1 3'"
             )
         terms.append(cell if type(cell) is int else GAP)
     return tuple(terms)

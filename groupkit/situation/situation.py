@@ -145,11 +145,14 @@ class Situation(GivenLogs):
         node: type[Raft] = Raft,
     ) -> None:
         if not (isinstance(node, type) and issubclass(node, Raft)):
-            raise TypeError(f"node takes textbook.Raft or a subclass of it, not {short_repr(node)}")
+            raise TypeError(f"node must be textbook.Raft or a subclass of it, not {short_repr(node)}")
         shown, first, remarks = read_logs(logs, None if first is None else checked_first(first))
         gone, down = checked_names(shown, "gone", gone), checked_names(shown, "down", down)
         if remarks.unread and not (term or leader or down or gone or committed):
-            text = f"the comment {short_repr(remarks.unread)} was left out: give term=, leader=, down= or committed="
+            text = (
+                f"the comment {short_repr(remarks.unread)} was ignored: pass term=, leader=, down= or committed= "
+                "instead"
+            )
             warnings.warn(text, ReadingWarning, stacklevel=2)
         # An explicit argument overrides a comment in the text.
         if leader is None and remarks.leader not in (*down, *gone):
@@ -186,9 +189,13 @@ class Situation(GivenLogs):
         Situation
         """
         if not 3 <= whole(peers, "peers") <= 15:
-            raise ValueError(f"peers is a count from 3 to 15, not {peers}: with fewer, no entry is open")
+            raise ValueError(
+                f"peers must be from 3 to 15, not {peers}: with fewer than 3 peers, no entry can be 'open'"
+            )
         if not isinstance(trap, bool | str) or trap not in (False, True, *TRAPS):
-            raise ValueError(f"trap is True, False, or one of {', '.join(map(repr, TRAPS))}; not {short_repr(trap)}")
+            raise ValueError(
+                f"trap must be True, False, or one of {', '.join(map(repr, TRAPS))}, not {short_repr(trap)}"
+            )
         seeds, names = Seeds(seed), peer_names(peers)
         random, kind = seeds.stream("situation"), seeds.stream("trap").choice(TRAPS) if trap is True else trap
         while True:
@@ -287,7 +294,7 @@ class Situation(GivenLogs):
 
         try:
             if self._is_impossible("entries", seconds):
-                warnings.warn(f"these fates take the logs as given, but {IMPOSSIBLE}", ExploreWarning, stacklevel=3)
+                warnings.warn(f"these results assume the logs as given, but {IMPOSSIBLE}", ExploreWarning, stacklevel=3)
             fates = _fates(self._shown_logs(), self._leaders(self._remaining, seconds), self.first)
         except OutOfTime:
             raise TimeoutError(_gave_up(seconds).why) from None
@@ -401,8 +408,8 @@ class Situation(GivenLogs):
         checked_seconds(seconds, "seconds")
         if self.node is not Raft:
             raise TypeError(
-                f"{question}() knows only the rules of textbook.Raft. For those of {self.node.__name__}, use "
-                "explore(given, timers=1) or Stepper(given, timers=1)"
+                f"{question}() supports only textbook.Raft. For {self.node.__name__}, use explore(given, timers=1) or "
+                "Stepper(given, timers=1)"
             )
 
     def _is_impossible(self, question: str, seconds: float) -> bool:
@@ -446,8 +453,8 @@ class Situation(GivenLogs):
         """Returns a path for each log with which one of these peers can be the leader, now or later."""
         if 2 * len(peers) <= len(self._peers):
             raise ValueError(
-                f"only {len(peers)} of {len(self._peers)} peers are not gone, so no leader is ever elected again: "
-                "name a peer that may come back in down="
+                f"only {len(peers)} of {len(self._peers)} peers remain, so no leader can ever be elected again: if a "
+                "peer may come back, list it in down= instead of gone="
             )
         return later_leaders(self._shown_logs(), self._terms, self.leader, peers, seconds)
 
@@ -457,10 +464,10 @@ class Situation(GivenLogs):
         terms = sorted({log[index - 1] for log in logs if self.first <= whole(index, "index") <= len(log)})
         if not terms:
             last = max(map(len, logs))
-            raise ValueError(f"no log shows index {index}: indexes count from {self.first}, and the last is {last}")
+            raise ValueError(f"no log shows index {index}: the indexes start at {self.first} and end at {last}")
         if (term is None and len(terms) > 1) or (term is not None and whole(term, "term") not in terms):
             choices = " or ".join(f"term={one}" for one in terms)
-            raise ValueError(f"term={term} names no single entry at index {index}: give {choices}")
+            raise ValueError(f"term={term} does not identify a single entry at index {index}: pass {choices}")
         return terms[0] if term is None else int(term)
 
     def _holders(self, index: int, term: int) -> list[str]:
@@ -534,4 +541,4 @@ def _fates(logs: Logs, paths: list[list[Turn]], first: int = 1) -> dict[tuple[in
 
 
 def _gave_up(seconds: float) -> Answer:
-    return Answer("gave up", f"The search did not end within {seconds:g} s: give more with seconds=.")
+    return Answer("gave up", f"The search did not finish within {seconds:g} s: allow more time with seconds=.")

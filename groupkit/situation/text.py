@@ -122,7 +122,7 @@ def _split_off_comments(text: str) -> tuple[list[_Line], int | None]:
     for line in plain(text, MOST_PEERS * LONGEST_ROW).splitlines():
         error = SPREADSHEET_ERROR.search(line)
         if error:  # Its "#" would turn the rest of the log into a comment.
-            raise ValueError(f"a cell has the error {error[0]} of a spreadsheet: write the term of the entry")
+            raise ValueError(f"a cell contains the spreadsheet error {error[0]}: replace it with the term of the entry")
 
         if not line.lstrip().startswith("#"):
             lines.append(_split_off_comment(line))
@@ -157,9 +157,9 @@ def _split_single_line(line: _Line) -> list[_Line]:
     if logs:
         call = shortened(f"Situation({logs})")
         raise ValueError(
-            f"{quoted} seems to have {len(logs)} logs on one line: give each a line of its own, or write {call}"
+            f"{quoted} seems to have {len(logs)} logs on one line: put each log on its own line, or write {call}"
         )
-    raise ValueError(f"{quoted} is one log: give one for each peer, such as [{quoted}, '?', '?']")
+    raise ValueError(f"{quoted} is only one log: pass one for each peer, such as [{quoted}, '?', '?']")
 
 
 def _without_decoration(lines: list[_Line]) -> list[_Line]:
@@ -183,7 +183,7 @@ def _rows_of(lines: list[_Line]) -> list[RawRow]:
     """Returns a row for each line that holds a heading or a log."""
     filled = [line for line in lines if not line.is_blank]
     if len(filled) > MAX_LINES:
-        raise ValueError(f"the text has {len(filled):,} lines: give one for each peer, and at most {MOST_PEERS} peers")
+        raise ValueError(f"the text has {len(filled):,} lines: write one line per peer, for at most {MOST_PEERS} peers")
 
     # If the logs have names, ",,," is an empty spreadsheet row. The first line is ignored when looking for names,
     # because it may be a heading.
@@ -202,15 +202,19 @@ def _parse_row(line: _Line) -> RawRow:
 def _check_rows(rows: list[RawRow], has_blank_line: bool) -> None:
     """Raises ``ValueError`` if it is not clear that the rows below the heading are exactly the peers."""
     if has_blank_line and rows and rows[0].name is None:
-        raise ValueError("an empty line can be an empty log or a space: write - for an empty log, or remove the line")
+        raise ValueError(
+            "an empty line could be an empty log or just spacing: write - for an empty log, or remove the line"
+        )
 
     without_colon = [row for row in rows if not COLON_FORM.fullmatch(row.line)]
     if 0 < len(without_colon) < len(rows):
         quoted = short_repr(without_colon[0].line.strip())
-        raise ValueError(f"the line {quoted} has no colon, as others have: write it like {EXAMPLE_LINE}, or remove it")
+        raise ValueError(
+            f"the line {quoted} has no colon, but other lines do: write it like {EXAMPLE_LINE}, or remove it"
+        )
 
     if any(row.name and HEADING_NAME.fullmatch(row.name) for row in rows):
-        raise ValueError("only the first line can have the indexes: remove the other such lines")
+        raise ValueError("only the first line can contain the indexes: remove any other heading lines")
 
 
 # -- the heading
@@ -257,8 +261,8 @@ def _checked_heading(row: RawRow) -> str:
     words = re.findall(f"{LETTER}+", columns.lower())
     if not COLUMN_WORDS.issuperset(words):
         raise ValueError(
-            f"the heading {quoted} has other columns than a name and a log: write a line for each peer, "
-            f"like {EXAMPLE_LINE}"
+            f"the heading {quoted} has columns other than a name and a log: write one line per peer, like "
+            f"{EXAMPLE_LINE}"
         )
 
     if indexes:
@@ -266,7 +270,7 @@ def _checked_heading(row: RawRow) -> str:
         first_is_missing = indexes[0] > 1 and columns.startswith(BLANK)  # "2 3" after an empty cell
         if not are_consecutive or indexes[0] == 0 or first_is_missing:
             raise ValueError(
-                f"the first line is {quoted}. If these are indexes, they count up from 1 or a later index: "
+                f"the first line is {quoted}. If these are indexes, they must be consecutive and start at 1 or higher: "
                 f"correct them, or remove the line. If it is a log, give it a name, like {EXAMPLE_LINE}"
             )
     return row.line

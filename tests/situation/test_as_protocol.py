@@ -71,7 +71,7 @@ async def test_forks_and_saved_runs(node, tmp_path):
 def test_5_4_1_other_rules_in_elections_explore_and_the_copied_cell():
     given = Situation(["5 6 7", "5 8", "5 8"], committed={"b": 2}, node=LongestLog)
     assert list(given.elections()["can win"]) == [True] * 3 != list(Situation(given.logs).elections()["can win"])
-    with pytest.raises(TypeError, match=r"For those of LongestLog, use explore\(given"):
+    with pytest.raises(TypeError, match=r"For LongestLog, use explore\(given"):
         given.past()
     result = explore(given, timers=1)
     assert "a leads in term 9 without all entries that b has committed" in result.why

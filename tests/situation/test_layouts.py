@@ -100,7 +100,7 @@ def test_each_layout_is_read_back_exactly_or_gets_the_call_for_it(number):
     ],
 )
 def test_where_the_plain_reading_can_be_meant_it_stays_and_warns(text, plain, other):
-    with pytest.warns(ReadingWarning, match="read as the first of these calls") as caught:
+    with pytest.warns(ReadingWarning, match="The first of these interpretations was used") as caught:
         given = Situation(text)
     assert str(caught[0].message).splitlines()[1:-1] == [f"  Situation({plain})", f"  Situation({other})"]
     assert given == eval(f"Situation({plain})") and caught[0].filename == __file__
@@ -115,7 +115,7 @@ def test_where_the_plain_reading_can_be_meant_it_stays_and_warns(text, plain, ot
     ],
 )
 def test_where_it_cannot_be_meant_it_is_an_error(text, calls):
-    with pytest.raises(ValueError, match="Write the call that you mean") as error:
+    with pytest.raises(ValueError, match="Use the call that you intended") as error:
         Situation(text)
     assert str(error.value).split("\n  ")[1:] == [f"Situation({call})" for call in calls]
 
@@ -160,7 +160,7 @@ def test_one_row_for_peers_with_the_same_log_gets_the_call_with_all_peers(names,
 @pytest.mark.parametrize("form", LINES)
 @pytest.mark.parametrize("remark", ["leader", "down", "term 3"])
 def test_a_remark_beside_a_name_gets_the_arguments_for_it(form, remark):
-    with pytest.raises(ValueError, match="says more than a name and a log: give the rest as term="):
+    with pytest.raises(ValueError, match="contains more than a name and a log: pass the rest as term="):
         Situation(f"{LINES[form](f'S1 ({remark})', ['1', '2'])}\n{LINES[form]('S2', ['1'])}")
 
 
@@ -187,7 +187,7 @@ def test_the_text_of_a_situation_gives_it_back():
 def test_an_argument_counts_more_than_a_comment_and_other_words_are_not_lost_in_silence():
     text = str(Situation(["1 2", "1", "1"], leader="a", down="c"))
     assert repr(Situation(text, down="a", term=3)) == "Situation(['1 2', '1', '1'], term=3, down=['a'])"
-    with pytest.warns(ReadingWarning, match="the comment 'the leader' was left out"):
+    with pytest.warns(ReadingWarning, match="the comment 'the leader' was ignored"):
         assert Situation("a: 1  # the leader\nb: 1").leader is None
     assert Situation("a: 1  # the leader\nb: 1", leader="a").leader == "a"
 
@@ -256,5 +256,5 @@ def test_a_dash_in_one_of_several_logs_is_a_gap():
 )
 @pytest.mark.parametrize("stem", ["", "S"])
 def test_a_number_in_place_of_a_name_gets_that_name(stem, argument):
-    with pytest.raises(ValueError, match=f"as text, such as '{stem}2', not as int"):
+    with pytest.raises(ValueError, match=f"must be a string, such as '{stem}2', not int"):
         Situation({f"{stem}{n}": [1] for n in (1, 2, 3)}, **argument)

@@ -99,5 +99,5 @@ def test_a_story_needs_the_election_timer_of_the_class():
         def on_start(self):
             pass
 
-    with pytest.raises(TypeError, match="has no election timer: Timeless has to set one"):
+    with pytest.raises(TypeError, match="has no election timer: Timeless must set a timer"):
         Situation(["1 2", "1", "1"], node=Timeless).elections()
