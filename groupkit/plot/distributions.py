@@ -81,11 +81,13 @@ def cdf(
     groups = _grouped(runs, names) if names else [("", runs)]
     if len(groups) > MOST_LINES:
         raise ValueError(
-            f"by={by!r} makes {len(groups)} lines, more than can be distinguished: choose columns of up to "
-            f"{MOST_LINES} values, such as a parameter"
+            f"by={by!r} would draw {len(groups)} lines, too many to tell apart: choose columns that form at most "
+            f"{MOST_LINES} groups, such as a parameter"
         )
     if log and not (runs[value] * scale > 0).any():
-        raise ValueError(f"no {value!r} is above 0, so a logarithmic axis has no place for any: leave out log=True")
+        raise ValueError(
+            f"no value of {value!r} is greater than 0, so none can be shown on a logarithmic axis: omit log=True"
+        )
     ax = ax or plt.figure(figsize=(WIDTH, 3.8), layout="constrained").subplots()
     for (name, part), (colour, dash) in zip(groups, _line_styles(ax, len(groups))):
         label = literal(f" {name}" if name.startswith("_") else name)  # matplotlib's legends skip "_…" labels
@@ -153,7 +155,7 @@ def heatmap(
     check_axes(ax)
     check_scale(scale)
     if not callable(how) and not (isinstance(how, str) and callable(getattr(pd.Series, how, None))):
-        raise TypeError(f'how is "median", "mean", "max", or a function of a series, not {how!r}')
+        raise TypeError(f'how must be "median", "mean", "max", or a function that takes a Series, not {how!r}')
     _check_columns(frame, [value, x, y])
     if errors is None and _marks_errors(frame, value):
         frame = frame.assign(error=None)  # the plot itself shows the errors, so the title need not count them
@@ -164,7 +166,7 @@ def heatmap(
         table[key] = _summary(part, how) * scale  # type: ignore[index]
     finite = table[np.isfinite(table)]
     if not finite.size:
-        raise ValueError(f"how={how!r} gives no finite number of {value!r} for any cell")
+        raise ValueError(f"how={how!r} does not produce a finite value of {value!r} for any cell")
     x_labels, y_labels = labels_of(columns), labels_of(rows)
     letters = max(len(label) for label in x_labels)
     inches = WIDTH - 2 if ax is None else ax.get_window_extent().width / ax.figure.dpi
@@ -223,7 +225,10 @@ def _distinct_values(column: pd.Series[Any]) -> list[Any]:
     try:
         return list(dict.fromkeys(None if _missing(value) else value for value in column))
     except TypeError as error:
-        raise TypeError(f"the column {column.name!r} cannot be grouped ({error}): tuples can, lists cannot") from None
+        raise TypeError(
+            f"cannot group by the column {column.name!r} ({error}): use hashable values, such as tuples instead of "
+            "lists"
+        ) from None
 
 
 def _positions(column: pd.Series[Any], values: Sequence[Any]) -> list[int]:
@@ -248,16 +253,16 @@ def _log_ticks(ax: Axes) -> None:
 
 def _check_columns(frame: pd.DataFrame, columns: Sequence[str]) -> None:
     if not isinstance(frame, pd.DataFrame):
-        raise TypeError(f"frame is the DataFrame that groupkit.sweep returned, not a {type(frame).__name__}")
+        raise TypeError(f"frame must be the DataFrame that groupkit.sweep returned, not {type(frame).__name__}")
     for column in columns:
         if column not in frame.columns:
-            raise ValueError(f"there is no column {column!r}; this frame has {', '.join(map(str, frame.columns))}")
+            raise ValueError(f"there is no column {column!r}; the columns are {', '.join(map(str, frame.columns))}")
 
 
 def _valid_runs(frame: pd.DataFrame, value: str, errors: str | None) -> pd.DataFrame:
     """Returns the runs to plot: those with a number in the column ``value``, filtered according to ``errors``."""
     if errors not in (None, "drop", "count"):
-        raise ValueError(f'errors is "drop" or "count", not {errors!r}')
+        raise ValueError(f'errors must be "drop" or "count", not {errors!r}')
     # A failed run has no results, but it can have a value in a derived column such as ``frame.downtime > 1``.
     runs = frame[frame[value].notna()]
     failed_with_value, succeeded = _count_errors(runs), runs[~_has_error(runs)]
@@ -270,15 +275,19 @@ def _valid_runs(frame: pd.DataFrame, value: str, errors: str | None) -> pd.DataF
     if runs[value].dtype.kind == "O" and all(isinstance(result, numbers.Real | np.bool_) for result in runs[value]):
         runs = runs.assign(**{value: runs[value].astype(float)})  # e.g. bools, with gaps where a run failed
     if runs[value].dtype.kind not in "biuf" and not runs.empty:
-        raise TypeError(f"the column {value!r} holds no numbers, but {frame[value].dtype}: draw another one")
+        raise TypeError(
+            f"the column {value!r} must be numeric, but its dtype is {frame[value].dtype}: plot a different column"
+        )
     if runs.empty:
         failed = _count_errors(frame)
-        raise ValueError(f"no run has a {value!r}: {failed} of {len(frame)} ended in an error, see frame.error")
+        raise ValueError(
+            f"no run has a value for {value!r}: {failed} of {len(frame)} ended in an error; see frame.error"
+        )
     if is_unclear:
         fate = "counted" if errors == "count" else "left out"
         text = (
             f"{value!r} has a value for {counted(failed_with_value, 'run', ',')} that ended in an error. Such runs are "
-            f'{fate} here: choose with errors="drop" or errors="count"'
+            f'{fate} here: pass errors="drop" or errors="count" to choose explicitly'
         )
         warnings.warn(text, SweepWarning, stacklevel=3)
     return runs
@@ -321,7 +330,7 @@ def _grouped(runs: pd.DataFrame, names: Sequence[str]) -> list[tuple[str, pd.Dat
 def _summary(part: pd.Series[Any], how: str | Callable[[Any], float]) -> float:
     number = how(part) if callable(how) else part.agg(how)
     if not isinstance(number, numbers.Real | np.bool_):
-        raise TypeError(f"how is to give one number for each cell, and {how!r} gave {number!r}")
+        raise TypeError(f"how= must return one number per cell, but {how!r} returned {number!r}")
     return float(number)
 
 

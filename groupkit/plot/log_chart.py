@@ -132,12 +132,14 @@ def _check_log(timeline: Timeline) -> None:
         shown.update(name for name, _ in values)
     missing = []
     if "term" not in has:
-        missing.append("they have no `term` that is an int")
+        missing.append("they have no integer `term`")
     if "log" in shown:
-        missing.append("their `log` is a plain value, since it has another form or is listed in `shows`")
+        missing.append(
+            "their `log` is recorded as a plain value, because it has a different form or is listed in `shows`"
+        )
     raise ValueError(
-        "this plot needs nodes with a `term` and a `log`, which is a list of (term, command), but "
-        f"{', and '.join(missing) or 'they have no `log`'}; plot.spacetime(timeline) draws every run"
+        "this plot needs nodes with a `term` and a `log`, which must be a list of (term, command), but "
+        f"{', and '.join(missing) or 'they have no `log`'}; plot.spacetime(timeline) works for any run"
     )
 
 
@@ -145,7 +147,7 @@ def _moment(timeline: Timeline, at: float | None, start: float | None, end: floa
     """Validates the time arguments, and returns the time at which to show the logs."""
     last = timeline.end if end is None else min(float(end), timeline.end)  # like other plots, allow a later end
     if start is not None and end is not None and not start <= end:
-        raise ValueError(f"the window from {start:g} s to {end:g} s is empty: give start before end")
+        raise ValueError(f"the window from {start:g} s to {end:g} s is empty: start must be before end")
     moment = last if at is None else float(at)
     if not timeline.start - SAME <= moment <= timeline.end + SAME:
         raise ValueError(f"at={moment:g} is outside the run, which goes from {timeline.start:g} to {timeline.end:g} s")
@@ -158,10 +160,12 @@ def _index_range(
     """Returns the first and the last index to draw. ``longest`` is the length of the longest log."""
     if indexes is not None:
         if not isinstance(indexes, tuple | list) or len(indexes) != 2 or not all(map(is_whole, indexes)):
-            raise TypeError(f"indexes is (first, last), two whole numbers, not {indexes!r}")
+            raise TypeError(f"indexes must be a pair of integers, (first, last), not {indexes!r}")
         first, last = map(int, indexes)
         if not 1 <= first <= last:
-            raise ValueError(f"indexes=({first}, {last}) is no range of log indexes: they count from 1, first to last")
+            raise ValueError(
+                f"indexes=({first}, {last}) is not a valid range of log indexes: it must satisfy 1 <= first <= last"
+            )
         return first, last
     if start is not None:
         log_rows = rows_of_kind(scene.rows, "log")

@@ -62,7 +62,7 @@ def parse_request(
     axes = None if isinstance(ax, FigureBase) else ax
     check_run(timeline, axes, needs, start=start, end=end, around=around)
     if headline not in (True, False):
-        raise TypeError(f"headline is True or False, not {headline!r}. For a title of your own, call ax.set_title()")
+        raise TypeError(f"headline must be True or False, not {headline!r}. To set your own title, call ax.set_title()")
 
     if fold is not None:
         choice = _parse_fold(fold, closeups, axes)
@@ -82,7 +82,7 @@ def parse_request(
 
 
 def _parse_closeups(closeups: object, axes: Axes | None) -> CloseUpChoice:
-    wrong = f"closeups is True, False, or the largest number of close-ups, such as 2, not {closeups!r}"
+    wrong = f"closeups must be True, False, or the maximum number of close-ups, such as 2, not {closeups!r}"
     if isinstance(closeups, Integral) and not isinstance(closeups, bool):
         if int(closeups) < 0:
             raise ValueError(wrong)
@@ -93,16 +93,21 @@ def _parse_closeups(closeups: object, axes: Axes | None) -> CloseUpChoice:
         raise TypeError(wrong)
 
     if choice != NO_CLOSEUPS and not _has_room_below(axes):
-        raise ValueError(f"closeups={closeups!r} needs room below the axes: give axes of plt.subplots(), or a figure")
+        raise ValueError(
+            f"closeups={closeups!r} needs space below the axes: pass axes created by plt.subplots(), or a figure"
+        )
     return choice
 
 
 def _parse_fold(fold: object, closeups: object, axes: Axes | None) -> CloseUpChoice:
     """Parses ``fold``, the old name of ``closeups``. Old programs pass it with any axes, so insets are accepted too."""
     if fold not in (True, False):
-        raise TypeError(f"fold is the old name of closeups, and is True, False, or None, not {fold!r}")
+        raise TypeError(f"fold (the old name of closeups) must be True, False, or None, not {fold!r}")
     if closeups is not None:
-        raise ValueError(f"fold={fold!r} is the old name of closeups={closeups!r}: give only closeups")
+        raise ValueError(
+            f"cannot combine fold={fold!r} with closeups={closeups!r}: fold is the old name of closeups, so pass only "
+            "closeups"
+        )
 
     if fold and _has_room_below(axes):
         return FITTING_CLOSEUPS
@@ -116,8 +121,8 @@ def _has_room_below(axes: Axes | None) -> bool:
 
 def _check_figsize(figsize: object, ax: Axes | FigureBase | None) -> None:
     if not isinstance(figsize, tuple | list) or len(figsize) != 2 or not all(map(is_number, figsize)):
-        raise TypeError(f"figsize is (width, height) in inches, such as (8, 3.5), not {figsize!r}")
+        raise TypeError(f"figsize must be (width, height) in inches, such as (8, 3.5), not {figsize!r}")
     if not all(0 < length < math.inf for length in figsize):
-        raise ValueError(f"figsize is (width, height) in inches, both above 0, not {figsize!r}")
+        raise ValueError(f"figsize must be (width, height) in inches, both finite and greater than 0, not {figsize!r}")
     if ax is not None:
-        raise ValueError(f"give figsize={figsize!r} for a new figure, or ax, not both")
+        raise ValueError(f"pass either figsize={figsize!r} (for a new figure) or ax, not both")

@@ -126,7 +126,9 @@ def spacetime(
     """
     check_run(timeline, ax, start=start, end=end, around=around)
     if not is_whole(messages) or messages < 1:
-        raise ValueError(f"messages is how many to show, 1 or more, not {messages!r}")
+        raise ValueError(
+            f"messages must be an integer of at least 1 (the number of messages to show), not {messages!r}"
+        )
     limit: _Limit | None = None  # there is no limit if both ``start`` and ``end`` are given
     if around is not None:
         limit = _Limit(messages, around, before=messages // 3)

@@ -144,14 +144,14 @@ def test_the_arguments_decide_how_many_close_ups_there_are():
 
 def test_wrong_arguments_are_refused():
     timeline, inset = with_gaps({100: 2}).timeline, plt.subplots()[1].inset_axes((0, 0, 1, 1))
-    with pytest.raises(TypeError, match=r"fold is the old name of closeups, .* not 'yes'"):
+    with pytest.raises(TypeError, match=r"fold \(the old name of closeups\) must be .* not 'yes'"):
         timeline.plot(fold="yes")
     for wrong, error in (("yes", TypeError), (1.5, TypeError), (-1, ValueError)):
-        with pytest.raises(error, match=f"closeups is True, False, or the largest number .* not {wrong!r}"):
+        with pytest.raises(error, match=f"closeups must be True, False, or the maximum number .* not {wrong!r}"):
             timeline.plot(closeups=wrong)
-    with pytest.raises(ValueError, match="give only closeups"):
+    with pytest.raises(ValueError, match="pass only closeups"):
         timeline.plot(closeups=2, fold=True)
-    with pytest.raises(ValueError, match="needs room below the axes"):
+    with pytest.raises(ValueError, match="needs space below the axes"):
         timeline.plot(ax=inset, closeups=True)
     assert timeline.plot(ax=inset, fold=True) is inset
 

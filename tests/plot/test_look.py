@@ -120,7 +120,7 @@ def test_a_window_outside_the_run_has_no_headline(start, end, has_one):
 
 
 def test_a_headline_of_ones_own_is_refused():
-    with pytest.raises(TypeError, match=r"headline is True or False, not 'Mine'\. .* ax.set_title"):
+    with pytest.raises(TypeError, match=r"headline must be True or False, not 'Mine'\. .* ax.set_title"):
         two_terms().plot(headline="Mine")
 
 

@@ -96,7 +96,7 @@ def test_a_run_in_which_nothing_happened(story: Make, name: str, peers: list[str
 @pytest.mark.parametrize("name", [n for n in OF_A_RUN if n != "logs"])
 def test_an_empty_window_is_refused(run: Make, name: str) -> None:
     timeline = run(LETTERS[:3], 10.0).timeline
-    with pytest.raises(ValueError, match=r"from 5 s to 4 s is empty: the run goes from 0 s to 10 s"):
+    with pytest.raises(ValueError, match=r"from 5 s to 4 s is empty: .* the run goes from 0 s to 10 s"):
         getattr(plot, name)(timeline, start=5.0, end=4.0)
     with pytest.raises(ValueError, match="finite"):
         getattr(plot, name)(timeline, start=float("nan"), end=4.0)
@@ -109,10 +109,10 @@ def test_a_moment_is_a_number(run: Make, name: str) -> None:
     for which in ("start", "end", *(["at"] if name == "logs" else [])):
         for wrong in ("2", True, [1]):
             with pytest.raises(
-                TypeError, match=rf"{which} is a number of virtual seconds, not {re.escape(repr(wrong))}"
+                TypeError, match=rf"{which} must be a number of virtual seconds, not {re.escape(repr(wrong))}"
             ):
                 getattr(plot, name)(timeline, **{which: wrong})
-        with pytest.raises(ValueError, match=f"{which} is a finite number of virtual seconds, not nan"):
+        with pytest.raises(ValueError, match=f"{which} must be a finite number of virtual seconds, not nan"):
             getattr(plot, name)(timeline, **{which: float("nan")})
     assert plt.get_fignums() == []
 
@@ -138,7 +138,7 @@ def test_a_plot_around_a_moment_shows_an_election_however_long_the_run_is(name: 
             assert kill - 15 < start < kill < elected < end < kill + 15
         with pytest.raises(ValueError, match=r"around=500 is outside the run, which goes from 0 to 20\d"):
             getattr(plot, name)(cluster.timeline, around=500)
-        with pytest.raises(ValueError, match="give around=100, or start and end, not both"):
+        with pytest.raises(ValueError, match="pass either around=100 or start and end, not both"):
             getattr(plot, name)(cluster.timeline, around=100, start=50)
 
     play(main, seed=1)
@@ -175,15 +175,13 @@ def test_a_protocol_without_terms_leaders_or_logs_is_drawn_as_messages_only(stor
     s.at(2.0).state("c", "down", None)
     timeline = s.at(3.0).timeline
     needs = {
-        "committed": "the attribute `committed`", "leadership": "the attribute `leader`",
-        "roles": "the attribute `role`",
+        "committed": "the node attribute `committed`", "leadership": "the node attribute `leader`",
+        "roles": "the node attribute `role`",
     }  # fmt: skip
     for name, what in needs.items():
-        with pytest.raises(ValueError, match=rf"needs {what} of the nodes, and this run has none; plot.spacetime\("):
+        with pytest.raises(ValueError, match=rf"needs {what}, which this run does not have; plot.spacetime\("):
             getattr(plot, name)(timeline)
-    with pytest.raises(
-        ValueError, match=r"a `term` and a `log`, .* they have no `term` that is an int; plot.spacetime\("
-    ):
+    with pytest.raises(ValueError, match=r"a `term` and a `log`, .* they have no integer `term`; plot.spacetime\("):
         plot.logs(timeline)
     assert plt.get_fignums() == []
     assert "vote" in texts(spacetime(timeline, start=0.0, end=3.0))
@@ -314,9 +312,9 @@ def test_sizes_and_subfigures(run: Make) -> None:
         assert draw(timeline, figsize=(5, 2)).figure.get_size_inches().tolist() == [5, 2]
     left, right = plt.figure(layout="constrained").subfigures(1, 2)
     assert timeline.plot(ax=right).figure is right and "leader" in texts(timeline.plot(ax=left))
-    with pytest.raises(ValueError, match=r"give figsize=\(5, 2\) for a new figure, or ax, not both"):
+    with pytest.raises(ValueError, match=r"pass either figsize=\(5, 2\) \(for a new figure\) or ax, not both"):
         timeline.plot(ax=left, figsize=(5, 2))
-    with pytest.raises(TypeError, match=r"figsize is \(width, height\) in inches, such as \(8, 3.5\), not 5"):
+    with pytest.raises(TypeError, match=r"figsize must be \(width, height\) in inches, such as \(8, 3.5\), not 5"):
         timeline.plot(figsize=5)
 
 
@@ -361,9 +359,9 @@ def test_logs_at_a_moment(run: Make) -> None:
     with pytest.raises(ValueError, match="at=11 is outside the run"):
         log_chart.logs(timeline, at=11)
     assert "Logs at 10 s" in texts(log_chart.logs(timeline, end=11)), "one window suits all four plots"
-    with pytest.raises(ValueError, match="the window from 5 s to 1 s is empty: give start before end"):
+    with pytest.raises(ValueError, match="the window from 5 s to 1 s is empty: start must be before end"):
         log_chart.logs(timeline, start=5, end=1)
-    with pytest.raises(ValueError, match="is no range of log indexes"):
+    with pytest.raises(ValueError, match="is not a valid range of log indexes"):
         log_chart.logs(timeline, indexes=(0, 4))
 
 
@@ -385,7 +383,7 @@ def test_spacetime_shows_a_window_and_says_what_it_left_out(story: Make) -> None
     whole = spacetime(s.timeline, start=0.0, end=100.0).get_title(loc="left")
     assert whole == "Messages: 1 from 0 to 100 s; not drawn: 2,000 heartbeat"
     assert spacetime(s.timeline, start=10.0, messages=20).get_xlim()[1] < 11.1
-    with pytest.raises(ValueError, match="1 or more, not 0"):
+    with pytest.raises(ValueError, match=r"messages must be an integer of at least 1 .*, not 0"):
         spacetime(s.timeline, messages=0)
 
 

@@ -150,9 +150,15 @@ def test_outages_warns_if_the_nodes_show_no_leader(attributes: dict[str, Any]) -
 @pytest.mark.parametrize(
     ("attributes", "missing"),
     [
-        ({"log": [(1, "x")]}, "they have no `term` that is an int"),
-        ({"log": ["x"]}, "they have no `term` that is an int, and their `log` is a plain value, since .* `shows`"),
-        ({"log": [(1, "x")], "term": 1, "shows": ("log",)}, "their `log` is a plain value, since .* `shows`"),
+        ({"log": [(1, "x")]}, "they have no integer `term`"),
+        (
+            {"log": ["x"]},
+            "they have no integer `term`, and their `log` is recorded as a plain value, because .* `shows`",
+        ),
+        (
+            {"log": [(1, "x")], "term": 1, "shows": ("log",)},
+            "their `log` is recorded as a plain value, because .* `shows`",
+        ),
         ({"term": 1}, "they have no `log`"),
     ],
 )

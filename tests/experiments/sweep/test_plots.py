@@ -54,9 +54,9 @@ def test_errors_are_said_not_drawn():
 
 def test_what_cannot_be_drawn():
     frame = quiet(sometimes, {"bad": [99]}, 3)
-    with pytest.raises(ValueError, match="no column 'x'; this frame has bad, seed, square, error"):
+    with pytest.raises(ValueError, match="no column 'x'; the columns are bad, seed, square, error"):
         plot.cdf(frame, "x")
-    with pytest.raises(TypeError, match="holds no numbers"):
+    with pytest.raises(TypeError, match="must be numeric, but its dtype is"):
         plot.cdf(frame.assign(name="a"), "name")
     with pytest.raises(ValueError, match="1 of 1 ended in an error"):
         plot.heatmap(frame.iloc[:1].assign(square=np.nan, error="ValueError"), "square", "bad", "seed")
@@ -102,15 +102,15 @@ def test_labels_are_short_and_no_two_are_alike():
 
 def test_what_a_figure_cannot_show_is_said():
     frame = quiet(won, {}, [0, 2, 3]).assign(many=range(3), lists=[[1]] * 3)
-    with pytest.raises(ValueError, match="by='n' makes 50 lines, more than can be distinguished"):
+    with pytest.raises(ValueError, match="by='n' would draw 50 lines, too many to tell apart"):
         plot.cdf(quiet(drawn, {"n": range(1, 51)}, 1), "sum", by="n")
-    with pytest.raises(ValueError, match="no 'time' is above 0, so a logarithmic axis has no place for any"):
+    with pytest.raises(ValueError, match="no value of 'time' is greater than 0, so none can be shown on a logarithmic"):
         plot.cdf(frame.assign(time=0.0), "time", log=True)
-    with pytest.raises(TypeError, match="the column 'lists' cannot be grouped"):
+    with pytest.raises(TypeError, match="cannot group by the column 'lists'"):
         plot.cdf(frame, "time", by="lists")
-    with pytest.raises(ValueError, match="how='std' gives no finite number of 'time' for any cell"):
+    with pytest.raises(ValueError, match="how='std' does not produce a finite value of 'time' for any cell"):
         plot.heatmap(frame, "time", "many", "seed", how="std")
-    with pytest.raises(TypeError, match="how is to give one number for each cell, and 'describe' gave"):
+    with pytest.raises(TypeError, match="how= must return one number per cell, but 'describe' returned"):
         plot.heatmap(frame, "time", "many", "seed", how="describe")
     infinite = plot.cdf(frame.assign(time=[1.0, float("inf"), 2.0]), "time", scale=np.int64(10))
     assert infinite.get_title(loc="left") == "time: 3 runs, 1 infinite"
@@ -188,13 +188,13 @@ def test_failed_runs_with_a_value_are_dropped_or_counted_and_never_in_silence(na
     assert float(cell.get_text()) == pytest.approx(np.mean(expected), rel=0.01)
     assert [(one.category, one.filename) for one in caught] == [(SweepWarning, __file__)] * 2 * (warns and not errors)
     fate = "counted" if default == "count" else "left out"
-    assert all(f'{fate} here: choose with errors="drop"' in str(one.message) for one in caught)
+    assert all(f'{fate} here: pass errors="drop"' in str(one.message) for one in caught)
 
 
 def test_the_title_counts_the_failed_runs_that_are_drawn():
     title = plot.cdf(FAILED.fillna({"took": 30}), "took", errors="count").get_title("left")
     assert title == "took: 4 runs (1 of them with an error)"
-    with pytest.raises(ValueError, match=r'errors is "drop" or "count", not .ignore.'):
+    with pytest.raises(ValueError, match=r'errors must be "drop" or "count", not .ignore.'):
         plot.cdf(FAILED, "took", errors="ignore")
 
 
