@@ -108,8 +108,8 @@ def sweep(
     plan = checked_plan(scenario, over, seeds)
     if executor not in (None, "processes") and not isinstance(executor, Executor):
         raise TypeError(
-            "executor is a concurrent.futures.Executor, such as Dask's client.get_executor(), or 'processes' for all "
-            f"cores of this machine, not {executor!r}{_executor_hint(executor)}"
+            "executor must be a concurrent.futures.Executor, such as Dask's client.get_executor(), or 'processes' to "
+            f"use all cores of this machine, not {executor!r}{_executor_hint(executor)}"
         )
     check_switch(progress, "progress")
     require("pandas")
@@ -126,10 +126,10 @@ def sweep(
                 finished = runs.run()
             replaced = runs.replaced
     if replaced:
-        advice = "" if executor == "processes" else "; make a new pool for the next sweep"
-        _warn(f"the process pool lost a worker: a new one did the rest{advice}")
+        advice = "" if executor == "processes" else "; create a new pool for the next sweep"
+        _warn(f"the process pool lost a worker, so the remaining runs were moved to a new pool{advice}")
     if not finished:
-        _warn(f"interrupted: the frame has the {len(outcomes)} of {plan.runs} runs that were done")
+        _warn(f"interrupted: the DataFrame contains the {len(outcomes)} of {plan.runs} runs that had finished")
     if outcomes and all(outcome.error is not None for outcome in outcomes.values()):
         _warn(f"every run ended in an error; the first: {outcomes[min(outcomes)].error}")
     elif text := _unused_seeds(plan, outcomes):
@@ -155,13 +155,14 @@ def _unused_seeds(plan: SweepPlan, outcomes: dict[int, RunOutcome]) -> str:
     compared = [set(of_seeds.values()) for of_seeds in points.values() if len(of_seeds) > 1]
     if compared and all(len(fingerprints) == 1 for fingerprints in compared):  # a single point may be a fixed baseline
         texts.append(
-            f"all seeds gave the same run, since {name_of(plan.scenario)} gives its cluster a fixed seed, or its fork "
-            "no seed: write Cluster(..., seed=seed) or fork(..., seed=seed). If you mean one run, use seeds=1"
+            f"all seeds gave the same run, because {name_of(plan.scenario)} creates its cluster with a fixed seed, or "
+            "forks without a seed: write Cluster(..., seed=seed) or fork(..., seed=seed). If you want only one run, "
+            "pass seeds=1"
         )
     if len(with_default_faults) > 1:
         texts.append(
-            "random_faults() gave every seed the same faults, so the results vary too little: write "
-            "random_faults(seed), or random_faults(1) if you mean the same faults"
+            "random_faults() produced the same faults for every seed, so the results vary too little: write "
+            "random_faults(seed), or random_faults(1) if you want the same faults in every run"
         )
     return ". Also, ".join(texts)
 
@@ -171,7 +172,7 @@ def _executor_hint(executor: Any) -> str:
     if isinstance(executor, type) and issubclass(executor, Executor):
         return f": write {executor.__name__}()"
     if callable(getattr(executor, "get_executor", None)):
-        return ": that is the client, give client.get_executor()"
+        return ": this is the client, so pass client.get_executor() instead"
     return ""
 
 

@@ -49,22 +49,25 @@ def checked_scenario(scenario: Any) -> Scenario:
     name = name_of(scenario)
     if inspect.iscoroutine(scenario):
         scenario.close()
-        raise TypeError(f"leave out the brackets: sweep({name}, ...), not sweep({name}(...), ...)")
+        raise TypeError(f"pass the scenario without calling it: sweep({name}, ...), not sweep({name}(...), ...)")
     raise TypeError(
-        f"scenario is a function made by 'async def', called with (seed, **params), "
-        f"not {scenario!r}{_scenario_hint(scenario)}"
+        "scenario must be an 'async def' function that takes (seed, **params), not "
+        f"{scenario!r}{_scenario_hint(scenario)}"
     )
 
 
 def _scenario_hint(scenario: Any) -> str:
     """Returns a hint to append to the error message for common mistakes in a scenario, or else ""."""
     if inspect.isasyncgenfunction(scenario):
-        return "; it yields: return one dict instead"
+        return "; it uses yield, but must return a single dict"
     if inspect.iscoroutinefunction(inspect.unwrap(scenario)):
-        return "; its decorator hides the 'async def': make the function inside the decorator async, and await there"
+        return (
+            "; its decorator hides the 'async def': make the decorator's wrapper function async, and await the "
+            "scenario in it"
+        )
     if name_of(scenario) == "<lambda>":
-        return "; in place of a lambda, functools.partial gives a scenario fixed arguments"
-    return "; write 'async def' in place of 'def'" if inspect.isfunction(scenario) else ""
+        return "; to bind arguments to a scenario, use functools.partial instead of a lambda"
+    return "; write 'async def' instead of 'def'" if inspect.isfunction(scenario) else ""
 
 
 def _checked_points(over: Any) -> tuple[dict[str, Any], ...]:
@@ -75,13 +78,14 @@ def _checked_points(over: Any) -> tuple[dict[str, Any], ...]:
     if type(over).__name__ == "DataFrame":  # checked by name to avoid importing pandas
         over = over.to_dict("records")
     if isinstance(over, str | bytes) or not isinstance(over, Iterable):
-        raise TypeError(f"over is a dict of lists, such as {{'peers': [3, 5]}}, or a list of dicts, not {over!r}")
+        raise TypeError(f"over must be a dict of lists, such as {{'peers': [3, 5]}}, or a list of dicts, not {over!r}")
     points = []
     for point in over:
         if not isinstance(point, Mapping):
-            hint = "; give the whole DataFrame, or its rows as dicts" if type(point).__name__ == "Series" else ""
+            hint = "; pass the whole DataFrame, or its rows as dicts" if type(point).__name__ == "Series" else ""
             raise TypeError(
-                f"over is a list of dicts, such as [{{'peers': 3}}, {{'peers': 5}}]; {short_text(point)} is none{hint}"
+                f"over must be a list of dicts, such as [{{'peers': 3}}, {{'peers': 5}}], but it contains "
+                f"{short_text(point)}{hint}"
             )
         points.append({_checked_name(name): python_number(value) for name, value in point.items()})
     if not points:
@@ -89,7 +93,8 @@ def _checked_points(over: Any) -> tuple[dict[str, Any], ...]:
     repeated = _first_repeated(tuple((name, type(value), value) for name, value in point.items()) for point in points)
     if repeated is not None:
         raise ValueError(
-            f"over has {points[repeated]!r} twice: its runs would be counted twice; for more runs, give more seeds"
+            f"over contains {points[repeated]!r} twice, so its runs would be counted twice; for more runs, pass more "
+            "seeds"
         )
     return tuple(points)
 
@@ -97,15 +102,17 @@ def _checked_points(over: Any) -> tuple[dict[str, Any], ...]:
 def _checked_values(name: str, values: Any) -> list[Any]:
     """Returns the values of the parameter ``name`` as a list, which must be non-empty and free of duplicates."""
     if isinstance(values, str | bytes | Mapping) or not isinstance(values, Iterable):
-        raise TypeError(f"over[{name!r}] is a list of values, not {values!r}: write [{values!r}] for just this one")
+        raise TypeError(
+            f"over[{name!r}] must be a list of values, not {values!r}: write [{values!r}] for a single value"
+        )
     axis = [python_number(value) for value in values]
     if not axis:
-        raise ValueError(f"over[{name!r}] is empty, so there is nothing to run: give it at least one value")
+        raise ValueError(f"over[{name!r}] is empty, so there is nothing to run: pass at least one value")
     repeated = _first_repeated((type(value), value) for value in axis)
     if repeated is not None:
         raise ValueError(
-            f"over[{name!r}] has {axis[repeated]!r} twice: its runs would be counted twice; for more runs, give more "
-            "seeds"
+            f"over[{name!r}] contains {axis[repeated]!r} twice, so its runs would be counted twice; for more runs, "
+            "pass more seeds"
         )
     return axis
 
@@ -126,10 +133,12 @@ def _first_repeated(values: Iterable[Any]) -> int | None:
 def _checked_name(name: Any) -> str:
     """Returns ``name`` after checking that it is an identifier and not a reserved column name."""
     if not isinstance(name, str) or not name.isidentifier():
-        raise TypeError(f"a parameter is called by a name, as in async def scenario(seed, peers), not {name!r}")
+        raise TypeError(
+            f"a parameter name must be a valid Python identifier, as in async def scenario(seed, peers), not {name!r}"
+        )
     if name in RESERVED:
-        why = "seeds are given by seeds=" if name == "seed" else "that column has the exception of a run"
-        raise ValueError(f"a parameter cannot be called {name!r}: {why}; give it another name")
+        why = "pass the seeds with seeds=" if name == "seed" else "that column holds the exception that a run raised"
+        raise ValueError(f"a parameter cannot be called {name!r} ({why}): rename it")
     return name
 
 
@@ -138,21 +147,21 @@ def _checked_seeds(seeds: Any) -> tuple[int, ...]:
     seeds = python_number(seeds)
     if is_whole(seeds):
         if seeds < 1:
-            raise ValueError(f"seeds={seeds} runs nothing: give a count of at least 1, or the seeds themselves")
+            raise ValueError(f"seeds={seeds} would run nothing: pass a count of at least 1, or a list of seeds")
         if seeds > MOST_SEEDS:
-            raise ValueError(f"seeds={seeds} would never end: give a count up to {MOST_SEEDS:,}")
+            raise ValueError(f"seeds={seeds} would take too long: pass a count of at most {MOST_SEEDS:,}")
         return tuple(range(seeds))
     if isinstance(seeds, str | bytes) or not isinstance(seeds, Iterable):
-        raise TypeError(f"seeds is a count or the seeds themselves, such as 100 or range(100, 200), not {seeds!r}")
+        raise TypeError(f"seeds must be a count or an iterable of seeds, such as 100 or range(100, 200), not {seeds!r}")
     given = tuple(python_number(seed) for seed in seeds)
     if not given:
         raise ValueError("seeds is empty: there is nothing to run")
     for seed in given:
         if not is_whole(seed):
-            raise TypeError(f"a seed is a whole number, not {seed!r} ({type(seed).__name__})")
+            raise TypeError(f"each seed must be an integer, not {seed!r} ({type(seed).__name__})")
     repeated = _first_repeated(given)
     if repeated is not None:
-        raise ValueError(f"the seed {given[repeated]} is given twice: the same run would be counted twice")
+        raise ValueError(f"the seed {given[repeated]} appears twice, so the same run would be counted twice")
     return given
 
 

@@ -81,8 +81,8 @@ def _pack_scenario(plan: SweepPlan) -> bytes:
         scenario = cloudpickle.dumps((plan.scenario, plan.names))
     except Exception as error:
         raise TypeError(
-            f"the scenario {name_of(plan.scenario)} cannot be sent to another process ({error_text(error)}): make "
-            "what it needs inside it, instead of taking it from the cell around; or leave out executor="
+            f"the scenario {name_of(plan.scenario)} cannot be sent to another process ({error_text(error)}): create "
+            "the objects that it needs inside the scenario, rather than in the surrounding code, or omit executor="
         ) from error
     return cloudpickle.dumps(_ForSameGroupkit(scenario))  # type: ignore[no-any-return]
 
@@ -115,9 +115,9 @@ def _open_if_same_version(data: bytes, process: str, expected: str) -> Any:
         installed = _installed_version()
     if installed != expected:
         raise ImportError(
-            f"a worker on {platform.node()} has groupkit {installed}, and this process has {expected}, so the same run "
-            "may give another result there: install the same groupkit everywhere, and restart Python here and the "
-            "workers; or leave out executor=",
+            f"a worker on {platform.node()} has groupkit {installed}, but this process has {expected}, so the same "
+            "run may give a different result there. Install the same version of groupkit everywhere and restart both "
+            "this process and the workers, or omit executor=",
             name="groupkit",
         )
     return cloudpickle.loads(data)
@@ -151,7 +151,7 @@ def _check_points(points: Sequence[dict[str, Any]]) -> None:
                 except Exception as error:
                     raise TypeError(
                         f"the parameter {name}={short_text(value)} cannot be sent to another process "
-                        f"({error_text(error)}): make it inside the scenario from a simpler parameter; or leave out "
+                        f"({error_text(error)}): create it inside the scenario from a simpler parameter, or omit "
                         "executor="
                     ) from error
         raise
@@ -278,9 +278,9 @@ class ExecutorRuns:
                     if _has_no_workers(self._executor):
                         self._warned = True
                         self._warn(
-                            "Dask has no workers at the moment, and the sweep waits for some; an interrupt keeps what "
-                            "is done. (A LocalCluster may have lost its workers by an interrupt, or by runs that kill "
-                            "them: then make a new one.)"
+                            "Dask has no workers at the moment, so the sweep is waiting for one. If you interrupt the "
+                            "sweep, it keeps the runs that have finished. (An interrupt, or a run that kills its "
+                            "worker, can leave a LocalCluster without workers. In that case, create a new one.)"
                         )
 
     def _submit(self, executor: Executor, chunks: Iterable[Sequence[int]], running: Running) -> list[Future[bytes]]:
@@ -380,10 +380,10 @@ class ExecutorRuns:
             pool.submit(_ready).add_done_callback(done.put)
             self._next_finished(done).result()
         except BrokenExecutor as error:
-            initializer = " and look at the pool's initializer" if getattr(pool, "_initializer", None) else ""
+            initializer = " and check the pool's initializer" if getattr(pool, "_initializer", None) else ""
             raise RuntimeError(
-                "no worker process of this pool gets as far as its first run; stderr has the reason. In a script, "
-                f"make the pool and call sweep below if __name__ == '__main__':{initializer}"
+                "the worker processes of this pool failed to start; see stderr for the reason. In a script, create the "
+                f"pool and call sweep under if __name__ == '__main__':{initializer}"
             ) from error
 
 

@@ -65,7 +65,7 @@ def rerun(
     True
     """
     if network is not None and not is_whole(network):
-        raise TypeError(f"network is a whole number, 0 for the first, not {network!r}")
+        raise TypeError(f"network must be an integer (0 for the first network), not {network!r}")
     if scenario is not None:
         checked_scenario(scenario)
     values, attrs = _one_row(row)
@@ -82,11 +82,16 @@ def rerun(
         raise KeyboardInterrupt
     if not networks:
         why = f" ({outcomes[0].error})" if outcomes[0].error else ""
-        raise LookupError(f"this run of {name_of(plan.scenario)} made no network, so there is no timeline{why}")
+        raise LookupError(f"this run of {name_of(plan.scenario)} created no network, so there is no timeline{why}")
     if network is None and len(networks) > 1:
-        raise LookupError(f"this run made {len(networks)} networks: say which, rerun(row, network=0) for the first")
+        raise LookupError(
+            f"this run created {len(networks)} networks: specify which one, for example rerun(row, network=0) for the "
+            "first"
+        )
     if network is not None and not -len(networks) <= network < len(networks):
-        raise ValueError(f"this run made {len(networks)} networks, numbered from 0: there is no network={network}")
+        raise ValueError(
+            f"this run created {len(networks)} networks, numbered from 0, so network={network} is out of range"
+        )
     _warn_if_different(values, outcomes[0])
     return networks[network or 0].timeline  # type: ignore[no-any-return]
 
@@ -96,14 +101,16 @@ def _one_row(row: Any) -> tuple[dict[str, Any], dict[str, Any]]:
     kind, shape = type(row).__name__, getattr(row, "shape", ())
     if kind == "DataFrame":
         if len(row) != 1:
-            raise ValueError(f"rerun takes one row, not a frame of {len(row)}: rerun(frame.iloc[0])")
+            raise ValueError(f"rerun takes one row, not a DataFrame with {len(row)} rows: use rerun(frame.iloc[0])")
         values = {str(name): row[name].iloc[0] for name in row.columns}
     elif kind == "Series" and len(shape) == 1:
         values = {str(name): value for name, value in row.items()}
     else:
-        raise TypeError(f"rerun takes a row of sweep's frame, such as frame.iloc[0], not {short_text(row)}")
+        raise TypeError(
+            f"rerun takes a row of the DataFrame that sweep returned, such as frame.iloc[0], not {short_text(row)}"
+        )
     if "seed" not in values:
-        raise ValueError(f"this row has no seed, so it is not from sweep's frame: it has {', '.join(values)}")
+        raise ValueError(f"this row has no seed, so it does not come from a sweep. Its columns are {', '.join(values)}")
     return {name: python_number(value) for name, value in values.items()}, dict(row.attrs)
 
 
@@ -128,16 +135,16 @@ def _plan_of(values: dict[str, Any], label: Any, sweep: SweepPlan | None, scenar
                 return SweepPlan(scenario or sweep.scenario, (point,), (seed,))
     if scenario is None:
         if sweep is not None:
-            raise LookupError("this row is not one of its sweep's: its parameters or its seed were changed")
+            raise LookupError("this row does not match any run of its sweep: its parameters or its seed were changed")
         raise LookupError(
-            "the sweep of this row is not known here (its frame was read from a file, joined with another one, or made "
-            "by another process): give the scenario, rerun(row, scenario=...)"
+            "cannot find the sweep that produced this row (its DataFrame was read from a file, combined with another "
+            "one, or created by another process): pass the scenario, as in rerun(row, scenario=...)"
         )
     signature = inspect.signature(scenario).parameters
     if any(parameter.kind is parameter.VAR_KEYWORD for parameter in signature.values()):
         raise LookupError(
-            f"{name_of(scenario)} takes any parameter, so the row does not tell parameters from results: give a "
-            "scenario that names its parameters"
+            f"{name_of(scenario)} accepts arbitrary keyword arguments, so rerun cannot tell which columns are "
+            "parameters and which are results: pass a scenario that names its parameters"
         )
     params = {}
     for name, parameter in list(signature.items())[1:]:
@@ -148,11 +155,11 @@ def _plan_of(values: dict[str, Any], label: Any, sweep: SweepPlan | None, scenar
 
 def _seed(value: Any) -> int:
     if not is_number(value) or not math.isfinite(value) or value % 1:
-        raise ValueError(f"a seed is a whole number, and this row's is {value!r}")
+        raise ValueError(f"the seed of this row must be an integer, not {value!r}")
     if isinstance(value, float) and abs(value) >= MAX_EXACT_FLOAT:
         raise ValueError(
-            f"this row holds its seed as a float, {value!r}, and so not exactly: give a frame of one row, whose "
-            "columns keep their types, rerun(frame.iloc[[3]])"
+            f"this row stores its seed as a float, {value!r}, which may have been rounded: pass a one-row DataFrame, "
+            "which preserves the column types, as in rerun(frame.iloc[[3]])"
         )
     return int(value)
 
@@ -188,7 +195,7 @@ def _warn_if_different(values: dict[str, Any], outcome: RunOutcome) -> None:
         if isinstance(before[name], str) and before[name] == str(now):  # read from a CSV file
             continue
         warnings.warn(
-            f"this run came to {name} {short_text(now)}, and the row says {short_text(before[name])}: the scenario has "
+            f"in this run, {name} is {short_text(now)}, but the row has {short_text(before[name])}: the scenario has "
             "changed, or it depends on something besides its seed and parameters",
             SweepWarning,
             stacklevel=4,

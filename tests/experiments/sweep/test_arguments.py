@@ -19,23 +19,23 @@ def plain(seed):
 @pytest.mark.parametrize(
     ("scenario", "over", "seeds", "error", "text"),
     [
-        (plain, {}, 1, TypeError, "write 'async def' in place of 'def'"),
+        (plain, {}, 1, TypeError, "write 'async def' instead of 'def'"),
         (3, {}, 1, TypeError, "not 3"),
         (drawn, {"n": []}, 1, ValueError, r"over\['n'\] is empty"),
         (drawn, [], 1, ValueError, "over is an empty list"),
-        (drawn, {"n": 5}, 1, TypeError, r"write \[5\] for just this one"),
+        (drawn, {"n": 5}, 1, TypeError, r"write \[5\] for a single value"),
         (drawn, {"n": "ab"}, 1, TypeError, r"a list of values, not 'ab'"),
-        (drawn, [3], 1, TypeError, "3 is none"),
+        (drawn, [3], 1, TypeError, "but it contains 3"),
         (drawn, 7, 1, TypeError, "not 7"),
-        (drawn, {"n": [1, 1]}, 1, ValueError, "has 1 twice"),
+        (drawn, {"n": [1, 1]}, 1, ValueError, "contains 1 twice"),
         (drawn, {"seed": [1]}, 1, ValueError, "cannot be called 'seed'"),
         (drawn, {"error": [1]}, 1, ValueError, "cannot be called 'error'"),
         (drawn, {3: [1]}, 1, TypeError, "not 3"),
         (drawn, {"m": [1]}, 1, TypeError, r"drawn\(seed, n=1\) cannot be called with \(seed, m=1\)"),
-        (drawn, {}, 0, ValueError, "seeds=0 runs nothing"),
+        (drawn, {}, 0, ValueError, "seeds=0 would run nothing"),
         (drawn, {}, -2, ValueError, "seeds=-2"),
         (drawn, {}, [], ValueError, "seeds is empty"),
-        (drawn, {}, [1, 2, 1], ValueError, "the seed 1 is given twice"),
+        (drawn, {}, [1, 2, 1], ValueError, "the seed 1 appears twice"),
         (drawn, {}, [1.5], TypeError, "not 1.5"),
         (drawn, {}, True, TypeError, "not True"),
         (drawn, {}, "ab", TypeError, "not 'ab'"),
@@ -89,7 +89,7 @@ def test_the_seed_may_have_any_name_and_is_not_blamed_for_other_errors():
 
 
 def test_a_coroutine_in_place_of_its_function():
-    with pytest.raises(TypeError, match="leave out the brackets"):
+    with pytest.raises(TypeError, match="pass the scenario without calling it"):
         quiet(drawn(1), {}, 1)
 
 
@@ -99,13 +99,13 @@ def test_what_is_no_executor():
 
         def get_executor(self): ...
 
-    with pytest.raises(TypeError, match="executor is a concurrent"):
+    with pytest.raises(TypeError, match="executor must be a concurrent"):
         quiet(drawn, {}, 1, 4)
-    with pytest.raises(TypeError, match=r"not .*: that is the client, give client.get_executor\(\)"):
+    with pytest.raises(TypeError, match=r"not .*: this is the client, so pass client.get_executor\(\)"):
         quiet(drawn, {}, 1, Client())
     with pytest.raises(TypeError, match=r": write ThreadPoolExecutor\(\)"):
         quiet(drawn, {}, 1, ThreadPoolExecutor)
-    with pytest.raises(TypeError, match="or 'processes' for all cores of this machine, not 'process'"):
+    with pytest.raises(TypeError, match="or 'processes' to use all cores of this machine, not 'process'"):
         quiet(drawn, {}, 1, "process")
     with pytest.raises(TypeError, match="progress is True or False"):
         sweep(drawn, {}, 1, progress="no")
@@ -159,9 +159,9 @@ def test_a_hidden_async_def_is_distinguished_from_a_plain_function():
 
     with pytest.raises(TypeError, match="; its decorator hides the 'async def'"):
         quiet(wrapped, {}, 1)
-    with pytest.raises(TypeError, match="; it yields: return one dict instead"):
+    with pytest.raises(TypeError, match="; it uses yield, but must return a single dict"):
         quiet(yields, {}, 1)
-    with pytest.raises(TypeError, match=r"; in place of a lambda, functools.partial"):
+    with pytest.raises(TypeError, match=r"; to bind arguments .* use functools.partial instead of a lambda"):
         quiet(lambda seed: drawn(seed), {}, 1)
 
 
@@ -173,16 +173,16 @@ def test_points_may_be_the_rows_of_a_frame():
 
     frame = quiet(kinds, points, 1)
     assert frame["n"].tolist() == [1, 4] and set(frame["kinds"]) == {(int, float)}
-    with pytest.raises(TypeError, match="is none; give the whole DataFrame, or its rows as dicts"):
+    with pytest.raises(TypeError, match=r"but it contains .*; pass the whole DataFrame, or its rows as dicts"):
         quiet(kinds, [row for _, row in points.iterrows()], 1)
 
 
 def test_a_point_given_twice_is_refused_whichever_way():
-    with pytest.raises(ValueError, match=r"over has \{'n': 3\} twice: its runs would be counted twice"):
+    with pytest.raises(ValueError, match=r"over contains \{'n': 3\} twice, so its runs would be counted twice"):
         quiet(drawn, [{"n": 3}, {"n": 4}, {"n": 3}], 1)
-    with pytest.raises(ValueError, match=r"over\['n'\] has 3 twice"):
+    with pytest.raises(ValueError, match=r"over\['n'\] contains 3 twice"):
         quiet(drawn, {"n": [3, 4, 3]}, 1)
-    with pytest.raises(ValueError, match=r"over\['n'\] has \(1, 2\) twice"):
+    with pytest.raises(ValueError, match=r"over\['n'\] contains \(1, 2\) twice"):
         quiet(drawn, {"n": [(1, 2), (1, 2)]}, 1)
     assert len(quiet(drawn, {"n": [1, True]}, 1)) == 2
 

@@ -89,7 +89,7 @@ class Waiting(Executor):
 def test_missing_workers_are_reported(monkeypatch):
     monkeypatch.setattr(executors, "IDLE_SECONDS", 0.01)
     with pytest.warns(
-        SweepWarning, match="Dask has no workers at the moment, and the sweep waits for some"
+        SweepWarning, match="Dask has no workers at the moment, so the sweep is waiting for one"
     ) as reported:
         assert len(quiet(drawn, {}, 4, Waiting())) == 4
     assert reported[0].filename.endswith("functools.py") or reported[0].filename == __file__

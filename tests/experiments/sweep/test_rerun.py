@@ -52,7 +52,7 @@ def test_beside_a_running_loop(frame):
 def test_a_frame_from_a_file_needs_its_scenario(frame, tmp_path):
     frame.to_csv(tmp_path / "runs.csv", index=False)
     row = pd.read_csv(tmp_path / "runs.csv").iloc[4]
-    with pytest.raises(LookupError, match=r"give the scenario, rerun\(row, scenario=\.\.\.\)"):
+    with pytest.raises(LookupError, match=r"pass the scenario, as in rerun\(row, scenario=\.\.\.\)"):
         rerun(row)
     assert rerun(row, scenario=downtime).digest() == rerun(frame.loc[4]).digest()
 
@@ -94,7 +94,7 @@ def test_a_scenario_that_depends_on_something_else_is_found_out():
         return {"calls": len(calls)}
 
     frame = quiet(counts, {}, 2)
-    with pytest.warns(SweepWarning, match="came to calls 3, and the row says 1"):
+    with pytest.warns(SweepWarning, match="calls is 3, but the row has 1"):
         rerun(frame.iloc[0])
 
 
@@ -107,21 +107,21 @@ def test_of_several_networks_one_is_named():
         return {}
 
     row = quiet(two, {}, 1).iloc[0]
-    with pytest.raises(LookupError, match="made 3 networks: say which"):
+    with pytest.raises(LookupError, match="created 3 networks: specify which"):
         rerun(row)
     assert rerun(row, network=1).peers == ("a",)
-    with pytest.raises(ValueError, match="there is no network=3"):
+    with pytest.raises(ValueError, match="network=3 is out of range"):
         rerun(row, network=3)
 
 
 def test_what_is_no_row(frame):
-    with pytest.raises(ValueError, match=r"not a frame of 6: rerun\(frame.iloc\[0\]\)"):
+    with pytest.raises(ValueError, match=r"not a DataFrame with 6 rows: use rerun\(frame.iloc\[0\]\)"):
         rerun(frame)
-    with pytest.raises(TypeError, match="a row of sweep's frame"):
+    with pytest.raises(TypeError, match="a row of the DataFrame that sweep returned"):
         rerun(3)
     with pytest.raises(ValueError, match="has no seed"):
         rerun(frame["downtime"])
-    with pytest.raises(LookupError, match="made no network"):
+    with pytest.raises(LookupError, match="created no network"):
         rerun(quiet(drawn, {}, 1).iloc[0])
     changed = frame.loc[1].copy()
     changed["seed"] = 99
@@ -160,12 +160,12 @@ def test_a_seed_that_a_float_cannot_hold_is_not_guessed(tmp_path):
     frame = sweep(kinds, {"timeout": [1.0]}, [2**60 + 1], progress=False)[["timeout", "seed", "at"]]
     frame.to_csv(tmp_path / "runs.csv", index=False)
     read = pd.read_csv(tmp_path / "runs.csv")
-    with pytest.raises(ValueError, match=r"holds its seed as a float, .* rerun\(frame.iloc\[\[3\]\]\)"):
+    with pytest.raises(ValueError, match=r"stores its seed as a float, .* rerun\(frame.iloc\[\[3\]\]\)"):
         rerun(read.iloc[0], scenario=kinds)
     assert rerun(read.iloc[[0]], scenario=kinds).end > 0
-    with pytest.raises(ValueError, match=r"a seed is a whole number, and this row's is 0\.5"):
+    with pytest.raises(ValueError, match=r"the seed of this row must be an integer, not 0\.5"):
         rerun(read.assign(seed=0.5).iloc[0], scenario=kinds)
-    with pytest.raises(TypeError, match="scenario is a function made by 'async def'"):
+    with pytest.raises(TypeError, match="scenario must be an 'async def' function"):
         rerun(read.iloc[0], scenario=3)
 
 

@@ -133,7 +133,7 @@ def test_an_interrupt_keeps_what_is_done():
             raise KeyboardInterrupt
         return {"n": seed}
 
-    with pytest.warns(SweepWarning, match="the frame has the 3 of 10 runs that were done"):
+    with pytest.warns(SweepWarning, match="the DataFrame contains the 3 of 10 runs that had finished"):
         frame = quiet(interrupted, {}, 10)
     assert frame["n"].tolist() == [0, 1, 2]
     assert frame.attrs["interrupted"] is True
@@ -292,7 +292,7 @@ def test_a_signal_is_heard_though_a_loop_runs(workers):
         assert signal.getsignal(signal.SIGINT) is before
         return frame
 
-    with pytest.warns(SweepWarning, match="interrupted: the frame has the"):
+    with pytest.warns(SweepWarning, match="interrupted: the DataFrame contains the"):
         frame = asyncio.run(cell())
     assert frame.attrs["interrupted"] is True
     assert frame["n"].tolist() == [0, 1] if not workers else len(frame) < 100_000

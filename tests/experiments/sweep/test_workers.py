@@ -112,7 +112,7 @@ def test_all_cores_from_a_cell():
 
 
 def test_a_run_that_kills_a_process_of_our_own():
-    with pytest.warns(SweepWarning, match="the process pool lost a worker: a new one did the rest$"):
+    with pytest.warns(SweepWarning, match="pool lost a worker, so the remaining runs were moved to a new pool$"):
         frame = quiet(deadly, {}, 9, "processes")
     assert frame["error"].notna().tolist() == [seed == 7 for seed in range(9)]
     assert not multiprocessing.active_children()
@@ -175,7 +175,7 @@ def stumbles():
 
 def test_a_pool_that_cannot_begin_is_not_held_against_the_runs(capfd):
     pool = ProcessPoolExecutor(1, multiprocessing.get_context("spawn"), initializer=stumbles)
-    with pool, pytest.raises(RuntimeError, match=r"no worker process of this pool gets as far .* pool's initializer"):
+    with pool, pytest.raises(RuntimeError, match=r"processes of this pool failed to start.* pool's initializer"):
         quiet(drawn, {}, 3, pool)
     assert "no tools here" in capfd.readouterr().err
 
@@ -213,6 +213,6 @@ def test_workers_with_another_groupkit_are_refused(tmp_path):
     start = f"import sys; sys.path.insert(0, {str(tmp_path)!r})"
     with (
         ProcessPoolExecutor(1, multiprocessing.get_context("spawn"), exec, (start,)) as pool,
-        pytest.raises(RuntimeError, match=r"a worker on .* has groupkit .*, and this process has .*install the same"),
+        pytest.raises(RuntimeError, match=r"a worker on .* has groupkit .*, but this process has .*Install the same"),
     ):
         quiet(SQUARES, {"plus": [0]}, 3, pool)
