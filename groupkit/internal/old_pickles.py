@@ -81,7 +81,9 @@ def _search(module: str, name: str) -> Any:
         value = getattr(import_module(home), name, None)
         if value is not None:
             return value
-    raise AttributeError(f"{module} had {name!r}, which groupkit has no longer")
+    raise AttributeError(
+        f"{module} is a module from an earlier version of groupkit, and this version has no equivalent of {name!r}"
+    )
 
 
 # -- the earliest versions, whose modules have no single successor
