@@ -65,7 +65,7 @@ def _parser() -> argparse.ArgumentParser:
     add(
         "--initial",
         metavar="VALUE",
-        help="the initial value (of every key, in a key-value store; default: no value, or 0 for a counter)",
+        help="the initial value; in a key-value store, it applies to every key (default: no value, or 0 for a counter)",
     )
     add("--budget", metavar="STEPS", type=_limit, help="the maximum number of search steps (default: no limit)")
     add("--seconds", type=float, help="the maximum search time (default: no limit)")

@@ -82,7 +82,7 @@ def _search(module: str, name: str) -> Any:
         if value is not None:
             return value
     raise AttributeError(
-        f"{module} is a module from an earlier version of groupkit, and this version has no equivalent of {name!r}"
+        f"{module} is a module from an earlier version of groupkit, and {name!r} was not found in this version"
     )
 
 

@@ -294,7 +294,7 @@ class Situation(GivenLogs):
 
         try:
             if self._is_impossible("entries", seconds):
-                warnings.warn(f"these results assume the logs as given, but {IMPOSSIBLE}", ExploreWarning, stacklevel=3)
+                warnings.warn(f"these results take the logs as given, but {IMPOSSIBLE}", ExploreWarning, stacklevel=3)
             fates = _fates(self._shown_logs(), self._leaders(self._remaining, seconds), self.first)
         except OutOfTime:
             raise TimeoutError(_gave_up(seconds).why) from None

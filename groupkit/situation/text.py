@@ -270,7 +270,8 @@ def _checked_heading(row: RawRow) -> str:
         first_is_missing = indexes[0] > 1 and columns.startswith(BLANK)  # "2 3" after an empty cell
         if not are_consecutive or indexes[0] == 0 or first_is_missing:
             raise ValueError(
-                f"the first line is {quoted}. If these are indexes, they must be consecutive and start at 1 or higher: "
-                f"correct them, or remove the line. If it is a log, give it a name, like {EXAMPLE_LINE}"
+                f"the first line is {quoted}. If these are indexes, they must be consecutive and start at 1 or higher, "
+                "with none missing: correct them, or remove the line. If it is a log, give it a name, like "
+                f"{EXAMPLE_LINE}"
             )
     return row.line

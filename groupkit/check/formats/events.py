@@ -108,7 +108,7 @@ def _parse_event(item: Any, where: str, times: Times) -> JepsenEvent:
     if kind == "ok" and value is None and name in READS:
         for other in ("result", "output", "val"):
             if item.get(other) is not None:
-                raise ValueError(f"{where} has :{other} but no :value: put the value that was read in :value")
+                raise ValueError(f"{where} has :{other} but no :value: use :value for the result of a read")
     return JepsenEvent(
         where, process, kind, name, key, value, None if time is None else times.read(time, f"{where}: time")
     )

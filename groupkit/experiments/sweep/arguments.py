@@ -137,8 +137,8 @@ def _checked_name(name: Any) -> str:
             f"a parameter name must be a valid Python identifier, as in async def scenario(seed, peers), not {name!r}"
         )
     if name in RESERVED:
-        why = "pass the seeds with seeds=" if name == "seed" else "that column holds the exception that a run raised"
-        raise ValueError(f"a parameter cannot be called {name!r} ({why}): rename it")
+        why = "seeds are passed with seeds=" if name == "seed" else "that column holds the exception of a failed run"
+        raise ValueError(f"a parameter cannot be called {name!r}, because {why}: choose another name")
     return name
 
 
