@@ -18,8 +18,8 @@ def test_nothing_is_said_where_clicks_arrive(monkeypatch, version):
 def test_where_they_wait_the_dashboard_says_what_to_do(monkeypatch):
     monkeypatch.setitem(sys.modules, "ipykernel", types.SimpleNamespace(version_info=(7, 2, 0)))
     assert old_kernels.kernel_note() == (
-        "ipykernel 7.2: a click waits until the cell has ended. Install ipykernel>=7.4, or plan faults in the cell: "
-        'cluster.at(2.0, "kill", "a")'
+        "ipykernel 7.2 delays clicks until the running cell has finished. Install ipykernel>=7.4, or schedule faults "
+        'in the cell: cluster.at(2.0, "kill", "a")'
     )
 
 

@@ -50,8 +50,8 @@ def kernel_note() -> str:
         return ""
     major, minor = version
     return (
-        f"ipykernel {major}.{minor}: a click waits until the cell has ended. Install ipykernel>=7.4, or plan "
-        'faults in the cell: cluster.at(2.0, "kill", "a")'
+        f"ipykernel {major}.{minor} delays clicks until the running cell has finished. Install ipykernel>=7.4, or "
+        'schedule faults in the cell: cluster.at(2.0, "kill", "a")'
     )
 
 

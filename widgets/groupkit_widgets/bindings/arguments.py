@@ -18,8 +18,8 @@ def checked_source(source: Any, caller: str) -> Source[Any]:
     watcher = source.when() if isinstance(source, Cluster | Group) else source
     if not hasattr(type(watcher), "latest"):
         raise TypeError(
-            f"{caller} follows cluster.when(), group.when(), group.when().committed() or group.when().log(), "
-            f"not {source!r}"
+            f"the source for {caller} must be cluster.when(), group.when(), group.when().committed() or "
+            f"group.when().log(), not {source!r}"
         )
     return source_of(watcher.latest())
 
@@ -31,4 +31,4 @@ def check_plain_function(function: Any, expected: str) -> None:
     """
     check_function(function, expected, None)
     if inspect.iscoroutinefunction(function):
-        raise TypeError(f"{expected}; write it without async")
+        raise TypeError(f"{expected}; the function must not be async")

@@ -66,19 +66,17 @@ def bind(widget: WidgetT, source: Any, function: Callable[[Any], Any] | None = N
         bar = bind(IntProgress(max=20), group.when().committed())
     """
     if not isinstance(widget, ipywidgets.Widget) or widget.comm is None:
-        raise TypeError(f"bind takes an open widget first, such as Label(), not {widget!r}")
+        raise TypeError(f"the first argument of bind must be an open widget, such as Label(), not {widget!r}")
     trait_type, class_name = widget.traits().get(trait), type(widget).__name__
     if trait_type is None:
         trait_names = ", ".join(key for key in sorted(widget.keys) if not key.startswith("_"))
-        raise ValueError(f"a {class_name} has no trait {trait!r}: give one of {trait_names} as trait=")
+        raise ValueError(f"{class_name} has no trait {trait!r}: pass one of {trait_names} as trait=")
     watched = checked_source(source, "bind")
     is_text = isinstance(trait_type, traitlets.Unicode)
     if function is not None:
         check_plain_function(function, "bind takes a function of the value, such as lambda status: status.role")
     elif not is_text and not isinstance(watched.read(), int | Cursor):
-        raise TypeError(
-            f"a {class_name} cannot show a whole status: add a function, such as lambda status: status.term"
-        )
+        raise TypeError(f"{class_name} cannot show a whole status: pass a function, such as lambda status: status.term")
 
     def show(value: Any) -> None:
         if function is not None:

@@ -162,7 +162,7 @@ class Stepper(Stepping, SavedWidget):
                 case {"do": "save"}:
                     self.send({"k": "still", "data": self._as_output()})
                 case _:
-                    raise ValueError(f"a stepper cannot do {request!r}")
+                    raise ValueError(f"the stepper received an unknown request: {request!r}")
         except Exception as error:
             self.send({"k": "error", "text": f"{type(error).__name__}: {error}"})
 
