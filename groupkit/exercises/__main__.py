@@ -33,7 +33,7 @@ from groupkit.internal.console import print_any_text
 from groupkit.internal.whole_files import write_whole
 
 PROGRAM = "groupkit exercises"
-EXERCISES = f"{', '.join(ALL)}; or one of your own: my.py:lock"
+EXERCISES = f"{', '.join(ALL)}; or your own exercise, such as my.py:lock"
 
 
 def main(arguments: list[str] | None = None) -> int:
@@ -49,24 +49,24 @@ def main(arguments: list[str] | None = None) -> int:
             case _:
                 return _grade_one_file(arguments)
     except OSError as error:  # from writing a result or a temporary file, usually because the disk is full
-        print(f"{PROGRAM}: {error}. Make room on the disk, or use another folder", file=sys.stderr)
+        print(f"{PROGRAM}: {error}. Free up disk space, or use another folder", file=sys.stderr)
         return 2
 
 
 def _grade_one_file(arguments: list[str]) -> int:
     parser = argparse.ArgumentParser(
         prog=PROGRAM,
-        description="Grade a solution of an exercise.",
-        epilog=f"'{PROGRAM} class EXERCISE FOLDER' grades a whole class. '{PROGRAM} new EXERCISE' writes a notebook "
+        description="Grade a solution to an exercise.",
+        epilog=f"'{PROGRAM} class EXERCISE FOLDER' grades a whole class. '{PROGRAM} new EXERCISE' creates a notebook "
         "with the task.",
     )
     _add_common_arguments(parser)
     parser.add_argument(
         "solution",
-        help="a notebook or a Python file. The class of the template is graded, or the one that is named: "
-        "solution.py:Name. two_phase_commit takes two: solution.py:Name,Name",
+        help="a notebook or a Python file. The class to grade is detected automatically, unless you specify it as "
+        "solution.py:Name. For two_phase_commit, specify the coordinator and the worker: solution.py:Name,Name",
     )
-    parser.add_argument("--json", metavar="FILE", help="write the grade to this file, too")
+    parser.add_argument("--json", metavar="FILE", help="also write the grade to this file, as JSON")
     options = parser.parse_args(arguments)
     path, names = _split_solution(options.solution)
     if not os.path.exists(path):
@@ -88,15 +88,15 @@ def _exercise_argument(address: str) -> Entry:
 
 def _add_common_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("exercise", type=_exercise_argument, metavar="EXERCISE", help=EXERCISES)
-    parser.add_argument("--seed", type=int, default=1, help="with another seed clients send other values (default: 1)")
+    parser.add_argument("--seed", type=int, default=1, help="varies the values that clients send (default: 1)")
 
 
 def _check_options(parser: argparse.ArgumentParser, file: str | None, seed: int) -> None:
     """Exits with a usage error if ``file`` is a folder, its folder is missing, or the seed is out of range."""
     if file and not os.path.isdir(os.path.dirname(os.path.abspath(file))):
-        parser.error(f"there is no folder for {file!r}")
+        parser.error(f"the folder for {file!r} does not exist")
     if file and os.path.isdir(file):
-        parser.error(f"{file!r} is a folder: name a file")
+        parser.error(f"{file!r} is a folder: pass a file name")
     if not 0 <= seed < 2**64:
         parser.error(f"--seed must be a whole number from 0 to 2**64-1, not {seed}")
 
@@ -113,7 +113,7 @@ def _write_json(parser: argparse.ArgumentParser, path: Path, data: object) -> No
     try:
         write_whole(path, json.dumps(data, indent=1, ensure_ascii=False) + "\n")
     except OSError as error:
-        parser.error(f"{path} cannot be written ({error.strerror}): close it in other programs, or name another file")
+        parser.error(f"{path} cannot be written ({error.strerror}): close it in other programs, or choose another file")
 
 
 # -- a whole class
@@ -122,17 +122,36 @@ def _write_json(parser: argparse.ArgumentParser, path: Path, data: object) -> No
 def _class_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog=f"{PROGRAM} class",
-        description="Grade all submissions in a folder or zip archive, as learning platforms hand them out.",
+        description="Grade all submissions in a folder or zip archive, such as a download from a learning platform.",
     )
     _add_common_arguments(parser)
-    parser.add_argument("submissions", help="the folder or zip archive")
-    parser.add_argument("--csv", metavar="FILE", default="grades.csv", help="the table (default: grades.csv)")
-    parser.add_argument("--points", type=float, default=10.0, help="for a solution without mistakes (default: 10)")
-    parser.add_argument("--layout", choices=LAYOUTS, default="", help="how files are named (default: it is recognised)")
-    parser.add_argument("--assignment", metavar="NAME", default="", help="which of several; for Canvas, its title")
-    parser.add_argument("--file", metavar="PATTERN", default="*", help="grade only such files, for example '*.ipynb'")
+    parser.add_argument("submissions", help="the folder or zip archive that contains the submissions")
+    parser.add_argument(
+        "--csv", metavar="FILE", default="grades.csv", help="where to write the table of grades (default: grades.csv)"
+    )
+    parser.add_argument("--points", type=float, default=10.0, help="the points for full marks (default: 10)")
+    parser.add_argument(
+        "--layout",
+        choices=LAYOUTS,
+        default="",
+        help="how the submitted files are named (default: detected automatically)",
+    )
+    parser.add_argument(
+        "--assignment",
+        metavar="NAME",
+        default="",
+        help="which assignment to grade, if there are several; for Canvas, the assignment's title",
+    )
+    parser.add_argument(
+        "--file",
+        metavar="PATTERN",
+        default="*",
+        help="grade only files whose names match this pattern, such as '*.ipynb'",
+    )
     parser.add_argument("--class", metavar="NAME", dest="names", default="", help="grade the class with this name")
-    parser.add_argument("--worksheet", metavar="FILE", help="Moodle's grading worksheet, which says who is who")
+    parser.add_argument(
+        "--worksheet", metavar="FILE", help="Moodle's grading worksheet, which is used to match submissions to students"
+    )
     return parser
 
 
@@ -140,10 +159,12 @@ def _grade_class(arguments: list[str]) -> int:
     parser = _class_parser()
     options = parser.parse_args(arguments)
     if not 0 < options.points < 10**6:
-        parser.error(f"--points must be above 0 and below a million, not {options.points:g}")
+        parser.error(f"--points must be greater than 0 and less than a million, not {options.points:g}")
     source = Path(options.submissions)
     if not source.is_dir() and not zipfile.is_zipfile(source):
-        parser.error(f"{str(source)!r} is {'no zip archive' if source.exists() else 'no folder or zip archive'}")
+        parser.error(
+            f"{str(source)!r} is not {'a zip archive' if source.exists() else 'an existing folder or zip archive'}"
+        )
     _check_options(parser, options.csv, options.seed)
     worksheet = _read_worksheet(parser, Path(options.worksheet), Path(options.csv)) if options.worksheet else None
 
@@ -157,7 +178,7 @@ def _grade_class(arguments: list[str]) -> int:
         except (zipfile.BadZipFile, OSError) as error:
             parser.error(f"{str(source)!r} cannot be read ({error}): download it again")
         if worksheet is not None and course.layout != "moodle":
-            parser.error(f"--worksheet is for Moodle, but the layout is {LAYOUTS[course.layout]}: leave it out")
+            parser.error(f"--worksheet is only for Moodle, but the layout is {LAYOUTS[course.layout]}: omit the option")
         count = len(course.submissions)
         print(f"Layout: {LAYOUTS[course.layout]}, {count} student{'s' * (count != 1)}", flush=True)
         grading = class_grading.GradingOptions(options.exercise, options.seed, options.file, options.names)
@@ -183,7 +204,7 @@ def _read_worksheet(parser: argparse.ArgumentParser, path: Path, grades: Path) -
         parser.error(f"there is no file {str(path)!r}")
     outputs = [grades.with_stem(grades.stem + end) for end in ("", "-files", "-moodle")]
     if any(table.exists() and table.samefile(path) for table in outputs):
-        parser.error(f"{path} would be overwritten: name another table with --csv")
+        parser.error(f"{path} would be overwritten: choose another output file with --csv")
     try:
         return gradebooks.read_worksheet(path)
     except (OSError, ValueError, csv.Error) as error:
@@ -199,7 +220,7 @@ def _save_tables(path: Path, course: submissions.Course, marks: list[class_gradi
     not_graded = sum(mark.result.grade["score"] is None for mark in marks)
     print(f"{path}: {len(marks)} submissions{f', {not_graded} of them without a grade' if not_graded else ''}")
     rows = tables.files(course, marks)
-    print(f"{tables.save_table(path.with_stem(f'{path.stem}-files'), rows)}: what became of {len(rows) - 1} files")
+    print(f"{tables.save_table(path.with_stem(f'{path.stem}-files'), rows)}: the outcome for {len(rows) - 1} files")
     for file, why in course.others.items():  # files that belong to no submission
         if why != submissions.OF_THE_SYSTEM:  # hidden and operating system files are not worth reporting
             print(f"  {file} {why}")
@@ -211,10 +232,10 @@ def _save_import(grades: Path, layout: str, table: gradebooks.ImportTable, point
     path = grades.with_stem(f"{grades.stem}-{layout}")
     if table.rows:
         path = tables.save_table(path, table.rows, "utf-8")
-        print(f"{path}: to import into {LAYOUTS[layout]}, for an assignment with {points:g} points (--points)")
+        print(f"{path}: import this into {LAYOUTS[layout]}, for an assignment worth {points:g} points (--points)")
     else:
-        warning = f" Do not import the older {path}." if path.exists() else ""
-        print(f"There is no table for {LAYOUTS[layout]}.{warning}")
+        warning = f" Do not import {path}, which is out of date." if path.exists() else ""
+        print(f"No import table was written for {LAYOUTS[layout]}.{warning}")
     for note in table.notes:
         print(f"  {note}")
 
@@ -224,19 +245,19 @@ def _save_import(grades: Path, layout: str, table: gradebooks.ImportTable, point
 
 def _new_notebook(arguments: list[str]) -> int:
     parser = argparse.ArgumentParser(
-        prog=f"{PROGRAM} new", description="Write a notebook with the task of an exercise."
+        prog=f"{PROGRAM} new", description="Create a notebook with an exercise's task and starter code."
     )
     parser.add_argument("exercise", type=_exercise_argument, metavar="EXERCISE", help=EXERCISES)
-    parser.add_argument("file", nargs="?", help="where to write it (default: EXERCISE.ipynb)")
+    parser.add_argument("file", nargs="?", help="where to write the notebook (default: EXERCISE.ipynb)")
     options = parser.parse_args(arguments)
     entry: Entry = options.exercise
     path = Path(options.file or f"{entry.variable}.ipynb")
     if path.exists():
-        parser.error(f"{path} exists already: move it, or name another file: new {entry.address} FILE")
+        parser.error(f"{path} already exists: move it, or pass another file name: new {entry.address} FILE")
     _write_json(parser, path, notebook(entry))
-    print(f"{path} is written. Open it with: jupyter lab {path}")
+    print(f"Created {path}. Open it with: jupyter lab {path}")
     if entry.file:
-        print(f"It imports {entry.file.name}: hand out both, to be kept in one folder.")
+        print(f"The notebook imports {entry.file.name}, so hand out both files. They must be in the same folder.")
     return 0
 
 

@@ -422,7 +422,7 @@ def _watching_warnings() -> Iterator[list[str]]:
     for warning in caught:
         if str(warning.message).endswith("was never awaited"):
             raise TypeError(
-                f"{warning.message}: write await in {os.path.basename(warning.filename)}, line {warning.lineno}"
+                f"{warning.message}: add await in {os.path.basename(warning.filename)}, line {warning.lineno}"
             )
         if warning.category.__module__.startswith("groupkit."):
             texts.append(str(warning.message))
@@ -436,20 +436,20 @@ def _is_ours(value: object) -> bool:
 
 def _check_sections(trial: Any, parts: Any) -> None:
     if not isinstance(trial, type) or not issubclass(trial, Trial):
-        raise TypeError(f"trial must be Trial or a subclass, not {short_repr(trial)}: give the parts as parts=[...]")
+        raise TypeError(f"trial must be Trial or a subclass, not {short_repr(trial)}: pass the parts as parts=[...]")
     if not isinstance(parts, list | tuple) or not parts or not all(isinstance(part, Section) for part in parts):
         raise TypeError(f"parts must be a list of Section(name, source, runs), not {short_repr(parts)}")
     for name, _, runs in parts:
         if not isinstance(runs, list | tuple) or not runs or not all(map(callable, runs)):
             raise TypeError(f"the runs of {name!r} must be a list of functions, not {short_repr(runs)}")
         if any(isgeneratorfunction(steps) or isasyncgenfunction(steps) for steps in runs):
-            raise TypeError(f"a run of {name!r} has a yield in it, so it would not run: remove that")
+            raise TypeError(f"a run of {name!r} contains yield, so its body would never run: remove the yield")
 
 
 def _check_names(**lists: Any) -> None:
     for argument, names in lists.items():
         if isinstance(names, str):
-            raise TypeError(f"{argument} takes a list of names: write {argument}=[{names!r}]")
+            raise TypeError(f"{argument} must be a list of names, not a string: write {argument}=[{names!r}]")
 
 
 def _template(begin: str) -> str:
@@ -460,7 +460,7 @@ def _template(begin: str) -> str:
             return text
         except SyntaxError as error:
             why = f"{error.msg} in line {error.lineno}"
-    raise ValueError(f"the template must be Python code, with ... for the gaps: {why}")
+    raise ValueError(f"the template must be valid Python, with ... for the gaps: {why}")
 
 
 def _explained(mistake: str, steps: Steps) -> str:

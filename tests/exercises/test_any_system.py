@@ -96,7 +96,7 @@ def test_grades_go_to_another_file_if_the_table_cannot_be_written(tmp_path, monk
     assert b"ann,,why" in Path("grades-3.csv").read_bytes() and Path("grades-2.csv").read_bytes() == b"older"
     with pytest.raises(SystemExit):
         command.main(["class", "disk", "all.zip"])
-    assert "'grades.csv' is a folder: name a file" in capsys.readouterr().err
+    assert "'grades.csv' is a folder: pass a file name" in capsys.readouterr().err
 
 
 @pytest.mark.slow

@@ -100,7 +100,7 @@ def test_a_loop_without_end_is_stopped(solution, capsys, monkeypatch):
         (["votes", "x.py"], "invalid choice: 'votes'"),
         (["vote", "x.py"], "there is no file 'x.py'"),
         (["vote", __file__, "--seed", "-1"], "--seed must be a whole number from 0 to 2**64-1, not -1"),
-        (["vote", __file__, "--json", "nowhere/grade.json"], "there is no folder for 'nowhere/grade.json'"),
+        (["vote", __file__, "--json", "nowhere/grade.json"], "the folder for 'nowhere/grade.json' does not exist"),
     ],
 )
 def test_wrong_calls_are_refused(arguments, message, capsys):
@@ -113,7 +113,7 @@ def test_wrong_calls_are_refused(arguments, message, capsys):
 @pytest.mark.slow
 def test_an_unknown_class_is_wrong_use(solution, capsys):
     assert command.main(["vote", f"{solution(WRONG)}:Other"]) == 2
-    assert "defines First, Last. Name what is to be graded: solution.py:Name" in capsys.readouterr().out
+    assert "defines First, Last. Specify what to grade, as in solution.py:Name" in capsys.readouterr().out
 
 
 @pytest.mark.slow
@@ -141,4 +141,4 @@ def test_a_new_notebook_has_the_task_and_the_check(name, tmp_path, monkeypatch, 
     assert names["result"].score == 0
     with pytest.raises(SystemExit):
         command.main(["new", name])
-    assert f"{name}.ipynb exists already: move it, or name another file" in capsys.readouterr().err
+    assert f"{name}.ipynb already exists: move it, or pass another file name" in capsys.readouterr().err

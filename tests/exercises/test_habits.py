@@ -141,5 +141,5 @@ def test_a_run_that_would_not_run_is_refused():
     async def steps(run):
         yield
 
-    with pytest.raises(TypeError, match="has a yield"):
+    with pytest.raises(TypeError, match="contains yield"):
         exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=[exercises.Section("one", "", [steps])])

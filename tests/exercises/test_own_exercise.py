@@ -213,11 +213,11 @@ def test_a_run_that_may_miss_its_situation_is_named():
 @pytest.mark.parametrize(
     "name, text, words",
     [
-        ("other", MY.replace("lock = ", "mutex = "), "names no exercise: write other.py:mutex"),
-        ("my-course", MY, "students could not import my-course.py"),
+        ("other", MY.replace("lock = ", "mutex = "), "does not refer to an exercise: use other.py:mutex"),
+        ("my-course", MY, "students would not be able to import my-course.py"),
         ("other", MY.replace("[in_turn, at_once, partitions]", "in_turn"), "the runs of 'partitions' must be a list"),
         ("other", MY.replace('["inside"]', '"inside"'), "write attributes=['inside']"),
-        ("other", MY.replace("...", "your code"), "the template must be Python code"),
+        ("other", MY.replace("...", "your code"), "the template must be valid Python"),
     ],
     ids=range(5),
 )
@@ -238,5 +238,5 @@ def test_checks_that_cannot_fail_are_named():
 
     with pytest.warns(RuntimeWarning, match="forgets_return cannot fail"):
         exercise = Exercise("one", "", "", parts=[Section("x", "", [forgets_await])], invariants=[forgets_return])
-    with pytest.raises(TypeError, match="was never awaited: write await"):
+    with pytest.raises(TypeError, match="was never awaited: add await"):
         exercise.check(type("Idle", (Node,), {}))

@@ -74,7 +74,7 @@ def test_a_full_disk_leaves_the_earlier_grades(tmp_path):
     write_whole(tmp_path / "class" / "ann.py", "x = 1")
     write_whole(tmp_path / "grades.csv", "earlier")
     done = subprocess.run([sys.executable, "-c", FULL_DISK], cwd=tmp_path, capture_output=True, text=True)
-    assert done.returncode == 2 and "Make room on the disk" in done.stderr and "Traceback" not in done.stderr
+    assert done.returncode == 2 and "Free up disk space" in done.stderr and "Traceback" not in done.stderr
     assert (tmp_path / "grades.csv").read_bytes() == b"earlier" and sorted(os.listdir(tmp_path)) == [
         "class",
         "grades.csv",

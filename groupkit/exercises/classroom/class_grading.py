@@ -71,7 +71,9 @@ def grade_student(options: GradingOptions, submission: Submission, ended: Event 
     to_run = [name for name in files if name not in results]
     for name in to_run:
         if len(to_run) > MOST_FILES:
-            results[name] = ungraded(exercise, f"{len(to_run)} files have classes: name one with --file")
+            results[name] = ungraded(
+                exercise, f"{len(to_run)} files define classes, which is too many: choose one with --file"
+            )
         else:
             path = str(files[name])
             results[name] = grade_file(options.entry, path, options.names, options.seed, LIMIT_IN_CLASS, name, ended)
@@ -143,14 +145,14 @@ def _result_that_counts(exercise: Exercise, results: list[FileResult]) -> FileRe
     solutions = [result for result in results if result.content == "solution"]
     if len({result.grade["score"] for result in solutions}) > 1:
         listing = "; ".join([f"{result.grade['file']}: {_summary(result)}" for result in solutions])
-        return ungraded(exercise, f"several files have a solution ({listing}). Name one with --file")
+        return ungraded(exercise, f"several files contain a solution ({listing}). Choose one with --file")
     if not solutions:  # an unreadable file takes priority over an untouched template, as it may contain the work
         order = "unclear", "other class", "unreadable", "template", "nothing"
         return min(results, key=lambda result: order.index(result.content))
     first = solutions[0]
     doubts = [result for result in results if result.content in ("unclear", "unreadable") and _is_code(result)]
     if doubts and not first.grade["passed"]:  # the ungraded file may contain a better solution
-        why = f"{first.grade['file']}: {_summary(first)}, but {doubts[0].grade['error']}. Name one file with --file"
+        why = f"{first.grade['file']}: {_summary(first)}, but {doubts[0].grade['error']}. Choose one file with --file"
         return ungraded(exercise, why)
     return first
 

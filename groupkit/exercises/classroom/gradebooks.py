@@ -22,9 +22,9 @@ MOODLE_HEADER: Final = ["Identifier", "Full name", "Grade", "Last modified (grad
 # the table could assign the grade to the wrong person. The absence of the word proves nothing, because a group can have
 # any name.
 GROUP_NAME: Final = re.compile(r"\b(groupe?|grupp?[eoa]?|groep|team|[eé]quip[eo])(?![^\W\d])", re.IGNORECASE)
-WITH_WORKSHEET: Final = "download the assignment's grading worksheet, and name it with --worksheet"
+WITH_WORKSHEET: Final = "download the assignment's grading worksheet, and pass it with --worksheet"
 OVERWRITE: Final = (
-    'Moodle skips students who have a grade already, unless you tick "Allow updating records that have been modified '
+    'Moodle skips students who already have a grade, unless you tick "Allow updating records that have been modified '
     'more recently in Moodle than in the spreadsheet".'
 )
 
@@ -50,12 +50,16 @@ def for_canvas(graded: Graded, assignment: str) -> ImportTable:
     It has no "Points Possible" row, because that would change the assignment's maximum score.
     """
     if not all(submission.id for submission, _ in graded):
-        return ImportTable([], ["The submissions are anonymous, so Canvas cannot import them: use SpeedGrader."])
+        return ImportTable([], ["The submissions are anonymous, so Canvas cannot import the grades: use SpeedGrader."])
     if any(GROUP_NAME.fullmatch(submission.name) for submission, _ in graded):
-        return ImportTable([], ["In a name like team_1_23_456, the student may be 1 or 23: use SpeedGrader."])
+        return ImportTable(
+            [], ["In a file name like team_1_23_456, the student's ID could be 1 or 23: use SpeedGrader."]
+        )
     header = ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", assignment]
     rows = [[submission.student, submission.id, "", "", "", points] for submission, points in graded if points]
-    return ImportTable([header, *rows], ["A group's row has the id of one member: check the others after the import."])
+    return ImportTable(
+        [header, *rows], ["A group's row has only one member's ID: check the other members' grades after the import."]
+    )
 
 
 def for_moodle(graded: Graded, worksheet: Sequence[Participant] | None) -> ImportTable:
@@ -69,10 +73,10 @@ def for_moodle(graded: Graded, worksheet: Sequence[Participant] | None) -> Impor
     for submission, _ in graded:
         if not submission.id or GROUP_NAME.search(submission.name):
             return ImportTable(
-                [], [f"{submission.name!r} may be a group, whose members are not known: {WITH_WORKSHEET}."]
+                [], [f"{submission.name!r} may be a group, and its members are unknown: {WITH_WORKSHEET}."]
             )
     rows = [[f"Participant {submission.id}", submission.student, points, ""] for submission, points in graded if points]
-    warning = f"If groups have handed in, this table marks the wrong students: {WITH_WORKSHEET}."
+    warning = f"If students submitted in groups, this table grades the wrong students: {WITH_WORKSHEET}."
     return ImportTable([MOODLE_HEADER, *rows], [warning, OVERWRITE])
 
 
@@ -82,12 +86,12 @@ def _by_worksheet(graded: Graded, worksheet: Sequence[Participant]) -> ImportTab
     rows, notes = [], []
     for (submission, points), authors in zip(graded, authors_of_each):
         if not authors:
-            notes.append(f"Left out: {submission.student!r} is not in the worksheet. Is it that of this assignment?")
+            notes.append(f"Omitted: {submission.student!r} is not in the worksheet. Is this the right worksheet?")
             continue
         of_several_groups = len({author.group for author in authors}) > 1
         of_several_submissions = sum(authors[0] in others for others in authors_of_each) > 1
         if of_several_groups or of_several_submissions:
-            notes.append(f"Left out: {submission.student!r}, because several groups have such a name.")
+            notes.append(f"Omitted: {submission.student!r}, because several groups have this or a similar name.")
         elif points:
             rows += [[f"Participant {author.id}", author.name, points, ""] for author in authors]
     return ImportTable([MOODLE_HEADER, *rows], [*notes, OVERWRITE])
@@ -123,7 +127,7 @@ def read_worksheet(path: Path) -> list[Participant]:
             if "identifier" in header:
                 participants = [_participant(dict(zip(header, row)), reader.line_num) for row in rows if any(row)]
                 return list(dict.fromkeys(participants))
-    raise ValueError("it is no CSV file with the column 'Identifier'")
+    raise ValueError("it is not a CSV file with the column 'Identifier'")
 
 
 def _participant(row: dict[str, str], line: int) -> Participant:

@@ -63,7 +63,7 @@ def save_table(path: Path, rows: Rows, encoding: str = "utf-8-sig") -> Path:
         return path
     except OSError as error:
         hint = "" if error.errno == errno.ENOSPC else " Is it open in another program?"
-        print(f"{path} cannot be written ({error.strerror}), and stays as it was.{hint}", file=sys.stderr)
+        print(f"{path} cannot be written ({error.strerror}), so it was left unchanged.{hint}", file=sys.stderr)
     numbered = (path.with_stem(f"{path.stem}-{number}") for number in itertools.count(2))
     other = next(candidate for candidate in numbered if not os.path.lexists(candidate))
     try:
@@ -75,7 +75,7 @@ def save_table(path: Path, rows: Rows, encoding: str = "utf-8-sig") -> Path:
         except OSError:
             other.parent.rmdir()
             raise
-    print(f"The table is in {other} instead.", file=sys.stderr)
+    print(f"The table was written to {other} instead.", file=sys.stderr)
     return other
 
 

@@ -39,16 +39,18 @@ def look_up(address: str) -> Entry:
         return Entry(ALL[address], address)
     file, _, variable = (address, "", "") if address.endswith(".py") else address.rpartition(":")
     if not file.endswith(".py"):
-        raise LookupError(f"invalid choice: {address!r} (choose from {', '.join(ALL)}, or name your own: my.py:lock)")
+        raise LookupError(
+            f"invalid choice: {address!r} (choose from {', '.join(ALL)}, or pass your own exercise, such as my.py:lock)"
+        )
     path = Path(file).resolve()
     if not path.is_file():
         raise LookupError(f"there is no file {file!r}")
     in_file = {name: value for name, value in vars(_imported(path)).items() if isinstance(value, Exercise)}
     if not in_file:
-        raise LookupError(f"{file} has no exercise: write lock = Exercise(...) in it")
+        raise LookupError(f"{file} does not define an exercise: add one, such as lock = Exercise(...)")
     if variable not in in_file:
         addresses = " or ".join([f"{file}:{name}" for name in in_file])
-        raise LookupError(f"{address!r} names no exercise: write {addresses}")
+        raise LookupError(f"{address!r} does not refer to an exercise: use {addresses}")
     return Entry(in_file[variable], variable, path)
 
 
@@ -61,7 +63,9 @@ def _imported(path: Path) -> ModuleType:
     if loaded is not None and getattr(loaded, "__file__", "") == str(path):
         return loaded
     if loaded is not None or path.stem in sys.stdlib_module_names or not path.stem.isidentifier():
-        raise LookupError(f"students could not import {path.name}: give it another name, such as my_exercises.py")
+        raise LookupError(
+            f"students would not be able to import {path.name}: rename it, for example to my_exercises.py"
+        )
     spec = spec_from_file_location(path.stem, path)
     assert spec is not None and spec.loader is not None
     module = sys.modules[path.stem] = module_from_spec(spec)

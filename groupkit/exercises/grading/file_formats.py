@@ -39,19 +39,19 @@ NOT_UNPACKED: Final = b"\0not unpacked"
 NOT_READ: Final = b"\0not read"
 TOO_LARGE: Final = b"\0too large"
 NOT_CODE: Final = {  # the first bytes of a file -> a description for the error message
-    NOT_READ: "locked, or may not be read",
-    TOO_LARGE: "too large (the limit is 20 MB; for notebooks and archives 200 MB)",
+    NOT_READ: "locked or unreadable",
+    TOO_LARGE: "too large (the limit is 20 MB, or 200 MB for notebooks and archives)",
     NOT_UNPACKED: "damaged in its archive, or needs a password",
     b"PK\x03\x04": "a zip archive or an office document",
     b"PK\x05\x06": "an empty zip archive",
     b"%PDF": "a PDF",
-    b"{\\rtf": "a formatted document",
+    b"{\\rtf": "a rich text (RTF) document",
     b"\xd0\xcf\x11\xe0": "a Word document",
     b"Rar!": "a RAR archive",
     b"7z\xbc\xaf": "a 7z archive",
     b"\x1f\x8b": "a gzip archive",
-    b"\x89PNG": "a picture",
-    b"\xff\xd8\xff": "a picture",
+    b"\x89PNG": "an image",
+    b"\xff\xd8\xff": "an image",
 }
 BYTE_ORDER_MARKS: Final = {  # the first match is used
     codecs.BOM_UTF8: "utf-8-sig",
@@ -66,20 +66,20 @@ def read(path: str | Path, shown: str = "") -> list[Block]:
     """Returns the code in a file, or raises ``Unreadable``. Error messages refer to the file as ``shown``."""
     path, shown = Path(path), shown or str(path)
     if path.is_dir():
-        raise Unreadable(f"{shown} is a folder: name a file in it, or grade all of them with 'class'")
+        raise Unreadable(f"{shown} is a folder: pass a file, or use the 'class' command to grade the whole folder")
     data = path.read_bytes()
     kind = next((kind for begin, kind in NOT_CODE.items() if data.startswith(begin)), "")
     if kind:
         raise Unreadable(f"{shown} is {kind}: {ADVICE}")
     text = decoded(data)
     if re.search(r"[\x00-\x08\x0e-\x1f]", text):
-        raise Unreadable(f"{shown} contains control characters, so it is no text: {ADVICE}")
+        raise Unreadable(f"{shown} contains control characters, so it is not a text file: {ADVICE}")
     if re.match(r"\s*<(!doctype|html|p|div)\b", text, re.IGNORECASE):
         raise Unreadable(f"{shown} is a web page: {ADVICE}")
     cells = _code_cells(text, path, shown)
     blocks = [Block(path.name, text)] if cells is None else cells
     if not any(block.text.strip() for block in blocks):
-        raise Unreadable(f"{shown} {'is empty' if cells is None else 'has no code cell with text'}")
+        raise Unreadable(f"{shown} {'is empty' if cells is None else 'has no code cells, or only empty ones'}")
     return [as_code(block.name, block.text) for block in blocks]
 
 
@@ -118,7 +118,7 @@ def _code_cells(text: str, path: Path, shown: str) -> list[Block] | None:
             return None
         if text.strip() and not text.lstrip().startswith("{"):  # a Python file with the wrong extension
             return None
-        raise Unreadable(f"{shown} is {'no complete notebook' if text.strip() else 'empty'}: save it again") from None
+        raise Unreadable(f"{shown} is {'not a valid notebook' if text.strip() else 'empty'}: save it again") from None
 
 
 def _joined(source: str | list[str]) -> str:

@@ -120,10 +120,12 @@ class _Candidates:
             raise (OtherClass if attempts else NoSolution)(self._request_for_name([*self.latest]))
         first = next((attempt for attempt in attempts if attempt.name == names[0]), self.latest[names[0]])
         if why := self._why_not_own(first):
-            raise (OtherClass if attempts else NoSolution)(f"has no solution of {self.exercise.name}: {why}")
+            raise (OtherClass if attempts else NoSolution)(f"has no solution to {self.exercise.name}: {why}")
         if self._unwritten(first):
             if attempts:
-                raise OtherClass(f"has not written {first.name}, but {attempts[0].name}: name that class")
+                raise OtherClass(
+                    f"has no attempt in {first.name}, but has one in {attempts[0].name}: specify that class instead"
+                )
             self._check_loaded([name for name in self.loaded.broken if name not in dict(lesson_classes())])
         return Choice((first, *[self._versions(name)[0] for name in names[1:]]), (), self._unwritten(first))
 
@@ -225,7 +227,7 @@ class _Candidates:
         bases = [owner(cls, name) for name in exercise.own] if start else cls.__mro__
         for base in bases:
             if base in self.answers:
-                return f"{definition.name} inherits from {base.__name__} of a lesson"
+                return f"{definition.name} inherits from {base.__name__}, which is an example from a lesson"
         if inherited := exercise.inherited(cls):
             return f"{definition.name} inherits {', '.join(inherited)} from groupkit.textbook.Raft"
         return ""
@@ -268,13 +270,13 @@ class _Candidates:
             error = self.loaded.error
             return NoSolution(f"cannot be loaded: {error}" if error else "defines no class that inherits from Node")
         reasons = "; ".join([self._why_not(definition) for definition in self.latest.values()][-4:])
-        return NoSolution(f"has no solution of {self.exercise.name}: {reasons}")
+        return NoSolution(f"has no solution to {self.exercise.name}: {reasons}")
 
     def _request_for_name(self, names: list[str]) -> str:
         """Returns a message that lists these classes, and asks the lecturer to choose one."""
         example = ",".join(["Name"] * len(self.exercise.takes))
         file = Path(self.loaded.path).name
-        return f"defines {', '.join(dict.fromkeys(names))}. Name what is to be graded: {file}:{example}"
+        return f"defines {', '.join(dict.fromkeys(names))}. Specify what to grade, as in {file}:{example}"
 
 
 def _may_have(cls: type, name: str) -> bool:

@@ -34,7 +34,7 @@ IDLE_SECONDS: Final = 10.0  # how long a step may wait without doing any work
 SCRATCH_SECONDS: Final = 3.0
 MEMORY: Final = 2**31  # bytes
 MOST_OTHERS: Final = 5  # the maximum number of other attempts in a file that are also checked
-LEFT_OUT_ADVICE: Final = "Define it with plain statements, or run the file yourself"
+LEFT_OUT_ADVICE: Final = "Define it with ordinary top-level statements, or run the file yourself"
 
 
 class Job(NamedTuple):
@@ -98,7 +98,10 @@ def _left_out_name(loaded: LoadedFile, attempts: Sequence[Solution]) -> str:
     """Returns a message if any of these attempts depends on code that the grader skipped, or "" if none does."""
     for attempt in attempts:
         if name := loaded.left_out.needed_by([definition.name for definition in attempt]):
-            return f"{name} may not be what the student had, since {loaded.left_out.doubtful[name]}. {LEFT_OUT_ADVICE}"
+            return (
+                f"{name} may have been different when the student ran the file, since "
+                f"{loaded.left_out.doubtful[name]}. {LEFT_OUT_ADVICE}"
+            )
     return ""
 
 
@@ -126,13 +129,15 @@ def _better_attempt(exercise: Exercise, grade: Grade, solution: Solution, others
     """Returns a message if another attempt in the file might get more points, or "" if not."""
     if grade:  # a ``Grade`` is true if all parts have passed
         return ""
-    advice = "Name the class that is to be graded, or remove the others"
+    advice = "Specify which class to grade, or remove the others"
     if len(others) > MOST_OTHERS:
-        return f"{_label(solution)} has mistakes, and there are {len(others)} other attempts. {advice}"
+        return f"{_label(solution)} does not get full marks, and there are {len(others)} other attempts. {advice}"
     for other in others:
         score = _check(exercise, other, seed).score
         if score > grade.score:
-            return f"{_label(solution)} would get {grade.score:.0%}, but {_label(other)} {score:.0%}. {advice}"
+            return (
+                f"{_label(solution)} would get {grade.score:.0%}, but {_label(other)} would get {score:.0%}. {advice}"
+            )
     return ""
 
 
@@ -156,7 +161,7 @@ def work() -> None:
     try:
         result = judge(entry.exercise, loaded, job.shown, job.names, job.seed, progress.report)
     except Exception as error:
-        why = f"the check of {job.shown} raised {type(error).__name__}: {error}{line_of(error, with_file=True)}"
+        why = f"checking {job.shown} raised {type(error).__name__}: {error}{line_of(error, with_file=True)}"
         result = ungraded(entry.exercise, why, job.shown)
     progress.end(result=result._replace(imports=loaded.imports()))
 

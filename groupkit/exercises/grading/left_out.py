@@ -87,7 +87,7 @@ class LeftOut:
     def note_code(self, tree: ast.AST, what: str) -> None:
         """Records code that the grader has skipped. ``what`` describes its location and why it was skipped."""
         self._changes.learn(tree)
-        self._doubt(tree, f"the grader has left out {what}", failed=True)
+        self._doubt(tree, f"the grader skipped {what}", failed=True)
 
     def note_missing_module(self, statement: ast.stmt, place: str, error: ModuleNotFoundError) -> None:
         """Records a statement that failed because of a missing module, which the student may have had installed.

@@ -81,7 +81,7 @@ def test_what_is_left_out_costs_no_points_and_excuses_no_other_mistake(habit, gr
         cell = HABITS[habit](statement)
         for cells in ([solution(low), cell], [cell, f"COPY = {low}", solution("COPY")]):
             grade = graded(before, *cells)
-            assert grade["score"] is None and "the grader has left out mine.ipynb, cell " in grade["error"], cells
+            assert grade["score"] is None and "the grader skipped mine.ipynb, cell " in grade["error"], cells
         local = solution("LOW").replace("return", "LOW = 0; return")
         for cells in ([local], ["LOW = 0", solution("LOW")], [solution("MISSPELLED")], [solution(None)]):
             assert graded(before, cell, *cells, "await show(Mine)")["score"] == 0, (cell, cells)
@@ -94,14 +94,14 @@ def test_a_class_that_is_left_out_may_be_the_solution(name, low, graded, tmp_pat
         "%run answer.py", f"if __name__ == '__main__':\n{indent(right, '  ')}",
         "%time Mine.election_timeout = lambda self: (1.5, 4)",
     ):  # fmt: skip
-        assert "the grader has left out" in graded(solution(low), cell)["error"]
+        assert "the grader skipped" in graded(solution(low), cell)["error"]
     assert graded(solution(low), f"%%script false\n{right}")["score"] == 0
     assert graded(f"%%writefile own.py\n{solution(low, name)}", "%run own.py")["score"] == 0
 
 
 @pytest.mark.parametrize("cell", ["%run absent.py", "%pylab inline", "%store -r LOW", "LOW = %time float(1.5)"])
 def test_a_magic_may_define_a_name(cell, graded):
-    assert "the grader has left out" in graded(cell, solution("LOW"))["error"]
+    assert "the grader skipped" in graded(cell, solution("LOW"))["error"]
     assert graded(cell, solution(0))["score"] == 0
 
 
@@ -130,7 +130,8 @@ def test_a_missing_module_costs_no_points_and_excuses_no_other_mistake(low, cell
 
 
 def test_a_named_class_that_is_the_template_does_not_hide_the_work(graded):
-    assert "has not written Mine, but Answer" in graded(solution(None), solution(1.5, "Answer"), names="Mine")["error"]
+    error = graded(solution(None), solution(1.5, "Answer"), names="Mine")["error"]
+    assert "has no attempt in Mine, but has one in Answer" in error
     assert graded(solution(1.5), solution(None), names="Mine")["score"] == 1
     assert graded(solution(None), names="Mine")["score"] == 0
     assert graded("class Mine(groupkit.Node): pass", names="Mine")["score"] == 0
@@ -200,4 +201,4 @@ def test_a_class_gets_its_known_marks(layout, tmp_path, monkeypatch):
     (tmp_path / "all.zip").write_bytes(packed(files))
     assert command.main(["class", "timeout", "all.zip", "--file", "lab-2.*", "--class", "Mine"]) == 0
     _, points, reasons, *_ = zip(*table("grades.csv")[1:])
-    assert points == ("", "10", "0", "") and "has left out" in reasons[0] and "defines Own" in reasons[3]
+    assert points == ("", "10", "0", "") and "the grader skipped" in reasons[0] and "defines Own" in reasons[3]

@@ -89,7 +89,7 @@ def test_each_file_gets_its_student(layout, stated, names, tmp_path):
 @pytest.mark.parametrize(
     "names, option",
     [
-        (["ann/ps1/a.py", "ann/ps2/a.py", "bob/ps1/a.py"], "'ps1', 'ps2': name one of them with --assignment"),
+        (["ann/ps1/a.py", "ann/ps2/a.py", "bob/ps1/a.py"], "'ps1', 'ps2': choose one with --assignment"),
         (["ann/ps1/a.py", "bob/ps2/a.py"], "--assignment"),
         ([f"HW_1_ann_{DAY}_a.py", f"HW_2_bob_{DAY}_a.py"], "--assignment"),
         (["ann/ps1/a.py", "ann/ps2/a.py"], "--layout"),
@@ -128,7 +128,7 @@ def test_canvas_gets_its_table_and_every_file_is_accounted_for(upload, tmp_path,
     assert "Layout: Canvas, 4 students" in capsys.readouterr().out
     _, ann, *others = table("grades.csv")
     assert ann == ["ann", "10", "", "", "ann_101_3_mine.py", "Mine", "101", ""]
-    for row, why in zip(others, ["too large", "office document", "several files have a solution"], strict=True):
+    for row, why in zip(others, ["too large", "office document", "several files contain a solution"], strict=True):
         assert row[1] == "" and why in row[2]
     assert [row[0] for row in table("grades-files.csv")[1:]] == sorted(files)
     assert table("grades-canvas.csv") == [

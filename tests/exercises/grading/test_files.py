@@ -66,10 +66,10 @@ BAD = {
     "a.ipynb": (b"%PDF-1.7", "is a PDF"),
     "empty.py": (b" \r\n", "is empty"),
     "empty.ipynb": (b"", "is empty"),
-    "cut.ipynb": (b'{"cells": [', "is no complete notebook"),
-    "text.ipynb": (notebook().encode(), "has no code cell with text"),
+    "cut.ipynb": (b'{"cells": [', "is not a valid notebook"),
+    "text.ipynb": (notebook().encode(), "has no code cells, or only empty ones"),
     "page.py": (b"<!DOCTYPE html><html>", "is a web page"),
-    "bytes.py": (b"\x00\x01\x00\x02", "so it is no text"),
+    "bytes.py": (b"\x00\x01\x00\x02", "so it is not a text file"),
 }
 
 
@@ -103,7 +103,7 @@ def test_helpers_and_renamed_classes_are_understood(tmp_path, load):
     path.write_text(
         f"{start}class A(Node):\n{decision}{request}class B(Node): pass\nclass C(Node): pass\n", encoding="utf-8"
     )
-    assert "mine.py defines A, B, C. Name what is to be graded: mine.py:Name,Name" in (
+    assert "mine.py defines A, B, C. Specify what to grade, as in mine.py:Name,Name" in (
         judge(exercises.two_phase_commit, load(path.read_bytes(), path.name), path.name).printed
     )
     path.write_text(f"{start}class Mine(Node):\n    def grants_vote(self, *values): return True\n", encoding="utf-8")

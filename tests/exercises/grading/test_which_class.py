@@ -160,8 +160,8 @@ def test_the_solution_is_found_among_other_cells(cells, name, load):
 @pytest.mark.parametrize(
     "cells, words",
     [
-        ([OWN, TRY], "defines Own, Try. Name what is to be graded"),
-        ([DISK, TRY.replace("Try", "Mine")], "but Mine (mine.ipynb, cell 2, line 2) 100%"),
+        ([OWN, TRY], "defines Own, Try. Specify what to grade"),
+        ([DISK, TRY.replace("Try", "Mine")], "but Mine (mine.ipynb, cell 2, line 2) would get 100%"),
         ([OWN, "class Mine(Own) oops"], "cannot be loaded: SyntaxError"),
         (["import absent", DISK + "    def on_start(self): absent.f()"], "No module named 'absent'"),
     ],

@@ -53,12 +53,14 @@ def owners(
             raise _unclear(str(doubt)) from None
 
     if not owner_of:
-        raise _unclear(f"no file is named as in the layout {layout!r}")
+        raise _unclear(f"no file name matches the layout {layout!r}")
     return layout, owner_of
 
 
 def _unclear(why: str) -> UnclearLayout:
-    return UnclearLayout(f"it is not clear who handed in what: {why}. State it with --layout {'|'.join(LAYOUTS)}")
+    return UnclearLayout(
+        f"cannot tell which student submitted which file: {why}. Specify the layout with --layout {'|'.join(LAYOUTS)}"
+    )
 
 
 def _stated_owners(files: Mapping[Name, Path], layout: str, assignment: str) -> dict[Name, Owner]:

@@ -54,8 +54,8 @@ def one_assignment(names: set[str], stated: str) -> str:
     if not stated and len(names) == 1:
         return next(iter(names))
     raise UnclearLayout(
-        f"the files seem to belong to the assignments {first_few(names)}: name one of them with --assignment, or "
-        "state another layout with --layout"
+        f"the files seem to belong to the assignments {first_few(names)}: choose one with --assignment, or "
+        "specify another layout with --layout"
     )
 
 

@@ -71,7 +71,7 @@ def guessed_owners(files: Collection[Name]) -> dict[Name, Owner]:
     paths = _paths_from_student(files)
     assignments = {paths[name].assignment for name, owner in work.items() if not owner.aside}
     if not any(map(ASSIGNMENT_NAME.fullmatch, assignments)):
-        raise Doubt(f"the folders look like those of nbgrader, but {first_few(outside.values())} would not count")
+        raise Doubt(f"the folders resemble nbgrader's layout, but {first_few(outside.values())} would not be graded")
     return owner_of
 
 

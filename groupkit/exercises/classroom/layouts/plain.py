@@ -62,7 +62,7 @@ def guess(files: Collection[Name], exercise: str) -> tuple[str, dict[Name, Owner
         if len(students) == 1:
             return "folders", owners_by_folder(files)
         if len(unlikely) >= len(students) / 2:
-            raise Doubt(f"{first_few(unlikely)} would be the name of a student")
+            raise Doubt(f"the students' names would include {first_few(unlikely)}")
 
     if in_folders:
         return "folders", owner_of
@@ -87,14 +87,16 @@ def _check_no_class_folder(in_folders: Mapping[Name, Owner]) -> None:
     folders = {owner.student for owner in in_folders.values()}
     if len(folders) == 1 and len(in_folders) > 1:
         folder = first_few(folders)
-        raise Doubt(f"the folder {folder} may belong to one student or to all. If to all, name that folder")
+        raise Doubt(
+            f"the folder {folder} may belong to one student, or to the whole class (in which case, pass that folder)"
+        )
 
 
 def _check_no_assignment(students: Iterable[str], exercise: str) -> None:
     """Raises ``Doubt`` if a student would have the name of the exercise, or an assignment name such as "hw1"."""
     unlikely = [student for student in students if student == exercise or ASSIGNMENT_NAME.fullmatch(student)]
     if unlikely:
-        raise Doubt(f"{first_few(unlikely)} would be the name of a student")
+        raise Doubt(f"the students' names would include {first_few(unlikely)}")
 
 
 def _names_content(name: str, exercise: str) -> bool:

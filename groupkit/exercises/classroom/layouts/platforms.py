@@ -73,7 +73,7 @@ class Platform(ABC):
         named = self._named_parts(files)
         strays = ["/".join(name) for name in files if is_student_work(name) and name not in named]
         if strays:
-            raise Doubt(f"some files are named as by {self.title}, but not {first_few(strays)}")
+            raise Doubt(f"some file names match {self.title}'s layout, but not {first_few(strays)}")
 
         owner_of = self.owners(files, stated_assignment)
         if self.fits_by_chance:
@@ -116,7 +116,7 @@ class Platform(ABC):
 
         if shared_id or (one_name and not one_long_id):
             listing = first_few(map(" ".join, students))
-            raise Doubt(f"the names look like those of {self.title}, but the students would be {listing}")
+            raise Doubt(f"the names match {self.title}'s layout, but the students would then be {listing}")
 
 
 class _OneAttempt(Platform):
