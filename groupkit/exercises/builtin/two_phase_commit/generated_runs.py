@@ -1,4 +1,4 @@
-"""Generated tests of a student's two-phase commit, which inject each fault at each step of a transaction.
+"""Tests of a student's two-phase commit, many of which inject a crash or a partition at each step of a transaction.
 
 The public functions are the *runs* (test functions) of the exercise. When a run fails, the student is shown its
 docstring. Most runs are built from these helpers in ``steps.py``:
@@ -7,7 +7,8 @@ docstring. Most runs are built from these helpers in ``steps.py``:
   returns ``(no, moment)`` pairs, each consisting of one of these lists and a time at which to inject a fault.
 - ``run.begin(no)`` starts a new cluster, and a transaction in which the workers in ``no`` must vote no.
 - ``run.completed(worker)`` checks that the client and the waiting peers, except this worker, learn the decision.
-- ``run.end()`` waits for timers to expire, and checks that the decisions still agree with the client's response.
+- ``run.end()`` waits for ``ANSWER_LIMIT`` seconds, so that timers can expire. It then checks that no decision was lost,
+  and that the decisions agree with the response to the client, if there was one.
 
 Workers have one-letter names, so a string such as "ab" serves as a list of workers.
 """

@@ -12,8 +12,8 @@ from groupkit.exercises.trial import Mistake, Trial
 COORDINATOR: Final = "boss"
 WORKERS: Final = ("a", "b", "c")
 ANSWER_LIMIT: Final = 30.0  # virtual seconds within which a running coordinator must respond to the client
-AT_ONCE: Final = 0.0001  # seconds; so short that messages in flight still arrive after it
-MOST_MOMENTS: Final = 12  # the maximum number of points in time at which each fault is injected
+AT_ONCE: Final = 0.0001  # seconds; far below the latency, so messages in flight normally outlast such a pause
+MOST_MOMENTS: Final = 12  # the maximum number of fault injection times for each list of workers that vote no
 
 
 class Atomicity:
@@ -109,8 +109,9 @@ class Transaction(Trial):
     async def without_faults(self, no: Sequence[str]) -> list[float]:
         """Checks that the outcome of a fault-free transaction matches its votes.
 
-        Returns up to ``MOST_MOMENTS`` times at which to inject faults: those just after a message was sent or
-        delivered, and one after the transaction has ended.
+        Returns up to ``MOST_MOMENTS`` times at which to inject faults. All but the last are just after a message was
+        sent or delivered; if there are too many of these, the earliest are kept. The last is 5 seconds, by when the
+        transaction is assumed to have ended.
         """
         self.begin(no)
         if await self.completed() == "abort" and not no:
@@ -125,7 +126,10 @@ class Transaction(Trial):
         return [(no, moment) for no in votes for moment in await self.without_faults(no)]
 
     async def end(self) -> None:
-        """Waits for timers to expire, and checks that no decision was lost or differs from the client's response."""
+        """Checks that no decision was lost, or differs from the response to the client.
+
+        It first waits for ``ANSWER_LIMIT`` seconds, so that timers up to that length expire.
+        """
         await self.wait(ANSWER_LIMIT)
         for peer, earlier in self.atomicity.decided.items():
             if self.cluster[peer].node.decision is None:
@@ -136,14 +140,18 @@ class Transaction(Trial):
                 raise Mistake(f"the client was answered {operation.output!r}, but the decisions are {decided}")
 
     async def repeat_messages(self, until: float, after: float) -> None:
-        """Waits until the time ``until``, duplicating each message so that it arrives again ``after`` seconds later."""
+        """Waits until the time ``until``, duplicating messages so that they arrive again ``after`` seconds later.
+
+        It looks for new messages at the start of each step of up to 9 ms, so those that are sent during the last step
+        are not duplicated.
+        """
         seen: set[int] = set()
         while (now := self.cluster.clock.now) < until:
             for message in self.cluster.in_flight():
                 if message.number not in seen:
                     self.cluster.duplicate_message(message, after)
             seen |= {message.number for message in self.cluster.in_flight()}  # including the copies
-            await self.wait(min(until - now + AT_ONCE, 0.009))  # less than the latency, so that no message is missed
+            await self.wait(min(until - now + AT_ONCE, 0.009))  # below the latency, so no message arrives unseen
 
     async def wait_for_long_timers(self) -> None:
         """Waits for a very long time, to expose workers that give up waiting after a timeout, even a long one.
@@ -155,6 +163,9 @@ class Transaction(Trial):
         await self.until(lambda _: self.limit.events > enough, 1e6)
 
     def _sent(self) -> list[tuple[float, float, str]]:
-        """Returns ``(send time, arrival time, sender)`` for each message sent so far."""
+        """Returns ``(send time, arrival time, sender)`` for each message sent so far.
+
+        The arrival time is None if the message was lost when it was sent, for example because its link was cut.
+        """
         rows = run_of(self.cluster).world.recorders[0].sent
         return [(sent, arrival, sender) for _, sent, arrival, sender, *_ in rows]
