@@ -58,10 +58,10 @@ all of Raft's message handling, or if restoring a single overridden method makes
 In ``disk``, a solution may list ``committed`` in addition to the required attributes, but no other attribute of
 ``textbook.Raft``. The exception is ``applied``, which is accepted if the state machine is stored on disk too.
 
-**Tests of whole protocols.** A whole protocol is tested in simulation runs. For two-phase commit, each fault is
-injected at each step of a transaction, and messages are duplicated. For Paxos and Raft, the peers take turns: one peer
-proposes or leads, and its messages reach only some of the others. Peers restart between turns, and old messages arrive
-late. The ``seed`` of a check changes only the commands that clients send.
+**Tests of whole protocols.** A whole protocol is tested in simulation runs. For two-phase commit, crashes and
+partitions are injected at each step of a transaction, and messages are duplicated. For Paxos and Raft, the peers take
+turns: one peer proposes or leads, and its messages reach only some of the others. Peers restart between turns, and old
+messages arrive late. The ``seed`` of a check changes only the commands that clients send.
 
 If the scenario that a Paxos or Raft run is meant to test never occurs, the grade reports it as "Not reached". This
 costs no points, as long as at least one run in each part reaches its scenario. Many runs miss their scenario if a Paxos
