@@ -86,7 +86,9 @@ def _by_worksheet(graded: Graded, worksheet: Sequence[Participant]) -> ImportTab
     rows, notes = [], []
     for (submission, points), authors in zip(graded, authors_of_each):
         if not authors:
-            notes.append(f"Omitted: {submission.student!r} is not in the worksheet. Is this the right worksheet?")
+            notes.append(
+                f"Omitted: {submission.student!r} is not in the worksheet. Is it the worksheet for this assignment?"
+            )
             continue
         of_several_groups = len({author.group for author in authors}) > 1
         of_several_submissions = sum(authors[0] in others for others in authors_of_each) > 1

@@ -124,7 +124,8 @@ class _Candidates:
         if self._unwritten(first):
             if attempts:
                 raise OtherClass(
-                    f"has no attempt in {first.name}, but has one in {attempts[0].name}: specify that class instead"
+                    f"contains an attempt in {attempts[0].name}, but {first.name} is incomplete: "
+                    f"specify {attempts[0].name} instead"
                 )
             self._check_loaded([name for name in self.loaded.broken if name not in dict(lesson_classes())])
         return Choice((first, *[self._versions(name)[0] for name in names[1:]]), (), self._unwritten(first))

@@ -131,7 +131,7 @@ def test_a_missing_module_costs_no_points_and_excuses_no_other_mistake(low, cell
 
 def test_a_named_class_that_is_the_template_does_not_hide_the_work(graded):
     error = graded(solution(None), solution(1.5, "Answer"), names="Mine")["error"]
-    assert "has no attempt in Mine, but has one in Answer" in error
+    assert "contains an attempt in Answer, but Mine is incomplete: specify Answer" in error
     assert graded(solution(1.5), solution(None), names="Mine")["score"] == 1
     assert graded(solution(None), names="Mine")["score"] == 0
     assert graded("class Mine(groupkit.Node): pass", names="Mine")["score"] == 0

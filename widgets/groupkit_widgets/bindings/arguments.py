@@ -18,8 +18,8 @@ def checked_source(source: Any, caller: str) -> Source[Any]:
     watcher = source.when() if isinstance(source, Cluster | Group) else source
     if not hasattr(type(watcher), "latest"):
         raise TypeError(
-            f"the source for {caller} must be cluster.when(), group.when(), group.when().committed() or "
-            f"group.when().log(), not {source!r}"
+            f"the source for {caller} must be a cluster, a group, or a watcher such as cluster.when(), group.when(), "
+            f"group.when().committed() or group.when().log(), not {source!r}"
         )
     return source_of(watcher.latest())
 
