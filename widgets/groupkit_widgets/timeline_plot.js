@@ -1,4 +1,5 @@
-// What a TimelinePlot has around its panel: a title, a given height, the download, and the scroll after Shift+Enter.
+// The parts of a TimelinePlot around its panel: the title, the order of the heading's lines, the height, the download,
+// and the scroll after Shift+Enter.
 
 import { formatTime, h, setData, setText } from "../../groupkit/pictures/js/base/drawing.js";
 import { downloadPng } from "../../groupkit/pictures/js/frame/png.js";
@@ -40,9 +41,19 @@ export class PlotFrame {
     const { title } = this.panel.view;
     setText(this.title, title);
     setData(this.root, { titled: Boolean(title) });
+    this.placeHeadline();
 
     const { height } = this.home.style;
     this.ruler.style.height = ABSOLUTE_LENGTH.test(height) ? height : `${USUAL_HEIGHT}px`;
+  }
+
+  // The summary of a past window takes the place of the health line. See also timeline_plot.css.
+  placeHeadline() {
+    const { headline, heading, isPastWindow } = this.panel;
+    setData(this.root, { heading: isPastWindow ? "window" : "health" });
+
+    const line = isPastWindow ? this.root.querySelector(".gk-health") : heading;
+    if (headline.parentElement !== line) line?.prepend(headline);
   }
 
   // The legend and an error stand below the plot for a while, and take nothing from it.
@@ -53,17 +64,22 @@ export class PlotFrame {
   }
 
   download() {
-    const { store, view, headline, below, drawing } = this.panel;
+    const { store, view, headline, below, drawing, isPastWindow } = this.panel;
     if (!drawing) return;
 
+    const title = { text: view.title, size: 16, colour: "ink", bold: true };
     const healthColour = healthOf(store).level === "stopped" ? "red" : "soft";
-    const heading = [
-      { text: view.title, size: 16, colour: "ink", bold: true },
-      { text: `At ${formatTime(store.clock())}: ${healthText(store)}`, size: 12, colour: healthColour },
-      { text: store.meta.settings ?? "", size: 12, colour: "soft" },
-      { text: headline.textContent, size: 13, colour: headline.querySelector("em") ? "red" : "ink", bold: true },
-      { text: below.offsetHeight ? below.textContent : "", size: 12, colour: "ink" },
-    ];
+    const health = { text: `At ${formatTime(store.clock())}: ${healthText(store)}`, size: 12, colour: healthColour };
+    const settings = { text: store.meta.settings ?? "", size: 12, colour: "soft" };
+    const summary = {
+      text: headline.textContent,
+      size: isPastWindow && !view.title ? 16 : 13,
+      colour: headline.querySelector("em") ? "red" : "ink",
+      bold: true,
+    };
+    const detail = { text: below.offsetHeight ? below.textContent : "", size: 12, colour: "ink" };
+
+    const heading = isPastWindow ? [title, summary, settings, detail] : [title, health, settings, summary, detail];
     downloadPng(view.title || "timeline", heading, drawing);
   }
 

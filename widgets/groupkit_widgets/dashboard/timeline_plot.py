@@ -100,6 +100,7 @@ class TimelinePlot(LiveWidget):
         # A wrong value is refused before the widget is opened.
         self._show = _halves_in(show)
         self.window, self.time, self.title = window, time, title
+        self._initial_window = self.window
         self._window_still = WindowStill(self._show)
         super().__init__(cluster, **layout_option(layout))
 
@@ -136,6 +137,9 @@ class TimelinePlot(LiveWidget):
 
     def _view_as_json(self) -> dict[str, object]:
         return {"window": list(map(time_as_json, self.window)), "time": time_as_json(self.time), "title": self.title}
+
+    def _widget_meta(self, peer_count: int) -> dict[str, object]:
+        return {**super()._widget_meta(peer_count), "initial_window": list(map(time_as_json, self._initial_window))}
 
     def notify_change(self, change: Any) -> None:
         """Sends a change to the pages, and then calls the observers.

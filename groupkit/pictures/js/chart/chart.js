@@ -474,7 +474,7 @@ export class ChartPanel extends CanvasPanel {
    */
   fitHeadline(texts, red) {
     const { headline } = this;
-    const wanted = [texts, red, this.heading.clientWidth].join();
+    const wanted = [texts, red, headline.clientWidth].join();
     if (wanted === this.fitted) return;
     this.fitted = wanted;
     for (const text of texts.length ? texts : [""]) {

@@ -40,6 +40,16 @@ export class SharedView {
     return this.window[0] === 0 && this.window[1] === null;
   }
 
+  /** @returns {TimeWindow} the window that was passed to the widget's constructor */
+  get initialWindow() {
+    return this.store.meta.initial_window;
+  }
+
+  // Whether the user needs a button to return to the initial window. The whole run has a button of its own.
+  get hasLeftInitialWindow() {
+    return [this.window, WHOLE_RUN].every((window) => window.join() !== this.initialWindow.join());
+  }
+
   /** @type {(now: number) => [start: number, end: number]} the window in times of the run; an open end is Infinity */
   endsAt(now) {
     const [start, end] = this.window;
@@ -55,8 +65,13 @@ export class SharedView {
 
   /** @param {TimeWindow} window */
   choose([start, end]) {
-    this.window = [rounded(start), end === null ? null : rounded(end)];
-    this.send({ window: this.window });
+    this.setWindow([rounded(start), end === null ? null : rounded(end)]);
+  }
+
+  /** @param {TimeWindow} window */
+  setWindow(window) {
+    this.window = window;
+    this.send({ window });
     this.loadRows();
   }
 

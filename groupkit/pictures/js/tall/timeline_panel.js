@@ -8,6 +8,7 @@ import { clamp, formatTime, h, pointIn, setAttribute, setData, setText } from ".
 import { SIZE, area, label, line, pill, rectangle } from "../base/shapes.js";
 import { AIM, linkButton, timeAt } from "../chart/chart.js";
 import { AXIS } from "../chart/chart_layout.js";
+import { healthText } from "../parts/health_line.js";
 import { WHOLE_RUN } from "../run/shared_view.js";
 import { nothingSeen } from "./tall_chart.js";
 import { LeadershipPanel } from "./tall_panels.js";
@@ -50,7 +51,8 @@ export class TimelinePanel extends LeadershipPanel {
     this.view = store.view;
 
     this.later = h("span", { class: "gk-later", role: "status" });
-    this.zoomButton.before(this.later);
+    this.initialButton = linkButton("Initial window", "initial-window", () => this.showInitialWindow());
+    this.zoomButton.before(this.later, this.initialButton);
     this.advice = h("span", {}, "Drag to select, drag the axis to rewind, double-click to reset");
     this.downloadButton = linkButton("Download PNG", "download", () => {});
     this.element.append(h("div", { class: "gk-plot-foot" }, this.advice, this.hint, this.downloadButton));
@@ -84,6 +86,11 @@ export class TimelinePanel extends LeadershipPanel {
     return this.view.endsAt(now)[1] >= now;
   }
 
+  // Whether the window has ended. Its summary then replaces the health line, which would describe a time outside it.
+  get isPastWindow() {
+    return !this.reaches(this.store.time);
+  }
+
   /** @param {number} now */
   isInFuture(now) {
     return this.isZoomed && this.view.window[0] >= now;
@@ -106,6 +113,11 @@ export class TimelinePanel extends LeadershipPanel {
     if (closeUp === null) this.view.choose(WHOLE_RUN);
     else if (closeUp.end === null) this.view.choose([-roundedIn(closeUp.span, closeUp.span), null]);
     else this.view.choose(windowFrom(closeUp.end - closeUp.span, closeUp.end));
+  }
+
+  showInitialWindow() {
+    this.view.setWindow(this.view.initialWindow);
+    this.box.focus({ preventScroll: true }); // The button is about to be hidden.
   }
 
   /** @param {number} factor */
@@ -217,6 +229,7 @@ export class TimelinePanel extends LeadershipPanel {
     this.advice.hidden = this.isSummary;
     setData(this.element, { zoomed: this.isZoomed });
     setText(this.later, laterText(content, this.view.endsAt(content.now)[1]));
+    this.initialButton.hidden = !this.view.hasLeftInitialWindow;
     super.writeHeading(low, high, content);
   }
 
@@ -226,23 +239,35 @@ export class TimelinePanel extends LeadershipPanel {
 
   /** @type {(low: number, high: number, content: Content) => void} */
   writeCloseUpHeading(low, high, content) {
+    const { texts, red = "", detail } = this.summaryOf(low, high, content);
+    this.fitHeadline(texts, red);
+    setText(this.below, this.isPastWindow && this.store.viewTime !== null ? rewoundText(this.store) : detail);
+  }
+
+  /**
+   * Summarises the window. `texts` are alternatives for the headline, the longest first, and `red` is their red part.
+   * @type {(low: number, high: number, content: Content) => {texts: string[], red?: string, detail: string}}
+   */
+  summaryOf(low, high, content) {
     const stretch = stretchText({ low, high });
-    if (this.isInFuture(content.now)) {
-      this.fitHeadline([`${stretch}: still to come`], "");
-      setText(this.below, `The run has reached ${formatTime(content.now)}.`);
-    } else if (this.view.endsAt(content.now)[1] < content.first) {
-      this.fitHeadline(["The window is older than what the plot has"], "");
-      setText(this.below, `It has the run from ${formatTime(content.first)} on.`);
-    } else if (low < this.overviewFrom) {
-      this.fitHeadline([stretch], "");
-      setText(this.below, `Outages before ${formatTime(this.overviewFrom)} are not marked. plot.timeline has them.`);
-    } else {
-      const findings = findingsIn(content, this.bandsUntil(content.now), { low, high });
-      const named = findings.slice(0, MOST_FINDINGS).map(({ text }) => text);
-      const red = findings[0]?.isRed ? findings[0].text : "";
-      this.fitHeadline([named.length ? `${stretch}: ${named.join("; ")}` : stretch], red);
-      setText(this.below, findings[0]?.detail ?? "");
+    if (this.isInFuture(content.now))
+      return { texts: [`${stretch}: still to come`], detail: `The run has reached ${formatTime(content.now)}.` };
+    if (this.view.endsAt(content.now)[1] < content.first) {
+      const detail = `It has the run from ${formatTime(content.first)} on.`;
+      return { texts: ["The window is older than what the plot has"], detail };
     }
+    if (low < this.overviewFrom) {
+      const detail = `Outages before ${formatTime(this.overviewFrom)} are not marked. plot.timeline has them.`;
+      return { texts: [stretch], detail };
+    }
+
+    const findings = findingsIn(content, this.bandsUntil(content.now), { low, high });
+    if (!findings.length) return { texts: [stretch], detail: "" };
+
+    const [worst] = findings;
+    const named = findings.slice(0, MOST_FINDINGS).map(({ text }) => text);
+    const texts = [`${stretch}: ${named.join("; ")}`, `${stretch}: ${worst.text}`, worst.text];
+    return { texts, red: worst.isRed ? worst.text : "", detail: worst.detail };
   }
 
   /** @param {Chart} chart */
@@ -257,6 +282,12 @@ export class TimelinePanel extends LeadershipPanel {
     const isEmpty = this.isInFuture(chart.content.now) && y >= chart.ceiling;
     return isEmpty ? ["This time has not come yet"] : super.factsAt(chart, x, y);
   }
+}
+
+/** @type {(store: any) => string} the state of the cluster at the time to which the plot is rewound */
+function rewoundText(store) {
+  const isLoading = store.handleTime !== store.viewTime;
+  return `At ${formatTime(store.handleTime)}: ${isLoading ? "loading older events" : healthText(store)}`;
 }
 
 /** @type {(selection: {time: Scale, from: number, to: number}) => {low: number, high: number} | null} null for a click */
