@@ -20,7 +20,8 @@ export class CauseLine {
     // Slow motion tells the present. This line speaks only between its scenes, and only of what still lasts.
     const isSlowMotion = store.slowPhase !== null;
     const lasts = band?.open || store.cluster().health.level === "stopped";
-    element.hidden = !isWanted || !band || (isSlowMotion && (store.slowPhase !== "" || !lasts));
+    const isReplay = Boolean(store.meta.explanation); // The worst thing may not be what the replay explains.
+    element.hidden = !isWanted || !band || isReplay || (isSlowMotion && (store.slowPhase !== "" || !lasts));
     if (!element.hidden) {
       setText(element, clauseText([lead, band], store.now()));
       setAttribute(element, "title", element.textContent);

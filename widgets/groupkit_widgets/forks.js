@@ -5,6 +5,7 @@
 // - `fork`: the number of the fork that a click has put in place of the original, or null.
 // - `kept`: the user has gone back to the original, and the kernel still has the fork. `fork` is null then.
 // - `viewTime`: the past time that is shown, or null for the present.
+// - `meta.explanation`: the button Explain is replaying the run. A replay is a fork too, but has no such line.
 // - `meta.caveat`: whether `origin` contains the warning that counts can be wrong.
 
 import { h, setAttribute, setText } from "../../groupkit/pictures/js/base/drawing.js";
@@ -71,7 +72,7 @@ export class OriginLine {
     );
     setAttribute(this.line, "title", text);
     setText(this.other, kept ? "Back to the fork" : "Back to the original");
-    this.element.hidden = !text;
+    this.element.hidden = !text || Boolean(meta.explanation);
     this.other.hidden = fork === null && !kept;
     this.close.hidden = !kept;
     // While the past is shown, controls.css hides both buttons: the user has to return to the present first.

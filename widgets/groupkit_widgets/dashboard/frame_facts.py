@@ -15,6 +15,8 @@ from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.sim.faults import repairs
 from groupkit.sim.recorder import Recorder
 from groupkit.timeline.recording import Recording
+from groupkit.timeline.schema import KIND, TIME
+from groupkit.timeline.sentences import feed_sentence
 from groupkit_widgets.dashboard.clicked_reads import answer_labels
 from groupkit_widgets.dashboard.frames import (
     JsonList,
@@ -45,8 +47,26 @@ def status(network: Network, view: JsonObject, *, broken: bool, caption: str) ->
         caption=caption,
         answers=answer_labels(network),
         clients=len(network.clients) if isinstance(network, Cluster) else None,
-        cells=getattr(jupyter_shell(), "execution_count", 0),
+        cells=cell_count(),
     )
+
+
+def cell_count() -> int:
+    """Returns a number that increases whenever the notebook runs a cell. Outside a notebook, it is 0."""
+    return getattr(jupyter_shell(), "execution_count", 0)
+
+
+def last_fault(network: Network) -> str:
+    """Returns the time and the sentence of the newest fault or repair, or "" if there has been none."""
+    for row in reversed(run_of(network).world.history):
+        if row[KIND] == "fault":
+            return f"at {time_text(row[TIME])}: {feed_sentence(row)}"
+    return ""
+
+
+def time_text(time: float) -> str:
+    """Formats a virtual time for a sentence, as ``formatTime`` does on the page."""
+    return f"{time:.{2 if time < 10 else 1}f} s"
 
 
 def _pace_as_json(pace: float) -> float:

@@ -2,7 +2,7 @@
 
 ``groupkit/pictures/js/run/store.js`` reads these keys, so change both sides. Saved pages have many of them, too, and
 ``groupkit/pictures/page/json_data.py`` describes the layout of their values. Times are virtual seconds.
-``LiveWidget._send_frame`` adds the number of the frame, and to a full frame what only the widget knows.
+``LiveWidget._send_frame`` adds the number of the frame, and the keys that only the widget and its ``Selection`` know.
 """
 
 from typing import Any, Literal, TypedDict

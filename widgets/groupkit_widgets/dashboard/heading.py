@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
+import weakref
+from uuid import uuid4
+
 from groupkit import Network
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.timeline.sentences import counted
+
+# A page uses these ids to find the widgets of the same cluster. ``id(cluster)`` could repeat in another kernel.
+_ids: weakref.WeakKeyDictionary[Network, str] = weakref.WeakKeyDictionary()
 
 
 class Heading:
     """Names a cluster as it was called when its widget was made. It still works after the cluster has been freed."""
 
     def __init__(self, cluster: Network) -> None:
-        self._cluster_id = id(cluster)  # A page sees by this number which widgets show the same cluster.
+        self._cluster_id = _ids.setdefault(cluster, uuid4().hex)
         self._variable = _variable_of(cluster)
         self._seed = cluster.timeline.meta.get("seed")
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from groupkit import Network
-from groupkit_widgets.dashboard import answers, past
+from groupkit_widgets.dashboard import answers, frame_facts, past
 from groupkit_widgets.dashboard.pages import Request
 from groupkit_widgets.dashboard.past_machines import machines_around
 from groupkit_widgets.dashboard.selection import Selection
@@ -65,6 +65,10 @@ def _clicks_as_cell(query: Query) -> Answer:
     return {"k": "cell", "text": "\n".join(query.selection.actions.script.lines)}
 
 
+def _cell_count(query: Query) -> Answer:
+    return {"k": "cells", "count": frame_facts.cell_count()}
+
+
 # By the name in the field "do" of the request.
 QUERIES: Final[dict[str, Callable[[Query], Answer | Iterator[Answer]]]] = {
     "message": _message,
@@ -74,4 +78,5 @@ QUERIES: Final[dict[str, Callable[[Query], Answer | Iterator[Answer]]]] = {
     "past": _earlier_rows,
     "recipe": _cluster_as_cell,
     "script": _clicks_as_cell,
+    "cells": _cell_count,
 }

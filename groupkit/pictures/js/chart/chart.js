@@ -9,6 +9,7 @@
 // - `handleTime`: the time that the user has chosen, even if its events are not loaded yet.
 // - `closeUp`: a `CloseUp`, or null for the whole run. Raising `version` asks for a new drawing.
 // - `canFork`: the widget has controls and has not ended, so it can repeat the run with a change (a fork).
+// - `meta.explanation`: present while the button Explain replays a part of the run.
 // - `meta.election`: the shortest election timeout. `meta.fork` has the bars and commits of a fork's original run.
 // - `history.first`: where the chart begins. Before `history.start`, the page has only samples (the outline).
 // - `history.group`, `history.steps`: the committed index over time, of the group and by peer.
@@ -222,6 +223,16 @@ export class ChartPanel extends CanvasPanel {
     return "Whole run";
   }
 
+  /** @type {(band: Band) => boolean} whether a click on this band zooms to it */
+  canZoomTo() {
+    return !this.isZoomed;
+  }
+
+  /** @type {(band: Band) => number} the time that a close-up of this band includes before and after it */
+  marginAround({ start, end }) {
+    return Math.max(end - start, this.store.meta.election);
+  }
+
   /**
    * Shows an outage with as much time before and after it, or without one the last seconds.
    * @param {Band | null} band
@@ -229,8 +240,9 @@ export class ChartPanel extends CanvasPanel {
   zoomTo(band) {
     const { election } = this.store.meta;
     if (!band) return this.show({ span: ELECTIONS * election, end: null });
-    const { start, end } = bandUntil(band, this.now);
-    const margin = Math.max(end - start, election);
+    const shown = bandUntil(band, this.now);
+    const { start, end } = shown;
+    const margin = this.marginAround(shown);
     if (this.store.playing) this.store.lookAt(start - margin); // or the close-up would follow the handle at once
     this.show({ span: end - start + 2 * margin, end: end + margin });
   }
@@ -293,8 +305,8 @@ export class ChartPanel extends CanvasPanel {
    * @type {(x: number, y: number) => boolean}
    */
   zoomAt(x, y) {
-    const band = this.isZoomed ? undefined : this.bandAt(x, y);
-    if (band) {
+    const band = this.bandAt(x, y);
+    if (band && this.canZoomTo(band)) {
       this.zoomTo(band);
       return true;
     }
@@ -432,9 +444,19 @@ export class ChartPanel extends CanvasPanel {
     this.heading.classList.toggle("gk-close-up", isZoomed);
     setData(this.below, { safe: !isZoomed && !cause && Boolean(safe) });
 
-    if (isZoomed) this.writeCloseUpHeading(low, high, content);
+    const { explanation } = this.store.meta;
+    if (explanation) this.writeReplayHeading(explanation);
+    else if (isZoomed) this.writeCloseUpHeading(low, high, content);
     else this.writeRunHeading(low, content.now);
-    setAttribute(this.heading, "title", [isZoomed ? "" : texts[0], this.below.textContent].filter(Boolean).join("\n"));
+    const fullHeadline = isZoomed || explanation ? "" : texts[0];
+    setAttribute(this.heading, "title", [fullHeadline, this.below.textContent].filter(Boolean).join("\n"));
+  }
+
+  /** @param {{start: number}} explanation The run's headline is omitted, because it could be about another outage. */
+  writeReplayHeading({ start }) {
+    this.fitHeadline([`Replay from ${formatTime(start)}`], "");
+    setText(this.below, "");
+    setData(this.below, { safe: false });
   }
 
   /** @type {(low: number, high: number, content: Content) => void} */
@@ -496,7 +518,7 @@ export class ChartPanel extends CanvasPanel {
     const shownTime = looksBack ? this.shownTime : content.now; // the clock has run on since the chart was laid out
     const outside = shownTime < time.low - time.unit || shownTime > time.high + time.unit;
     if (outside && (looksBack || this.isZoomed) && !this.drag) return { shapes: [], covers: () => false };
-    const text = looksBack ? `‹ ${formatTime(shownTime)} ›` : "‹ now";
+    const text = looksBack ? `‹ ${formatTime(shownTime)} ›` : store.meta.explanation ? "‹ replay" : "‹ now";
     const [x, half] = [looksBack ? time.clipped(shownTime) : time.last + MARGIN, measure(text, SIZE) / 2 + 5];
     const [middle, y] = [clamp(x, half, time.last + MARGIN - half), axis + 11];
     const knob = (/** @type {string} */ colour, /** @type {number} */ opacity) =>
@@ -535,7 +557,7 @@ export class ChartPanel extends CanvasPanel {
     const open = x >= time.first && !this.menu.element && !this.drag;
     setAttribute(this.tip, "data-open", open ? "yes" : "no");
     const [faults, band] = open ? [this.faultsAt(x, y), this.bandAt(x, y)] : [[]];
-    const [fault, zooms] = [faults.at(0), faults.length > MOST_LISTED || (band && !this.isZoomed)];
+    const [fault, zooms] = [faults.at(0), faults.length > MOST_LISTED || (band && this.canZoomTo(band))];
     this.canvas.style.cursor = zooms ? "zoom-in" : fault && this.canLeaveOut(fault) ? "pointer" : "";
     if (!open) return;
     setText(this.tip, [...this.factsAt(chart, x, y), zooms ? "Click to zoom" : ""].filter(Boolean).join(". "));

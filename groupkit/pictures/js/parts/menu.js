@@ -212,11 +212,11 @@ export function linkItems(store, a, b) {
 export function pastText(store, { peer, crossing, bond = crossing?.[0] }) {
   const cluster = store.cluster();
   const what = peer ? peerText(cluster.peers.get(peer)) : linkText(cluster, store.meta, ...bond);
-  return `${what}\nThis is the past, ${formatTime(store.viewTime)}: it cannot be changed.`;
+  return `${what}\nThis is the past, ${formatTime(store.clock())}: it cannot be changed.`;
 }
 
 export const pastItems = (store) => [
-  ["Back to now", () => store.backToNow()],
+  store.meta.explanation ? ["Close", () => {}] : ["Back to now", () => store.backToNow()],
   ...(store.canFork ? [["Try another future", () => store.tryAnotherFuture()]] : []),
 ];
 
@@ -227,7 +227,7 @@ export function messageTitle({ kind, src, dst, term }) {
 
 function messageItems(store, message) {
   const inFlight = !store.lossOf(message) && message.arrival > store.time;
-  if (store.viewTime !== null || store.ended || !inFlight) return [["Close", () => {}]];
+  if (store.isReadOnly || store.ended || !inFlight) return [["Close", () => {}]];
   const { number } = message;
   const { timeouts } = store.meta;
   const short = Number((usualLatency(store.latest, store.meta, message.src, message.dst)[1] * 4).toPrecision(1));
@@ -246,7 +246,7 @@ function messageItems(store, message) {
 // The clock is paused while this menu is open: otherwise the message would arrive before anybody has read it.
 export function openMessageMenu(panel, message, point) {
   const { store, menu } = panel;
-  const past = store.viewTime !== null;
+  const past = store.isReadOnly;
   const running = store.running && !past;
   const times = `sent ${message.sent.toFixed(4)} s, arrives ${message.arrival.toFixed(4)} s`;
   const head = [`${messageTitle(message)} (message ${message.number})`, times];

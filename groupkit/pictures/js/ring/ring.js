@@ -220,7 +220,7 @@ export class RingPanel extends CanvasPanel {
     const { store } = this;
     if (event.ctrlKey && this.menu.element) return; // on a Mac, a Ctrl-click has just opened the menu
     this.isClicked = true; // the pointer rests there, and its hint would hide what follows
-    if (event.ctrlKey || target.message || target.crossing || store.viewTime !== null) this.openMenu(event, target);
+    if (event.ctrlKey || target.message || target.crossing || store.isReadOnly) this.openMenu(event, target);
     else if (target.peer && (event.shiftKey || store.picked.size)) this.togglePicked(target.peer);
     else if (target.peer) store.call(clickVerb(store, target.peer), target.peer);
     else store.call(cutDirections(store.latest, ...target.bond) ? "heal" : "cut", ...target.bond);
@@ -233,7 +233,7 @@ export class RingPanel extends CanvasPanel {
     const point = event.clientX ? pointIn(this.box, event) : this.centreOf(target);
     const { store } = this;
     if (target.message) openMessageMenu(this, target.message, point);
-    else if (store.viewTime !== null) this.menu.open(pastText(store, target), ...point, pastItems(store));
+    else if (store.isReadOnly) this.menu.open(pastText(store, target), ...point, pastItems(store));
     else if (target.peer) this.menu.open(peerText(store.latest.peers.get(target.peer)), ...point, peerItems(this, target.peer));
     else if (target.crossing) this.menu.open("Links cross here", ...point, target.crossing.map((ends) => cutItem(store, ...ends)));
     else this.menu.open(`link ${target.bond.join(" – ")}`, ...point, linkItems(store, ...target.bond));
@@ -270,7 +270,7 @@ export class RingPanel extends CanvasPanel {
     }
     const inside = [...this.ring.spots].filter(([, spot]) => encloses(lasso, spot.x, spot.y)).map(([name]) => name);
     if (!inside.length || inside.length === this.ring.spots.size) return;
-    if (this.store.viewTime === null) this.store.call("partition", inside);
+    if (!this.store.isReadOnly) this.store.call("partition", inside);
     else this.openMenu(event, { peer: inside[0] });
   }
 
@@ -297,10 +297,10 @@ export class RingPanel extends CanvasPanel {
   }
 
   hintFor({ peer, bond, message, crossing }) {
-    const { latest, meta, viewTime } = this.store;
+    const { latest, meta, isReadOnly } = this.store;
     if (message) return `${message.src} → ${message.dst}: ${message.brief || message.kind} · click: read, drop, delay, copy`;
     if (crossing) return "links cross here: click to choose one";
-    if (viewTime !== null) return peer ? peerText(this.store.cluster().peers.get(peer)) : linkText(this.store.cluster(), meta, ...bond);
+    if (isReadOnly) return peer ? peerText(this.store.cluster().peers.get(peer)) : linkText(this.store.cluster(), meta, ...bond);
     if (bond) return `${linkText(latest, meta, ...bond)}: click to ${cutDirections(latest, ...bond) ? "heal" : "cut"} · right click: more`;
     return `${[peer, ...faultLabels(latest.peers.get(peer) ?? {})].join(", ")}: click to ${clickVerb(this.store, peer)} · right click: more`;
   }

@@ -5,6 +5,7 @@
 // values from the kernel, since they are older. So both sides end with the same values.
 //
 // The rewound time lives in the store, where all panels read and change it. `reportTime` notices such a change.
+// A linked dashboard can also change it; see widgets/groupkit_widgets/time_link.js.
 // Times are virtual seconds.
 
 /** @typedef {[start: number, end: number | null]} TimeWindow A null end is now. With it, a negative start counts from now. */
@@ -27,6 +28,11 @@ export class SharedView {
   agreedTime = null;
   /** @type {number | null} the number of the last notice, until it is answered */
   awaited = null;
+  hasUnsentTime = false; // A linked dashboard has changed `time`, and the kernel has not been told yet.
+  /** @type {number | null} the time of a replay in a linked dashboard. It is shown instead of `time`, but never reported */
+  replayTime = null;
+  /** @type {(isGesture: boolean) => void} called when the user has moved the time, or while the plot plays the past */
+  onUserMove = () => {};
   exactFrom = Infinity; // From here on the history has every commit, although the store may have dropped the rows.
   /** @type {ReturnType<typeof setTimeout> | null} while it is set, no rows are loaded */
   waitForCalm = null;
@@ -75,9 +81,16 @@ export class SharedView {
     this.loadRows();
   }
 
+  /** @param {number | null} time that the user has chosen in the plot; null is the present */
+  rewind(time) {
+    this.replayTime = null;
+    this.store.lookAt(time);
+    this.onUserMove(true);
+  }
+
   // Returns to the whole run and the present.
   reset() {
-    this.store.lookAt(null);
+    this.rewind(null);
     this.window = WHOLE_RUN;
     this.time = this.agreedTime = null;
     this.send({ window: this.window, time: null });
@@ -86,10 +99,12 @@ export class SharedView {
   // A drag changes the time with each drawing. Only one such notice is on its way, so a slow observer gets no backlog.
   reportTime() {
     const time = this.storeTime;
-    if (time === this.agreedTime || this.awaited !== null) return;
+    const hasMoved = time !== this.agreedTime;
+    if (!(hasMoved || this.hasUnsentTime) || this.awaited !== null) return;
 
+    if (hasMoved) this.time = time === null ? null : rounded(time);
     this.agreedTime = time;
-    this.time = time === null ? null : rounded(time);
+    this.hasUnsentTime = false;
     this.send({ time: this.time });
   }
 
@@ -97,6 +112,24 @@ export class SharedView {
   send(changes) {
     this.store.request({ do: "view", ...changes });
     this.awaited = this.store.number;
+  }
+
+  // -- from a linked dashboard
+
+  /** @param {number | null} time that the user has chosen there. A plot that is out of view may not have it yet */
+  follow(time) {
+    this.store.playing = 0;
+    this.replayTime = null;
+    this.time = time === null ? null : rounded(time);
+    this.hasUnsentTime = true;
+    this.showTime();
+    this.reportTime();
+  }
+
+  /** @param {number | null} time that its replay has reached, or null when the replay has ended */
+  showReplay(time) {
+    this.replayTime = time;
+    if (this.storeTime === this.agreedTime) this.showTime();
   }
 
   // -- from the kernel
@@ -111,7 +144,7 @@ export class SharedView {
     if (k === "full") this.forgetRows();
     // The kernel may have lost a notice, if this page has lost frames.
     if (isAnswer || k === "full") this.awaited = null;
-    if (view && this.awaited === null) Object.assign(this, view);
+    if (view && this.awaited === null) Object.assign(this, view, this.hasUnsentTime && { time: this.time });
 
     if (this.storeTime === this.agreedTime) this.showTime();
     this.reportTime();
@@ -120,7 +153,8 @@ export class SharedView {
 
   // A time that has not come yet shows the present. A page that was out of view may be behind the kernel, too.
   showTime() {
-    const { store, time } = this;
+    const { store } = this;
+    const time = this.replayTime ?? this.time;
     const wanted = time !== null && time <= store.time ? Math.max(time, store.oldest) : null;
     if (wanted !== this.storeTime) store.lookAt(wanted);
     this.agreedTime = this.storeTime;

@@ -311,7 +311,12 @@ export class Store {
 
   // Only a widget with controls can act on a fork.
   get canFork() {
-    return Boolean(this.copyText) && !this.ended;
+    return Boolean(this.copyText) && !this.ended && !this.meta.explanation;
+  }
+
+  // Whether the past or a replay is shown. Clicks cannot change either.
+  get isReadOnly() {
+    return this.viewTime !== null || Boolean(this.meta.explanation);
   }
 
   tryAnotherFuture() {

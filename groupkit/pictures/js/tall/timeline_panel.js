@@ -2,7 +2,8 @@
 //
 // The other charts have a close-up, which belongs to the page and ends with the next cell. This one shows the window of
 // `store.view` (run/shared_view.js), and each gesture that would open a close-up sets that window. A drag in the plot
-// selects a window. A drag on the axis or on the handle's line rewinds. Of a crowded run, the whole run is a summary.
+// selects a window. A click on an outage or the axis rewinds, as does a drag on the axis or on the handle's line. Of a
+// crowded run, the whole run is a summary.
 
 import { clamp, formatTime, h, pointIn, setAttribute, setData, setText } from "../base/drawing.js";
 import { SIZE, area, label, line, pill, rectangle } from "../base/shapes.js";
@@ -14,18 +15,19 @@ import { nothingSeen } from "./tall_chart.js";
 import { LeadershipPanel } from "./tall_panels.js";
 import { timelineSummary } from "./tall_summary.js";
 import { timelineChart } from "./timeline_chart.js";
-import { moved, roundedIn, windowAround, windowFrom, zoomed } from "./window_moves.js";
+import { moved, roundedIn, timeInside, windowAround, windowFrom, zoomed } from "./window_moves.js";
 import { findingsIn, laterText, stretchText } from "./window_words.js";
 
 /** @import {Measure, Scale, Shape} from "../base/shapes.js" */
 /** @import {CloseUp} from "../chart/chart.js" */
-/** @import {Chart, Content} from "../chart/chart_layout.js" */
+/** @import {Band, Chart, Content} from "../chart/chart_layout.js" */
 /** @import {SharedView} from "../run/shared_view.js" */
 
 const LEAST_SPAN = 1e-3; // seconds on the axis
 const OPEN_FUTURE = 10; // seconds on the axis of a window that has not begun, and has no end
 const LEAST_SELECTION = 8; // pixels
 const MOST_FINDINGS = 2; // in the headline
+const MIN_ZOOM = 1.1; // A click on an outage changes a window only if that enlarges the outage by this factor.
 const KEY_MOVE = 0.25; // the share of the window by which a key moves it
 
 export class TimelinePanel extends LeadershipPanel {
@@ -53,7 +55,7 @@ export class TimelinePanel extends LeadershipPanel {
     this.later = h("span", { class: "gk-later", role: "status" });
     this.initialButton = linkButton("Initial window", "initial-window", () => this.showInitialWindow());
     this.zoomButton.before(this.later, this.initialButton);
-    this.advice = h("span", {}, "Drag to select, drag the axis to rewind, double-click to reset");
+    this.advice = h("span", {}, "Click an outage or the axis to rewind, drag to select, double-click to reset");
     this.downloadButton = linkButton("Download PNG", "download", () => {});
     this.element.append(h("div", { class: "gk-plot-foot" }, this.advice, this.hint, this.downloadButton));
 
@@ -115,6 +117,15 @@ export class TimelinePanel extends LeadershipPanel {
     else this.view.choose(windowFrom(closeUp.end - closeUp.span, closeUp.end));
   }
 
+  /** @param {Band} band */
+  canZoomTo(band) {
+    if (!this.isZoomed) return true;
+
+    const [low, high] = this.stretch();
+    const span = band.end - band.start + 2 * this.marginAround(band);
+    return band.look === "outage" && span * MIN_ZOOM < high - low;
+  }
+
   showInitialWindow() {
     this.view.setWindow(this.view.initialWindow);
     this.box.focus({ preventScroll: true }); // The button is about to be hidden.
@@ -166,7 +177,14 @@ export class TimelinePanel extends LeadershipPanel {
     const selected = selectedStretch(selection);
     if (selected) this.view.choose(windowFrom(selected.low, selected.high));
     else if (this.isSummary) this.enlarge(timeAt(selection.time, x));
-    else this.zoomAt(x, y);
+    else this.click(timeAt(selection.time, x), x, y);
+  }
+
+  /** @type {(time: number, x: number, y: number) => void} */
+  click(time, x, y) {
+    const band = this.bandAt(x, y);
+    this.zoomAt(x, y);
+    if (band?.look === "outage") this.view.rewind(timeInside(band, time));
   }
 
   /** @param {number | null} time in the summary or the overview of a crowded run */
@@ -180,7 +198,7 @@ export class TimelinePanel extends LeadershipPanel {
   lookAt(time, x) {
     const isNow = x >= time.last - AIM && this.reaches(this.now);
     const moment = roundedIn(timeAt(time, x), (time.high - time.low) / 10);
-    this.store.lookAt(isNow || moment > this.now ? null : moment);
+    this.view.rewind(isNow || moment > this.now ? null : moment);
   }
 
   /** @param {KeyboardEvent} event */
@@ -190,10 +208,17 @@ export class TimelinePanel extends LeadershipPanel {
     const [low, high] = this.stretch();
     const direction = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
     if (event.key === "0") this.view.reset();
-    else if (event.key === "End") this.store.lookAt(null);
-    else if (!(event.shiftKey && direction)) return super.key(event);
+    else if (event.key === "End") this.view.rewind(null);
+    else if (!(event.shiftKey && direction)) return this.inheritedKey(event);
     else if (this.isZoomed) this.view.choose(moved({ low, high }, direction * KEY_MOVE, this.now));
     event.preventDefault();
+  }
+
+  /** @param {KeyboardEvent} event The base class changes the store's time directly, so the view has to be told. */
+  inheritedKey(event) {
+    const before = this.view.storeTime;
+    super.key(event);
+    if (this.view.storeTime !== before) this.view.rewind(this.view.storeTime);
   }
 
   // -- drawing
@@ -274,7 +299,10 @@ export class TimelinePanel extends LeadershipPanel {
   showTip(chart) {
     super.showTip(chart);
     if (this.selection) setAttribute(this.tip, "data-open", "no");
-    if (this.pointer && !this.isOnHandle(this.pointer[0], this.pointer[1])) this.canvas.style.cursor ||= "crosshair";
+    if (!this.pointer || this.isOnHandle(this.pointer[0], this.pointer[1])) return;
+
+    const isOnOutage = this.bandAt(this.pointer[0], this.pointer[1])?.look === "outage";
+    this.canvas.style.cursor ||= isOnOutage ? "pointer" : "crosshair";
   }
 
   /** @type {(chart: Chart, x: number, y: number) => string[]} */

@@ -14,6 +14,15 @@ const STEPS = 100; // A rounded time is exact to this part of its stretch.
 /** @type {(time: number, span: number) => number} as exact as matters in a stretch of `span` seconds */
 export const roundedIn = (time, span) => Number(time.toFixed(clamp(Math.ceil(Math.log10(STEPS / span)), 0, 6)));
 
+/**
+ * Returns the rounded time inside a period that is nearest to `time`. A click may miss a narrow outage by a few pixels.
+ * @type {(period: {start: number, end: number}, time: number) => number}
+ */
+export function timeInside({ start, end }, time) {
+  const margin = (end - start) / STEPS;
+  return roundedIn(clamp(time, start + margin, end - margin), end - start);
+}
+
 /** @type {(low: number, high: number) => TimeWindow} */
 export function windowFrom(low, high) {
   const span = Math.max(SHORTEST, high - low);

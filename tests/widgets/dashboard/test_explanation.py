@@ -1,0 +1,240 @@
+"""*Explain* in the kernel: which part of a run is replayed, what the replay says, and what it leaves alone."""
+
+import asyncio
+import random
+import weakref
+from itertools import groupby
+
+import pytest
+
+from groupkit import Cluster, Counter, Network, textbook
+from groupkit.cluster.network import run_of
+from groupkit_widgets import Dashboard
+from groupkit_widgets.dashboard.episodes import episode_at
+from groupkit_widgets.dashboard.explanation import can_replay
+from groupkit_widgets.dashboard.slow_motion import SlowMotion, slow_motion_of
+from tests.fake_time import in_wall_time
+from tests.seeds import seeds
+
+LONGEST_REPLAY = 300  # seconds on the simulated wall clock
+
+
+class Transcript:
+    """Notes the sentence of slow motion after every event, so that the result does not depend on the wall clock."""
+
+    polls_after_weak_query = True
+
+    def __init__(self, cluster):
+        self.cluster, self.entries = cluster, []
+        run_of(cluster).world.watchers[self] = None
+
+    def poll(self):
+        slow_motion = slow_motion_of(self.cluster)
+        if slow_motion is not None and (sentence := slow_motion.sentence()) is not None:
+            self.entries.append((self.cluster.clock.now, sentence.text))
+
+    def end(self, error=None):
+        pass
+
+    def between(self, start, end):
+        return [text for text, _ in groupby(text for time, text in self.entries if start <= time <= end)]
+
+
+class Viewer:
+    """Clicks in a dashboard, and keeps the messages that it sends."""
+
+    def __init__(self, cluster, **options):
+        self.widget, self.sent = Dashboard(cluster, **options), []
+        self.widget.send = self.sent.append
+        self.click("open")
+
+    def click(self, name, **request):
+        self.widget._receive({"do": name, "page": "p", **request})
+
+    def explain(self, time):
+        self.click("explain", command="start", time=time)
+        assert self.sent[-1]["k"] == "done", self.sent[-1]
+        return self.widget._selection.explanation
+
+
+async def captions_of(explanation):
+    """Watches a replay to its end, and returns its captions."""
+    captions = []
+    async with asyncio.timeout(LONGEST_REPLAY):
+        while not explanation.is_over:
+            captions.append(explanation.caption(explanation.cluster))
+            await asyncio.sleep(0.5)
+    return [caption for caption, _ in groupby(captions)]
+
+
+async def paused_cluster(seconds=10, size=5, seed=7, **options):
+    cluster = Cluster(size, seed=seed, pace=1, **(options or {"machine": Counter}))
+    cluster.clock.pause()
+    await cluster.clock.advance(seconds)
+    return cluster
+
+
+def follower_of(cluster):
+    return next(peer.id for peer in cluster if peer.id != cluster.leader())
+
+
+CAUSES = {
+    "kill": lambda cluster: cluster.kill(cluster.leader()),
+    "node": lambda cluster: cluster.kill(cluster.leader()),
+    "partition": lambda cluster: cluster.partition({cluster.leader(), follower_of(cluster)}),
+    "freeze": lambda cluster: cluster.freeze(cluster.leader()),
+    "write": lambda cluster: cluster[follower_of(cluster)].group.feed(Counter.Increment(1)),
+}
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.parametrize("cause", CAUSES)
+def test_a_replay_gives_the_sentences_of_the_live_run(cause, seed):
+    async def main(_):
+        cluster = await paused_cluster(seed=seed, **({"node": textbook.Raft} if cause == "node" else {}))
+        if cause != "node":
+            cluster.client(every=0.5)
+        await cluster.clock.advance(2.25)
+        SlowMotion(cluster, owner="test").start()
+        live, began = Transcript(cluster), cluster.clock.now
+        cluster.clock.resume()
+        CAUSES[cause](cluster)
+        await cluster.clock.sleep(15)
+        cluster.clock.pause()
+
+        outages = cluster.timeline.between(began).outages()
+        effect_ends = outages["end"].iloc[0] if len(outages) else began + 1
+        explanation = Viewer(cluster).explain(random.Random(seed).uniform(began, effect_ends))
+        replayed = Transcript(explanation.cluster)
+        await captions_of(explanation)
+
+        end = explanation.cluster.clock.now
+        assert began - 1 < explanation.episode.start < began and (cause == "write" or end >= effect_ends)
+        assert replayed.between(began, end) == live.between(began, end) and len(live.between(began, end)) >= 3
+        assert explanation.cluster.timeline.until(end).digest() == cluster.timeline.until(end).digest()
+
+    in_wall_time(main)
+
+
+def test_the_replay_begins_at_the_cause_of_the_chosen_time():
+    async def main(_):
+        cluster = await paused_cluster(size=3)
+        cluster.client(every=1)
+        leader, follower = cluster.leader(), follower_of(cluster)
+        for action in [
+            lambda: cluster[leader].group.feed(Counter.Increment(1)),  # at 10 s
+            lambda: [cluster.kill(leader), cluster.kill(follower)],  # at 30 s
+            lambda: cluster.restart(follower),  # at 50 s
+        ]:
+            action()
+            await cluster.clock.advance(20)
+
+        def cause_at(time):
+            episode = episode_at(cluster.timeline, time)
+            return episode and (episode.cause.kind, round(episode.cause.time))
+
+        assert [cause_at(time) for time in (9.5, 10, 12)] == [("request", 10)] * 3
+        assert [cause_at(time) for time in (30, 35, 49)] == [("fault", 30)] * 3
+        assert cause_at(50.1) == ("fault", 50)
+        assert cause_at(20) is None and cause_at(68) is None, "the requests of a client are routine"
+        assert cause_at(cluster.timeline.leadership()["start"].min())[0] == "election"
+        assert episode_at(cluster.timeline, 49).earliest_end < 35, "it does not sit through the whole outage"
+
+    in_wall_time(main)
+
+
+def test_a_fault_without_a_scene_is_named_and_the_replay_stops_before_the_next_one():
+    async def main(_):
+        cluster = await paused_cluster()
+        follower = follower_of(cluster)
+        cluster.kill(follower)
+        await cluster.clock.advance(2)
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(5)
+
+        explanation = Viewer(cluster).explain(10.5)
+        before, after = await captions_of(explanation)
+        assert before.startswith(f"Coming up at 10.0 s: {follower} ") and after.startswith(f"At 10.0 s: {follower} ")
+        assert 11.9 < explanation.cluster.clock.now < 12
+
+    in_wall_time(main)
+
+
+@pytest.mark.parametrize("in_fork", [False, True])
+@pytest.mark.parametrize("slow", [False, True])
+def test_a_replay_leaves_the_cluster_the_fork_the_switch_and_the_still_alone(in_fork, slow):
+    async def main(_):
+        cluster = await paused_cluster(size=3)
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(6)
+        viewer = Viewer(cluster, slow_motion=slow)
+        if in_fork:
+            viewer.click("fork", time=15.0)
+        selection = viewer.widget._selection
+        source = selection.network
+
+        def state():
+            clock, script = source.clock, list(selection.actions.script.lines)
+            run = selection.network, source.timeline.digest(), clock.now, clock.paused, clock.pace
+            return *run, slow_motion_of(source), script, viewer.widget._still()
+
+        before = state()
+        replay = weakref.ref(viewer.explain(10.5).cluster)
+        await asyncio.sleep(4)
+        viewer.click("explain", command="pause")
+        paused_at = replay().clock.now
+        await asyncio.sleep(60)
+        assert replay().clock.now == paused_at > 10 and state() == before
+
+        viewer.click("explain", command="end")
+        viewer.click("explain", command="resume")  # This click comes too late.
+        await asyncio.sleep(1)
+        assert state() == before and (slow_motion_of(source) is not None) == slow
+        assert replay() is None or replay().view()["ended"]
+
+    in_wall_time(main)
+
+
+@pytest.mark.parametrize("what", ["page", "widget", "cluster"])
+def test_the_replay_ends_when_something_is_closed(what):
+    async def main(_):
+        cluster = await paused_cluster(size=3)
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(6)
+        viewer = Viewer(cluster)
+        viewer.click("show")
+        replay = viewer.explain(10.5).cluster
+        {"page": lambda: viewer.click("close"), "widget": viewer.widget.close, "cluster": cluster.close}[what]()
+        await asyncio.sleep(1)
+        assert replay.view()["ended"] and viewer.widget._selection.explanation is None
+
+    in_wall_time(main)
+
+
+def test_the_progress_of_the_preparation_is_sent(monkeypatch):
+    monkeypatch.setattr("groupkit.cluster.replays.playback.SLICE", 10)
+
+    async def main(_):
+        cluster = await paused_cluster(size=3)
+        cluster.kill("a")
+        await cluster.clock.advance(1)
+        viewer = Viewer(cluster)
+        viewer.explain(10.5)
+        percents = [message["percent"] for message in viewer.sent if message["k"] == "forking"]
+        assert len(percents) > 3 and percents == sorted(percents)
+
+    in_wall_time(main)
+
+
+def test_a_run_that_cannot_be_forked_cannot_be_replayed():
+    async def main(_):
+        cluster = await paused_cluster(1, size=3)
+        assert can_replay(cluster)
+        cluster.at(5, "drop", lambda message: False)
+        assert not can_replay(cluster) and not can_replay(cluster)
+        network = Network()
+        network.add_peer("a").groups.with_key("key").with_state_machine(Counter).join()
+        assert not can_replay(network)
+
+    in_wall_time(main)

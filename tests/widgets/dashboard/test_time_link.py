@@ -1,0 +1,253 @@
+"""Plots and dashboards in one browser tab, with their JavaScript in Node.js: the shared time, and *Explain*."""
+
+import asyncio
+import itertools
+import json
+from collections import deque
+from math import inf
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from groupkit import Cluster, Counter
+from groupkit_widgets import Dashboard, TimelinePlot
+from groupkit_widgets.dashboard import frame_facts
+from tests.fake_time import in_wall_time
+from tests.page import ask_node
+
+SCRIPT = Path(__file__).parents[2] / "js" / "linked_page.js"
+TABS = itertools.count()
+
+
+class Tab:
+    """A browser tab. Messages wait in both directions until ``settle``, as they do while the kernel is busy."""
+
+    def __init__(self, **widgets):
+        self.number, self.widgets, self.shown = next(TABS), widgets, {}
+        self.to_page = deque()
+        self.to_kernel = deque((name, {"do": "open", "page": name}) for name in widgets)
+        for name, widget in widgets.items():
+            widget.send = lambda message, name=name: self.to_page.append((name, json.loads(json.dumps(message))))
+        self.deliver()
+
+    def do(self, name, **step):
+        is_plot = isinstance(self.widgets[name], TimelinePlot)
+        self.shown = ask_node({"tab": self.number, "name": name, "isPlot": is_plot, **step}, SCRIPT)
+        self.to_kernel += [(sender, request) for sender, state in self.shown.items() for request in state["sent"]]
+
+    def settle(self, hidden=()):
+        """Lets each widget that is not ``hidden`` send an update, and delivers all messages."""
+        for name, widget in self.widgets.items():
+            widget._pages.get_or_add(name).is_visible = name not in hidden
+            widget._tick()
+            widget._cancel_tick()
+        self.deliver()
+
+    def deliver(self):
+        for _ in range(100):
+            if self.to_page:
+                name, message = self.to_page.popleft()
+                self.do(name, message=message)
+            elif self.to_kernel:
+                name, request = self.to_kernel.popleft()
+                self.widgets[name]._receive(request)
+                self.widgets[name]._cancel_tick()
+            else:
+                return
+        pytest.fail("the page and the kernel never stop talking")
+
+    def times(self):
+        return [self.shown[name]["time"] for name in self.widgets]
+
+
+@pytest.fixture
+def shell(monkeypatch):
+    """A notebook's shell. To run a cell, increase its ``execution_count``."""
+    shell = SimpleNamespace(execution_count=1)
+    monkeypatch.setattr(frame_facts, "jupyter_shell", lambda: shell)
+    return shell
+
+
+async def failover():
+    """Returns a cluster that is paused at 20 s. Its leader was killed at 6 s."""
+    cluster = Cluster(3, machine=Counter, seed=7, pace=1)
+    cluster.clock.pause()
+    await cluster.clock.advance(6)
+    cluster.kill(cluster.leader())
+    await cluster.clock.advance(14)
+    return cluster
+
+
+async def linked():
+    cluster = await failover()
+    plot = TimelinePlot(cluster)
+    tab = Tab(plot=plot, dashboard=Dashboard(cluster))
+    tab.do("plot", rewind=6.5)
+    tab.settle()
+    return cluster, plot, tab
+
+
+def test_only_a_gesture_in_the_plot_starts_the_link_and_then_either_widget_moves_both():
+    async def main(_):
+        cluster = await failover()
+        plot = TimelinePlot(cluster)
+        tab = Tab(plot=plot, dashboard=Dashboard(cluster))
+        tab.do("dashboard", rewind=3)
+        plot.time = 4
+        tab.settle()
+        assert tab.times() == [4, 3]
+
+        tab.do("plot", rewind=5.9, outage={"start": 6, "end": 8})  # The click misses the outage slightly.
+        assert tab.times() == [6.02, 6.02] and plot.time == 4, "the kernel is not involved"
+        for name, time in [("dashboard", 9), ("dashboard", None), ("dashboard", 2), ("plot", None), ("plot", 7)]:
+            tab.do(name, rewind=time)
+            tab.settle()
+            assert tab.times() == [time, time] and plot.time == (time or inf)
+
+        plot.time = 12
+        tab.settle()
+        assert tab.times() == [12, 7]
+
+    in_wall_time(main)
+
+
+def test_two_plots_stay_independent_and_other_clusters_and_forks_are_left_alone():
+    async def main(_):
+        cluster, other = await failover(), await failover()
+        plots = {"one": TimelinePlot(cluster), "two": TimelinePlot(cluster)}
+        tab = Tab(**plots, dashboard=Dashboard(cluster), other=Dashboard(other))
+        tab.do("one", rewind=5)
+        tab.do("two", rewind=7)
+        tab.do("dashboard", rewind=8)
+        tab.settle()
+        assert tab.times() == [5, 8, 8, None]
+
+        tab.do("dashboard", click="Try another future")
+        tab.settle()
+        tab.do("one", rewind=3)
+        assert tab.times() == [3, 8, None, None]
+
+    in_wall_time(main)
+
+
+def test_a_new_cell_ends_the_link_but_one_that_was_already_running_does_not(shell):
+    async def main(_):
+        _, plot, tab = await linked()
+        shell.execution_count += 1  # This cell blocks the kernel, so the page does not hear of it.
+        tab.do("plot", rewind=7)
+        tab.settle()
+        assert tab.times() == [7, 7]
+
+        shell.execution_count += 1
+        tab.settle()
+        assert tab.times() == [7, None]
+        tab.do("dashboard", rewind=3)
+        tab.settle()
+        assert tab.times() == [7, 3] and plot.time == 7
+
+    in_wall_time(main)
+
+
+@pytest.mark.parametrize(("moved", "hidden"), [("plot", "dashboard"), ("dashboard", "plot")])
+def test_a_widget_that_was_out_of_view_catches_up_with_the_chosen_time(moved, hidden):
+    async def main(_):
+        cluster, plot, tab = await linked()
+        await cluster.clock.advance(5)
+        tab.settle(hidden=[hidden])
+        tab.do(moved, rewind=23)
+        tab.settle(hidden=[hidden])
+        assert plot.time == 23
+        tab.settle()
+        assert tab.times() == [23, 23] and plot.time == 23
+
+    in_wall_time(main)
+
+
+def test_the_dashboard_reports_a_fault_that_happens_while_it_shows_the_past():
+    async def main(_):
+        cluster, _, tab = await linked()
+        assert tab.shown["dashboard"]["note"] == ""
+        cluster.isolate("a")
+        tab.settle()
+        assert tab.shown["dashboard"]["note"].startswith("Meanwhile, at 20.0 s: a ")
+        tab.do("dashboard", click="Back to now")
+        tab.do("dashboard", rewind=3)
+        assert tab.shown["dashboard"]["note"] == ""
+
+    in_wall_time(main)
+
+
+@pytest.mark.parametrize(
+    ("ending", "times"),
+    [("scene", [6.5, 6.5]), ("cell", [6.5, None]), ("button", [None, None]), ("plot", [3, 3]), ("dashboard", [3, 3])],
+)
+def test_a_replay_moves_the_handle_but_not_the_trait_and_each_ending_has_its_time(shell, ending, times):
+    async def main(_):
+        _, plot, tab = await linked()
+        changes = []
+        plot.observe(lambda change: changes.append(change.new), "time")
+        assert tab.shown["dashboard"]["offers_explain"]
+        tab.do("dashboard", click="Explain")
+        tab.settle()
+        await asyncio.sleep(4)
+        tab.do("dashboard", click="Pause")
+        tab.settle()
+        tab.settle()
+        assert tab.shown["dashboard"]["replays"] and 6 < tab.shown["plot"]["time"] != 6.5 and not changes
+
+        if ending == "scene":
+            tab.do("dashboard", click="Pause")
+            tab.settle()
+            while not tab.widgets["dashboard"]._selection.explanation.is_over:
+                await asyncio.sleep(1)
+        elif ending == "cell":
+            shell.execution_count += 1
+        elif ending == "button":
+            tab.do("dashboard", click="Back to now")
+        else:
+            tab.do(ending, rewind=3)
+        tab.settle()
+        assert not tab.shown["dashboard"]["replays"] and tab.times() == times
+        assert changes == ([] if times[0] == 6.5 else [times[0] or inf])
+
+    in_wall_time(main)
+
+
+def test_explain_can_be_cancelled_has_nothing_to_say_or_is_not_offered():
+    async def main(_):
+        cluster, _, tab = await linked()
+        tab.do("dashboard", click="Explain")
+        tab.do("dashboard", click="Back to now")  # The kernel is still preparing the replay.
+        tab.settle()
+        assert not tab.shown["dashboard"]["replays"] and tab.times() == [None, None]
+
+        tab.do("plot", rewind=17)
+        tab.do("dashboard", click="Explain")
+        tab.settle()
+        assert tab.shown["dashboard"]["note"].startswith("Nothing to explain near 17.0 s") and tab.times() == [17, 17]
+        tab.do("plot", rewind=16)
+        assert tab.shown["dashboard"]["note"] == ""
+
+        cluster.drop(lambda message: False)
+        tab.settle()
+        assert not tab.shown["dashboard"]["offers_explain"]
+
+    in_wall_time(main)
+
+
+def test_one_click_returns_to_exactly_the_window_of_the_constructor():
+    async def main(_):
+        cluster = await failover()
+        plot, whole = TimelinePlot(cluster, window=(10 / 3, 12)), TimelinePlot(cluster)
+        tab = Tab(plot=plot, whole=whole)
+        assert not tab.shown["plot"]["offers_initial_window"]
+        plot.window = whole.window = (6, 8)
+        tab.settle()
+        assert tab.shown["plot"]["offers_initial_window"] and not tab.shown["whole"]["offers_initial_window"]
+
+        tab.do("plot", click="Initial window")
+        tab.settle()
+        assert plot.window == (10 / 3, 12) and not tab.shown["plot"]["offers_initial_window"]
+
+    in_wall_time(main)

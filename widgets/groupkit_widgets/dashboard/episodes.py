@@ -1,0 +1,126 @@
+"""Chooses the part of a run that the button *Explain* replays for a given time.
+
+Users point at an effect, such as the middle of an outage, so the replay has to begin earlier, at the cause. The cause
+is the first of these that exists:
+
+1. the latest fault or repair shortly before the time;
+2. the latest request shortly before it, other than those of background clients;
+3. the start of the outage in which the time lies;
+4. the latest start of an election shortly before the time;
+5. the first fault, request or election just after it.
+
+Inside an outage, the search begins at the start of the outage. In a long outage, a more recent fault takes precedence,
+such as the restart that makes an election possible again.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterator
+from operator import itemgetter
+from typing import Literal, NamedTuple
+
+from groupkit import Timeline
+from groupkit.sim.recorder import Row
+from groupkit.timeline.analysis.outages import Outage, outages_since
+from groupkit.timeline.analysis.timers import election_time
+from groupkit.timeline.schema import KIND, TIME
+from groupkit.timeline.sentences import feed_sentence
+
+# These durations are multiples of the shortest election timeout.
+LOOK_BACK = 3  # A cause can be this long before its effect.
+LOOK_AHEAD = 1  # The user may point this long before an event.
+LEAD_IN = 0.25  # The replay begins this long before the cause.
+LONG_OUTAGE = 10  # The replay does not wait for the end of a longer outage.
+MAX_OVERRUN = 10  # Scenes may continue for this long after the earliest end of the replay.
+
+MICROSECOND = 1e-6  # A page rounds times to this precision.
+
+Kind = Literal["fault", "request", "election"]
+
+
+class Event(NamedTuple):
+    """Something that a replay can explain."""
+
+    time: float
+    kind: Kind
+    text: str
+
+
+class Episode(NamedTuple):
+    """The part of a run to replay, in virtual seconds.
+
+    The replay ends at the first time from ``earliest_end`` on at which slow motion shows no scene, and at
+    ``latest_end`` in any case.
+    """
+
+    start: float
+    cause: Event
+    earliest_end: float
+    latest_end: float
+
+
+def episode_at(run: Timeline, time: float) -> Episode | None:
+    """Returns the episode that explains ``time``, or None if nothing happened near that time."""
+    timeout = election_time(run.meta)
+    time = min(time + MICROSECOND, run.end)
+    outage = next(reversed(outages_since(run, time, time)), None)
+    cause = _cause_of(run, time, outage, timeout)
+    if cause is None:
+        return None
+
+    # The effects of a fault can take several timeouts to appear, whereas a request has a scene immediately.
+    earliest_end = cause.time + LOOK_BACK * timeout if cause.kind == "fault" else cause.time
+    last_included = max(time, cause.time)
+    if outage is None:
+        earliest_end = max(earliest_end, time)
+    elif outage.end - cause.time <= LONG_OUTAGE * timeout:
+        earliest_end = max(earliest_end, outage.end)
+        last_included = max(last_included, outage.end)
+
+    # A later fault would begin another episode.
+    limit = min(earliest_end + MAX_OVERRUN * timeout, run.end)
+    later = (event for event in _events(run, last_included + MICROSECOND, limit) if event.kind == "fault")
+    latest_end = next((event.time - MICROSECOND for event in later), limit)
+    return Episode(max(0.0, cause.time - LEAD_IN * timeout), cause, min(earliest_end, latest_end), latest_end)
+
+
+def _cause_of(run: Timeline, time: float, outage: Outage | None, timeout: float) -> Event | None:
+    recent = list(_events(run, time - LOOK_BACK * timeout, time))
+    if outage is None:
+        upcoming = next(_events(run, time, time + LOOK_AHEAD * timeout), None)
+        return _latest(recent, "fault") or _latest(recent, "request") or _latest(recent, "election") or upcoming
+
+    if time - outage.start > LONG_OUTAGE * timeout and (fault := _latest(recent, "fault")):
+        return fault
+    before = list(_events(run, outage.start - LOOK_BACK * timeout, outage.start + MICROSECOND))
+    return _latest(before, "fault") or _latest(before, "request") or Event(outage.start, "fault", "an outage begins")
+
+
+def _latest(events: list[Event], kind: Kind) -> Event | None:
+    return next((event for event in reversed(events) if event.kind == kind), None)
+
+
+def _events(run: Timeline, start: float, end: float) -> Iterator[Event]:
+    """Yields the events from ``start`` to ``end``, in order."""
+    rows = run.recorder.rows
+    for position in range(bisect_left(rows, start, key=itemgetter(TIME)), bisect_right(rows, end, key=itemgetter(TIME))):
+        row = rows[position]
+        is_of_client = position > 0 and rows[position - 1][KIND] == "caller"
+        if not is_of_client and (kind := _kind_of(row)):
+            yield Event(row[TIME], kind, feed_sentence(row))
+
+
+def _kind_of(row: Row) -> Kind | None:
+    match row:
+        case (_, "fault", _, _, _):
+            return "fault"
+        case (_, "command" | "call", _, _, "submitted", _) | (_, "query", _, _, _, _):
+            return "request"
+        case (_, "transfer", _, _, reason) | (_, "change", _, _, _, reason) if not reason:
+            return "request"
+        case (_, "election", _, _, _, _):
+            return "election"
+        case (_, "state", _, role, _, _) if str(role).lower() == "candidate":  # A user's protocol records only roles.
+            return "election"
+    return None

@@ -1,0 +1,153 @@
+"""``Explanation``: the replay that the button *Explain* plays in slow motion.
+
+The replay is a fork without any change, so it repeats the recorded run exactly. ``episodes.py`` chooses the part that
+is shown. The source is only read, and continues to run in the meantime. The page's side is ``explanation.js``.
+
+A replay has three phases: a slow lead-in up to the cause, the scenes of slow motion, and a moment in which to read the
+last sentence. Alarms in the fork's virtual time separate the phases, so pausing its clock pauses each of them.
+"""
+
+from __future__ import annotations
+
+import math
+import weakref
+from collections.abc import Callable
+
+from groupkit import Network, fork
+from groupkit.cluster.network import run_of
+from groupkit.cluster.replays.playback import Call, check_repeatable
+from groupkit.cluster.replays.replay import check_timeline, forget_known_errors
+from groupkit.runtime.clock import limit_pace
+from groupkit.runtime.notebook.cells import outside_cells
+from groupkit.timeline.analysis.timers import election_time
+from groupkit_widgets.dashboard.episodes import Episode, episode_at
+from groupkit_widgets.dashboard.frame_facts import cell_count, time_text
+from groupkit_widgets.dashboard.slow_motion import SlowMotion
+
+# These are seconds of wall time.
+LEAD_IN_SECONDS = 2.5
+READING_SECONDS = 4.0
+
+# These are multiples of the shortest election timeout.
+INSTANT = 1e-4  # This much virtual time passes while the user reads the last sentence.
+CHECK_INTERVAL = 0.01  # The replay checks this often whether the last scene is over.
+
+# For each network, how many of its calls are known to be repeatable.
+_checked_calls: weakref.WeakKeyDictionary[Network, int] = weakref.WeakKeyDictionary()
+
+
+class NothingToExplain(LookupError):
+    """Nothing happened near the time that the user has chosen."""
+
+
+def can_replay(network: Network) -> bool:
+    """Whether ``fork`` accepts the run of this network. Each frame asks this, so only new calls are checked."""
+    calls = network.recorder.inputs
+    try:
+        check_timeline(network.timeline, "fork")
+        for position in range(_checked_calls.get(network, 0), len(calls)):
+            events, time, verb, *arguments = calls[position]
+            check_repeatable([Call(events, time, verb, tuple(arguments))])
+            _checked_calls[network] = position + 1
+    except ValueError:
+        return False
+    return True
+
+
+class Explanation:
+    """Replays the events that led to the virtual ``time`` in ``source``. It starts playing immediately."""
+
+    def __init__(self, source: Network, time: float) -> None:
+        episode = episode_at(source.timeline, time)
+        if episode is None:
+            raise NothingToExplain(f"Nothing to explain near {time_text(time)}. Try a fault or an election.")
+
+        self.time = time
+        self.episode: Episode = episode
+        self._cell_count = cell_count()
+        self._timeout = election_time(source.recorder.meta)
+        self._is_finished = False
+
+        # Between scenes, one election timeout takes a second, whatever the pace of the source is.
+        with outside_cells():
+            self.cluster = fork(source.timeline.until(episode.latest_end), episode.start, pace=self._timeout)
+        self.cluster.recorder.meta.pop("original", None)  # The chart has no other run to compare this one with.
+        self._slow_motion = SlowMotion(self.cluster, owner="")
+        self._play()
+
+    @property
+    def is_over(self) -> bool:
+        """Whether the replay has finished, or the user has run a cell since it began."""
+        return self._is_finished or cell_count() != self._cell_count or run_of(self.cluster).pump.closed
+
+    def as_json(self) -> dict[str, object]:
+        """Returns the description of the replay for a page."""
+        return {"time": self.time, "start": self.episode.start, "cells": self._cell_count}
+
+    def caption(self, _: Network) -> str:
+        """Returns the sentence of slow motion. If there is none, it names the cause, so that no replay is silent."""
+        sentence = self._slow_motion.sentence()
+        if sentence is not None and sentence.text:
+            return sentence.text
+
+        cause = self.episode.cause
+        prefix = "Coming up at" if self.cluster.clock.now < cause.time else "At"
+        return f"{prefix} {time_text(cause.time)}: {cause.text}."
+
+    def set_paused(self, paused: bool) -> None:
+        """Pauses or resumes the replay."""
+        if paused:
+            self.cluster.clock.pause()
+        elif not self._is_finished:
+            self.cluster.clock.resume()
+
+    def close(self) -> None:
+        """Ends the fork."""
+        forget_known_errors(self.cluster)  # The source has reported them already.
+        run_of(self.cluster).end("the replay has ended")
+
+    # -- the phases ----------------------------------------------------------------------------------------------
+
+    def _play(self) -> None:
+        episode, instant = self.episode, INSTANT * self._timeout
+        self._slow_motion.start()
+        self._stretch(max(episode.cause.time - episode.start, instant), LEAD_IN_SECONDS)
+
+        self._at(episode.cause.time - instant, self._end_lead_in)
+        self._at(episode.earliest_end + instant, self._finish_after_scene)
+        self._at(episode.latest_end - instant, self._finish_after_reading)
+        self.cluster.clock.resume()
+
+    def _end_lead_in(self) -> None:
+        self._slow_motion.end_series()  # A request gets its scene even if another one came just before it.
+        if self._slow_motion.scene is None:
+            limit_pace(self.cluster.clock, highest=math.inf)
+
+    def _finish_after_scene(self) -> None:
+        if self._slow_motion.scene is None:
+            self._finish_after_reading()
+        else:
+            self._at(self.cluster.clock.now + CHECK_INTERVAL * self._timeout, self._finish_after_scene)
+
+    def _finish_after_reading(self) -> None:
+        instant = INSTANT * self._timeout
+        self._stretch(instant, READING_SECONDS)
+        self._at(self.cluster.clock.now + instant, self._finish)
+
+    def _finish(self) -> None:
+        self._is_finished = True
+        self.cluster.clock.pause()
+
+    def _stretch(self, virtual_seconds: float, wall_seconds: float) -> None:
+        """Slows the clock down to this ratio, unless a scene controls its speed."""
+        if self._slow_motion.scene is None:
+            limit_pace(self.cluster.clock, highest=virtual_seconds / wall_seconds)
+
+    def _at(self, time: float, action: Callable[[], None]) -> None:
+        run = run_of(self.cluster)
+
+        def alarm() -> None:
+            action()
+            run.pump.let_tasks_run()  # This ends the current batch of events, which was timed for the former speed.
+
+        run.world.alarm(max(time, run.world.now), alarm)

@@ -1,0 +1,153 @@
+// Links the time of a TimelinePlot with that of the dashboards of the same cluster.
+//
+// When the user rewinds a plot, each dashboard starts to follow that plot. From then on, rewinding either widget moves
+// both. The link ends when a cell runs, when the dashboard shows a fork, or when the user rewinds another plot. A plot
+// never follows another plot, and a time that Python assigns is not passed on.
+//
+// The link does not involve the kernel, so it also works while the kernel is busy. Each widget loads its own copy of
+// this module, so the widgets communicate through DOM events. A widget is identified by the `page` of its store.
+
+/** @import {Explanation} from "./explanation.js" */
+
+/**
+ * The user has chosen a `time` in the widget `sender`; null is the present. `plot` identifies the link.
+ * @typedef {{cluster: string, plot: string, sender: string, time: number | null, startsLink: boolean}} Move
+ */
+/**
+ * A replay has reached `time`, or has ended if that is null. Only the linked `plot` shows this time.
+ * @typedef {{cluster: string, plot: string | null, time: number | null}} Progress
+ */
+
+const MOVE = "groupkit-time-move";
+const PROGRESS = "groupkit-replay-progress";
+
+// Carries events between the widgets of one cluster.
+class Channel {
+  /**
+   * @param {any} store
+   * @param {EventTarget} target
+   */
+  constructor(store, target) {
+    this.store = store;
+    this.target = target;
+  }
+
+  /** @type {(name: string, content: Omit<Move, "cluster"> | Omit<Progress, "cluster">) => void} */
+  send(name, content) {
+    this.target.dispatchEvent(new CustomEvent(name, { detail: { ...content, cluster: this.store.meta.cluster.id } }));
+  }
+
+  /** @type {(name: string, listener: (content: any) => void) => void} */
+  listen(name, listener) {
+    const { store } = this;
+    this.target.addEventListener(name, (event) => {
+      const { detail } = /** @type {CustomEvent} */ (event);
+      const isOpen = store.latest && !store.isClosed;
+      if (isOpen && detail.cluster === store.meta.cluster.id && detail.sender !== store.page) listener(detail);
+    });
+  }
+}
+
+/**
+ * Connects the store of a TimelinePlot. The plot needs no state, because the dashboards know which plot they follow.
+ * @type {(store: any, target: EventTarget) => void}
+ */
+export function linkPlot(store, target) {
+  const { view, page } = store;
+  const channel = new Channel(store, target);
+
+  view.onUserMove = (/** @type {boolean} */ isGesture) => {
+    const time = view.storeTime;
+    channel.send(MOVE, { plot: page, sender: page, time, startsLink: isGesture && time !== null });
+  };
+  channel.listen(MOVE, (/** @type {Move} */ { plot, time }) => plot === page && view.follow(time));
+  channel.listen(PROGRESS, (/** @type {Progress} */ { plot, time }) => view.showReplay(plot === page ? time : null));
+}
+
+export class DashboardLink {
+  /** @type {string | null} the plot that the dashboard follows */
+  plot = null;
+  /** @type {number | null} the dashboard's time when it last agreed with the plot. Any other time is the user's choice */
+  agreedTime = null;
+  /** @type {number | null} the plot's time, if the dashboard has not received it yet. It gets no updates out of view */
+  awaitedTime = null;
+  /** @type {number | null} the time of the replay that was last sent to the plot */
+  replayTime = null;
+  /** @type {number | null} how many cells had started at the user's last gesture; null while the kernel is being asked */
+  cellCount = 0;
+
+  /**
+   * @param {any} store
+   * @param {Explanation} explanation
+   * @param {EventTarget} target
+   */
+  constructor(store, explanation, target) {
+    this.store = store;
+    this.explanation = explanation;
+    this.channel = new Channel(store, target);
+    this.channel.listen(MOVE, (move) => this.follow(move));
+  }
+
+  /** @param {Move} move */
+  follow({ plot, time, startsLink }) {
+    if (this.explanation.isAboutFork) return;
+    if (startsLink) this.start(plot);
+    if (plot !== this.plot) return;
+
+    this.store.playing = 0;
+    this.show(time);
+  }
+
+  // A cell that is already running must not end the link. If it blocks the kernel, the page has not heard of it yet,
+  // so the kernel has to be asked.
+  /** @param {string} plot */
+  start(plot) {
+    this.plot = plot;
+    if (this.cellCount !== null) this.store.request({ do: "cells" });
+    this.cellCount = null;
+  }
+
+  end() {
+    this.plot = null;
+    this.cellCount = 0;
+    this.sendProgress();
+  }
+
+  /** @param {number | null} time */
+  show(time) {
+    this.explanation.leaveFor(time);
+    this.agreedTime = this.explanation.chosenTime;
+    this.awaitedTime = time === this.agreedTime || time === null || time < this.store.time ? null : time;
+  }
+
+  /** @param {{k: string, page?: string, count?: number}} message any message, after the store has read it */
+  receive({ k, page, count = 0 }) {
+    if (k === "cells" && page === this.store.page) this.cellCount = count;
+  }
+
+  // Passes on what has changed in the dashboard. Call this after each message and before each drawing.
+  update() {
+    const { store, explanation, plot } = this;
+    if (plot === null) return;
+    if (explanation.isAboutFork) return this.end();
+    if (this.cellCount !== null && store.cells > this.cellCount) {
+      // The user wants to see the effect of the cell. The plot keeps its time, because cells never change its traits.
+      this.end();
+      return explanation.leaveFor(null);
+    }
+
+    const time = explanation.chosenTime;
+    if (time !== this.agreedTime) {
+      this.agreedTime = time;
+      this.awaitedTime = null;
+      this.channel.send(MOVE, { plot, sender: store.page, time, startsLink: false });
+    } else if (this.awaitedTime !== null && store.time > (time ?? 0)) this.show(this.awaitedTime);
+    this.sendProgress();
+  }
+
+  sendProgress() {
+    const time = this.plot !== null && this.explanation.isPlaying ? this.store.clock() : null;
+    if (time !== this.replayTime) this.channel.send(PROGRESS, { plot: this.plot, time });
+    this.replayTime = time;
+  }
+}
