@@ -14,7 +14,8 @@ export const rewindingOf = (store) => byStore.get(store);
 
 export class Rewinding {
   lastFault = ""; // A sentence about the newest fault or repair, including its time.
-  seenFault = ""; // The same, as of the last time that the dashboard showed the present.
+  /** @type {string | null} the same, as of the last time that the dashboard showed the present */
+  seenFault = null;
 
   /**
    * @param {any} store
@@ -37,6 +38,7 @@ export class Rewinding {
     if (!this.store.latest) return;
 
     this.lastFault = message.last_fault ?? this.lastFault;
+    this.seenFault ??= this.lastFault; // After a reload, the first update may already be of a replay.
     this.explanation.receive(message);
     this.link.receive(message);
     this.update();

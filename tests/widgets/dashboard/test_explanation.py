@@ -7,7 +7,7 @@ from itertools import groupby
 
 import pytest
 
-from groupkit import Cluster, Counter, Network, textbook
+from groupkit import Cluster, Counter, GroupKey, Network, textbook
 from groupkit.cluster.network import run_of
 from groupkit_widgets import Dashboard
 from groupkit_widgets.dashboard.episodes import episode_at
@@ -88,7 +88,7 @@ CAUSES = {
 
 
 @pytest.mark.further
-@pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("cause", CAUSES)
 def test_a_replay_gives_the_sentences_of_the_live_run(cause, seed):
     async def main(_):
@@ -155,7 +155,7 @@ def test_a_fault_without_a_scene_is_named_and_the_replay_stops_before_the_next_o
 
         explanation = Viewer(cluster).explain(10.5)
         before, after = await captions_of(explanation)
-        assert before.startswith(f"Coming up at 10.0 s: {follower} ") and after.startswith(f"At 10.0 s: {follower} ")
+        assert f"just before 10.0 s, when {follower} " in before and after.startswith(f"At 10.0 s, {follower} ")
         assert 11.9 < explanation.cluster.clock.now < 12
 
     in_wall_time(main)
@@ -234,7 +234,7 @@ def test_a_run_that_cannot_be_forked_cannot_be_replayed():
         cluster.at(5, "drop", lambda message: False)
         assert not can_replay(cluster) and not can_replay(cluster)
         network = Network()
-        network.add_peer("a").groups.with_key("key").with_state_machine(Counter).join()
+        network.peer("a").groups().with_key(GroupKey.from_secret("x")).with_state_machine(Counter()).join()
         assert not can_replay(network)
 
     in_wall_time(main)

@@ -170,7 +170,7 @@ def test_the_dashboard_reports_a_fault_that_happens_while_it_shows_the_past():
         assert tab.shown["dashboard"]["note"] == ""
         cluster.isolate("a")
         tab.settle()
-        assert tab.shown["dashboard"]["note"].startswith("Meanwhile, at 20.0 s: a ")
+        assert tab.shown["dashboard"]["note"].startswith("Meanwhile, at 20.0 s, a ")
         tab.do("dashboard", click="Back to now")
         tab.do("dashboard", rewind=3)
         assert tab.shown["dashboard"]["note"] == ""

@@ -29,6 +29,7 @@ from groupkit.timeline.sentences import feed_sentence
 
 # These durations are multiples of the shortest election timeout.
 LOOK_BACK = 3  # A cause can be this long before its effect.
+AFTERMATH = 2  # The replay waits this long for the effects of a fault.
 LOOK_AHEAD = 1  # The user may point this long before an event.
 LEAD_IN = 0.25  # The replay begins this long before the cause.
 LONG_OUTAGE = 10  # The replay does not wait for the end of a longer outage.
@@ -69,13 +70,13 @@ def episode_at(run: Timeline, time: float) -> Episode | None:
     if cause is None:
         return None
 
-    # The effects of a fault can take several timeouts to appear, whereas a request has a scene immediately.
-    earliest_end = cause.time + LOOK_BACK * timeout if cause.kind == "fault" else cause.time
+    # The effects of a fault can take time to appear, whereas a request has a scene immediately.
+    earliest_end = cause.time + AFTERMATH * timeout if cause.kind == "fault" else cause.time
     last_included = max(time, cause.time)
     if outage is None:
         earliest_end = max(earliest_end, time)
     elif outage.end - cause.time <= LONG_OUTAGE * timeout:
-        earliest_end = max(earliest_end, outage.end)
+        earliest_end = outage.end
         last_included = max(last_included, outage.end)
 
     # A later fault would begin another episode.

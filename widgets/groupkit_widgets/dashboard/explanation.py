@@ -26,6 +26,7 @@ from groupkit_widgets.dashboard.slow_motion import SlowMotion
 
 # These are seconds of wall time.
 LEAD_IN_SECONDS = 2.5
+TIMEOUT_SECONDS = 2.0  # Between scenes, an election timeout takes this long.
 READING_SECONDS = 4.0
 
 # These are multiples of the shortest election timeout.
@@ -66,11 +67,13 @@ class Explanation:
         self.episode: Episode = episode
         self._cell_count = cell_count()
         self._timeout = election_time(source.recorder.meta)
+        self._has_narrated = False
         self._is_finished = False
 
-        # Between scenes, one election timeout takes a second, whatever the pace of the source is.
+        # Between scenes, the pace suits the election timeout, whatever the pace of the source is.
+        pace = self._timeout / TIMEOUT_SECONDS
         with outside_cells():
-            self.cluster = fork(source.timeline.until(episode.latest_end), episode.start, pace=self._timeout)
+            self.cluster = fork(source.timeline.until(episode.latest_end), episode.start, pace=pace)
         self.cluster.recorder.meta.pop("original", None)  # The chart has no other run to compare this one with.
         self._slow_motion = SlowMotion(self.cluster, owner="")
         self._play()
@@ -84,15 +87,19 @@ class Explanation:
         """Returns the description of the replay for a page."""
         return {"time": self.time, "start": self.episode.start, "cells": self._cell_count}
 
-    def caption(self, _: Network) -> str:
-        """Returns the sentence of slow motion. If there is none, it names the cause, so that no replay is silent."""
+    def caption(self, network: Network) -> str:
+        """Returns the sentence of slow motion. Until there is one, it names the cause, so that no replay is silent."""
         sentence = self._slow_motion.sentence()
         if sentence is not None and sentence.text:
+            self._has_narrated = True
             return sentence.text
+        if self._has_narrated:
+            return ""
 
-        cause = self.episode.cause
-        prefix = "Coming up at" if self.cluster.clock.now < cause.time else "At"
-        return f"{prefix} {time_text(cause.time)}: {cause.text}."
+        time, _, text = self.episode.cause
+        if network.clock.now < time:
+            return f"The replay begins just before {time_text(time)}, when {text}."
+        return f"At {time_text(time)}, {text}."
 
     def set_paused(self, paused: bool) -> None:
         """Pauses or resumes the replay."""
@@ -124,10 +131,12 @@ class Explanation:
             limit_pace(self.cluster.clock, highest=math.inf)
 
     def _finish_after_scene(self) -> None:
-        if self._slow_motion.scene is None:
+        if self._slow_motion.scene is not None:
+            self._at(self.cluster.clock.now + CHECK_INTERVAL * self._timeout, self._finish_after_scene)
+        elif self.caption(self.cluster):
             self._finish_after_reading()
         else:
-            self._at(self.cluster.clock.now + CHECK_INTERVAL * self._timeout, self._finish_after_scene)
+            self._finish()
 
     def _finish_after_reading(self) -> None:
         instant = INSTANT * self._timeout

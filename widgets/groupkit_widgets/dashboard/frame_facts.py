@@ -60,7 +60,7 @@ def last_fault(network: Network) -> str:
     """Returns the time and the sentence of the newest fault or repair, or "" if there has been none."""
     for row in reversed(run_of(network).world.history):
         if row[KIND] == "fault":
-            return f"at {time_text(row[TIME])}: {feed_sentence(row)}"
+            return f"at {time_text(row[TIME])}, {feed_sentence(row)}"
     return ""
 
 

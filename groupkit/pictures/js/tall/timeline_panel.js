@@ -9,7 +9,7 @@ import { clamp, formatTime, h, pointIn, setAttribute, setData, setText } from ".
 import { SIZE, area, label, line, pill, rectangle } from "../base/shapes.js";
 import { AIM, linkButton, timeAt } from "../chart/chart.js";
 import { AXIS } from "../chart/chart_layout.js";
-import { healthText } from "../parts/health_line.js";
+import { healthOf } from "../parts/health_line.js";
 import { WHOLE_RUN } from "../run/shared_view.js";
 import { nothingSeen } from "./tall_chart.js";
 import { LeadershipPanel } from "./tall_panels.js";
@@ -55,7 +55,7 @@ export class TimelinePanel extends LeadershipPanel {
     this.later = h("span", { class: "gk-later", role: "status" });
     this.initialButton = linkButton("Initial window", "initial-window", () => this.showInitialWindow());
     this.zoomButton.before(this.later, this.initialButton);
-    this.advice = h("span", {}, "Click an outage or the axis to rewind, drag to select, double-click to reset");
+    this.advice = h("span", {}, "Click an outage to rewind, drag to select, double-click to reset");
     this.downloadButton = linkButton("Download PNG", "download", () => {});
     this.element.append(h("div", { class: "gk-plot-foot" }, this.advice, this.hint, this.downloadButton));
 
@@ -312,10 +312,18 @@ export class TimelinePanel extends LeadershipPanel {
   }
 }
 
-/** @type {(store: any) => string} the state of the cluster at the time to which the plot is rewound */
+/**
+ * Describes the cluster at the time to which the plot is rewound. Warnings are omitted: with them, the line would often
+ * wrap, and the chart would jump during a drag.
+ * @type {(store: any) => string}
+ */
 function rewoundText(store) {
-  const isLoading = store.handleTime !== store.viewTime;
-  return `At ${formatTime(store.handleTime)}: ${isLoading ? "loading older events" : healthText(store)}`;
+  const time = `At ${formatTime(store.handleTime)}`;
+  if (store.handleTime !== store.viewTime) return `${time}: loading older events`;
+
+  const { present, phrases } = healthOf(store);
+  const facts = phrases.filter(([, kind]) => kind !== "warning").map(([text]) => text);
+  return `${time}: ${[present, ...facts].join(", ")}`;
 }
 
 /** @type {(selection: {time: Scale, from: number, to: number}) => {low: number, high: number} | null} null for a click */
