@@ -57,6 +57,7 @@ ANSWERED = f"() => {PANEL}.sessionContext.session.kernel.requestKernelInfo().the
 # A label -> the request, as its values in a row. All other labels ask for nothing.
 ALWAYS = {
     r"Try another future|Without this.*": "fork .*",
+    "Explain": "explain start .*",
     "Back to the original": "original",
     "Back to the fork": "kept_fork",
     "Close the fork": "close_fork",
@@ -178,6 +179,10 @@ def test_each_control_does_what_its_label_says_and_nothing_else(notebook, seed):
         if sent:  # the label of the next control must be the one after the kernel's answer
             nb.page.evaluate(ANSWERED)
             nb.page.evaluate(DRAWN)
+        if root.locator(".gk-controls[data-shows=replay]").count():  # A replay would end at an arbitrary step.
+            root.locator(".gk-controls [data-do=live]").click()
+            assert actions_sent(nb.page) == "explain end"
+            root.locator(".gk-controls[data-shows=present]").wait_for()
         # The past that is played could reach the present, and the open text about a fork covers the tabs.
         if (undo := root.locator("[data-shows=past] [data-still=false], [data-do=origin][aria-expanded=true]")).count():
             undo.evaluate_all("all => all.forEach((button) => button.click())")

@@ -69,6 +69,7 @@ class Plot:
         self.root = nb.locator(".gk:has(> .gk-plot-panel)").nth(nth)
         self.chart = self.root.locator("div.gk-chart")
         self.heading = self.root.locator(".gk-heading")
+        self.summary = self.root.locator(".gk-health > strong")  # the large line above a window that has ended
 
     def shows(self, start, end):
         self.root.scroll_into_view_if_needed()
@@ -104,7 +105,28 @@ class Plot:
         expect(self.root).to_have_js_property("offsetHeight", pixels, timeout=PATIENCE)
 
 
-def test_the_cells_of_the_readme(notebook):
+def explain_outage(nb, plot):
+    """Clicks on the outage, and watches its replay until the election is under way."""
+    dashboard = nb.page.locator(".gk-side > .gk")
+    plot.mouse.click(*plot.point(float(ask(nb, "float(live_plot.timeline.outages().start.iloc[0])")) + 0.5))
+    expect(dashboard).to_have_attribute("data-state", "past", timeout=PATIENCE)
+    expect(dashboard.locator(".gk-leader")).to_contain_text("no majority")
+    chosen = float(ask(nb, "live_plot.time"))
+    assert float(dashboard.get_attribute("data-now")) == chosen
+
+    nb.click("Explain")
+    expect(dashboard.locator(".gk-badge")).to_have_text("Replay", timeout=PATIENCE)
+    expect(dashboard.locator(".gk-heading")).to_contain_text("Replay from")
+    nb.wait_text(".gk-change", "election timers? runs? down")
+    nb.wait_text(".gk-change", "vote")
+    assert float(plot.root.get_attribute("data-now")) > chosen == float(ask(nb, "live_plot.time"))
+
+    dashboard.get_by_text("Back to now").click()
+    expect(dashboard).to_have_attribute("data-state", "paused", timeout=PATIENCE)
+    expect(plot.root).to_have_attribute("data-state", "paused", timeout=PATIENCE)
+
+
+def test_the_cells_of_the_readme_and_the_explanation_of_their_outage(notebook):
     first, second, third = code_of("README.md", "A first cell")
     fast = first.replace("seed=7", "seed=7, pace=5")
     later = "cluster.kill(cluster.leader())\nawait cluster.clock.advance(8)"
@@ -122,8 +144,14 @@ def test_the_cells_of_the_readme(notebook):
     ask(nb, "cluster.clock.pause()")  # Two moving pictures make a busy computer slow.
     start, end = eval(ask(nb, "live_plot.window"))
     plot.shows(start, end)
-    expect(plot.heading).to_contain_text(re.compile(r"s: 1 outage, [\d.]+ s"))
+    expect(plot.summary).to_contain_text(re.compile(r"s: 1 outage, [\d.]+ s"))
+    expect(plot.heading).to_contain_text("the network was split")
+    expect(plot.root.locator(".gk-leader")).to_be_hidden()
     assert plot.root.bounding_box()["width"] < 520
+
+    explain_outage(nb, plot)
+    nb.click("Initial window")
+    plot.shows(start, end)
 
     window = plot.select(start + 1, start + 7)
     shift_enter(nb, 2)
@@ -132,7 +160,7 @@ def test_the_cells_of_the_readme(notebook):
 
     nb.run_cell(3)
     plot.shows(*window)
-    expect(plot.heading).to_contain_text(re.compile("Later: 1 fault, [12] elections?Whole run"), timeout=PATIENCE)
+    expect(plot.heading).to_contain_text(re.compile("Later: 1 fault, [12] elections?Initial"), timeout=PATIENCE)
 
 
 def test_gestures_and_keys_set_the_traits_and_the_traits_set_the_plot(notebook):
@@ -144,10 +172,10 @@ def test_gestures_and_keys_set_the_traits_and_the_traits_set_the_plot(notebook):
     window = plot.select(12, 4)
     assert ask(nb, "plot.window, plot.time") == f"({window}, inf)"
     plot.drag(11, 7, on_axis=True)
-    nb.wait_text(".gk-leader", "No leader")
+    nb.wait_text(".gk-heading p", r"At [\d.]+ s: No leader")
     assert float(ask(nb, "plot.time")) == pytest.approx(7, abs=0.05) and plot.axis() == window
     nb.click("Back to now")
-    nb.wait_text(".gk-clock", "now 20.0 s")
+    nb.wait_text(".gk-heading p", "From 6.00 s: ")
     assert ask(nb, "plot.window, plot.time") == f"({window}, inf)"
 
     ask(nb, "setattr(plot, 'window', (4, 12))")
@@ -156,14 +184,19 @@ def test_gestures_and_keys_set_the_traits_and_the_traits_set_the_plot(notebook):
         plot.chart.press(key)
         plot.shows(*ends)
     assert ask(nb, "plot.window") == "(-10.0, inf)"
+    nb.wait_text(".gk-clock", "now 20.0 s")
 
     plot.drag(19, 15, on_axis=True)
     plot.mouse.dblclick(*plot.point(12))
     plot.shows(0, 20)
     assert ask(nb, "plot.window, plot.time") == "((0.0, inf), inf)"
 
+    plot.mouse.click(*plot.point(15))  # beside the outage
+    assert ask(nb, "plot.window, plot.time") == "((0.0, inf), inf)"
     plot.mouse.click(*plot.point(7))  # on the outage
-    expect(plot.heading).to_contain_text("1 outage", timeout=PATIENCE)
+    expect(plot.summary).to_contain_text("1 outage", timeout=PATIENCE)
+    nb.wait_text(".gk-heading p", r"At [\d.]+ s: No leader")
+    assert float(ask(nb, "plot.time")) == pytest.approx(7, abs=0.1)
     assert ask(nb, "plot.window") == repr(plot.axis()) and plot.axis()[0] < 6 < 8 < plot.axis()[1] < 12
 
     ask(nb, "setattr(plot, 'window', (60, 70)), setattr(plot, 'title', '<b>$1 or $2</b>')")

@@ -47,6 +47,7 @@ function act({ store, rewinding }, { message, rewind, outage, click }) {
 const stateOf = ({ store, sent, rewinding }) => ({
   sent: sent.splice(0),
   time: store.viewTime === null ? null : store.handleTime,
+  ring_time: store.viewTime,
   replays: Boolean(store.meta?.explanation),
   offers_explain: store.latest && rewinding?.explanation.isOffered,
   offers_initial_window: store.latest && store.view?.hasLeftInitialWindow,

@@ -9,6 +9,8 @@ import pytest
 
 from groupkit import Cluster, fork, storm, sweep
 from groupkit.check import Linearizable
+from groupkit_widgets.dashboard.episodes import episode_at
+from groupkit_widgets.dashboard.explanation import can_replay
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.slow_reader import SlowReader, no_wall_time_and_no_pictures  # noqa: F401
@@ -99,6 +101,22 @@ async def test_04_the_table_follows_the_window():
         assert committed[committed > 0].index.tolist() == ["b", "c", "d"]
     reader["live_plot"].window = (0.1, 0.2)  # no write yet
     assert shown[-1].empty
+
+
+@virtual
+async def test_04_explain_replays_the_crash_and_the_election():
+    reader, _ = await bad_day()
+    reader.reads("at about 6 seconds", "replays the crash of `d` and the election of `b`", "Most of the outage")
+    reader.names.update(display=lambda *widgets: None, TimelinePlot=lambda cluster: None)
+    await reader.run("copy = fork(")
+    run = reader["copy"].timeline
+    assert can_replay(reader["copy"])
+
+    episode = episode_at(run, 6.4)
+    (outage,) = run.outages().itertuples()
+    assert episode.cause.text == "d was killed" and episode.start < outage.start < outage.end <= episode.earliest_end
+    assert run.leadership()["leader"].tolist() == ["d", "b"]
+    assert run.elections().query("start > 5")["start"].min() - outage.start > 0.9 * outage.duration
 
 
 @virtual

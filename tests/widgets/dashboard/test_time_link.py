@@ -12,7 +12,7 @@ import pytest
 
 from groupkit import Cluster, Counter
 from groupkit_widgets import Dashboard, TimelinePlot
-from groupkit_widgets.dashboard import frame_facts
+from groupkit_widgets.dashboard import frame_facts, updates
 from tests.fake_time import in_wall_time
 from tests.page import ask_node
 
@@ -160,6 +160,22 @@ def test_a_widget_that_was_out_of_view_catches_up_with_the_chosen_time(moved, hi
         assert plot.time == 23
         tab.settle()
         assert tab.times() == [23, 23] and plot.time == 23
+
+    in_wall_time(main)
+
+
+def test_a_time_that_the_page_does_not_hold_appears_when_the_kernel_is_free(monkeypatch):
+    monkeypatch.setattr(updates, "ROWS_AT_START", 5)
+
+    async def main(_):
+        cluster = await failover()
+        tab = Tab(plot=TimelinePlot(cluster), dashboard=Dashboard(cluster))
+        tab.do("plot", rewind=3)
+        assert tab.times() == [3, 3] and tab.shown["dashboard"]["ring_time"] > 3
+        for _ in range(3):  # The kernel sends older events in pieces.
+            tab.settle()
+            await asyncio.sleep(1)
+        assert tab.times() == [3, 3] and tab.shown["dashboard"]["ring_time"] == 3
 
     in_wall_time(main)
 

@@ -105,7 +105,9 @@ def _latest(events: list[Event], kind: Kind) -> Event | None:
 def _events(run: Timeline, start: float, end: float) -> Iterator[Event]:
     """Yields the events from ``start`` to ``end``, in order."""
     rows = run.recorder.rows
-    for position in range(bisect_left(rows, start, key=itemgetter(TIME)), bisect_right(rows, end, key=itemgetter(TIME))):
+    for position in range(
+        bisect_left(rows, start, key=itemgetter(TIME)), bisect_right(rows, end, key=itemgetter(TIME))
+    ):
         row = rows[position]
         is_of_client = position > 0 and rows[position - 1][KIND] == "caller"
         if not is_of_client and (kind := _kind_of(row)):

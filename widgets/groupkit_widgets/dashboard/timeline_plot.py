@@ -36,13 +36,21 @@ SETTLED = 0.4  # For so many seconds of wall time the traits must rest, before t
 class TimelinePlot(LiveWidget):
     """A live plot of a cluster: the role of each peer above the committed index, on one time axis.
 
-    Drag over a part of the plot to select it. ``window`` then has these seconds, and ``timeline`` has their data::
+    Drag across the plot to select a time range. ``window`` then holds the start and end of your selection in seconds,
+    and ``timeline`` holds the data for that period::
 
-        plot = TimelinePlot(cluster)
-        plot.timeline.committed(every=0.5)
+        live_plot = TimelinePlot(cluster, layout={"height": "300px"})  # set the size with layout=
+        live_plot.window = (5, 10)                                     # read or set the selection
+        live_plot.timeline.committed(every=0.5)                        # the selection as a DataFrame
+        live_plot.timeline.plot().figure.savefig("window.png")         # save it as an image
 
-    Drag along the time axis, or its handle *now*, to see the cluster as it was. A click on an outage zooms to it, and a
-    double click returns to the whole run and the present. ``Leadership`` and ``CommitPlot`` explain the signs.
+    The widget is not a matplotlib figure, so it has no ``savefig`` method. Use ``timeline.plot()`` as shown above, or
+    click *Download PNG*.
+
+    Click or drag on the time axis to see the state of the cluster at an earlier time. Clicking an outage does the same,
+    and also zooms in on it. A ``Dashboard`` of the same cluster is rewound too, and can then *Explain* the outage.
+    *Initial window* returns to the ``window`` that you passed, and a double click returns to the whole run and the
+    present. The docstrings of ``Leadership`` and ``CommitPlot`` explain the symbols.
 
     Parameters
     ----------
@@ -54,7 +62,7 @@ class TimelinePlot(LiveWidget):
         The virtual seconds on the axis. ``(17.5, 31)`` grows until its end has come, ``(40, None)`` reaches up to now,
         and ``10`` is the last ten seconds. By default it is the whole run.
     time : float, optional
-        The virtual time that the handle and the health line show. By default it is the present.
+        The virtual time to which the plot is rewound. By default it is the present.
     title : str, optional
         Plain text above the plot. It also names the file of *Download PNG*.
     layout : ipywidgets.Layout or dict, optional
@@ -67,10 +75,18 @@ class TimelinePlot(LiveWidget):
     plot or to a slider. ``jslink`` does not work. Setting a trait never changes the run, and running a cell never
     changes a trait.
 
+    To link a slider, use a float slider with a small step, such as ``FloatRangeSlider(max=20, step=0.001)``. The slider
+    rounds the window to its step and writes the result back. Integer sliders and ``Play`` cannot hold ``inf``.
+
+    Once you have rewound the plot by mouse or keyboard, rewinding the dashboard also sets ``time``, until you run a
+    cell. Setting ``time`` from Python does not move the dashboard. During the replay of *Explain*, the plot's handle
+    moves, but ``time`` does not change.
+
     After a click on the plot, ``+`` and ``-`` zoom, Shift with an arrow key moves the window, and ``0`` resets it. The
     arrow keys alone move ``time``, and End returns to the present.
 
-    The heading is about the window. The health line above it is about the present, or about ``time``.
+    Above a window that has ended, the heading summarises the window, and its second line gives the cause or the state
+    at ``time``. Any other window also has the health line, which describes the present, or ``time`` if that is set.
 
     After about 60 faults and elections, the whole run appears as a summary. A click or a drag in it sets the window.
     The plot marks only the newest 100 outages, and says so in an older window. ``timeline`` has all of them.
