@@ -25,7 +25,7 @@ from tests.fake_time import WallLoop
 WIDTH, HEIGHT = 920, 440  # pixels
 MILLISECONDS = 200  # of each picture
 MAX_PICTURES = 300
-COLOURS = 127
+COLOURS = 255
 STYLE = """
 body { display: grid; grid-template-columns: 490px 420px; gap: 10px; margin: 0; overflow: hidden }
 .gk-stage { height: 300px !important }
@@ -65,13 +65,13 @@ class Kernel:
         self.cluster = cluster = Cluster(5, machine=Counter, seed=7, pace=1)
         cluster.clock.pause()
         cluster.client(every=0.2)
-        await cluster.clock.advance(7)
+        await cluster.clock.advance(4)
         cluster.kill(str(cluster.leader()))
-        await cluster.clock.advance(9)
+        await cluster.clock.advance(10)
         cluster.clock.resume()
 
         self.sent: list[Message] = []
-        self.widgets = [TimelinePlot(cluster, window=(3, 15)), Dashboard(cluster)]
+        self.widgets = [TimelinePlot(cluster, window=(1, 13)), Dashboard(cluster)]
         for number, widget in enumerate(self.widgets):
             widget.send = lambda content, buffers=None, number=number: self.sent.append((number, content))  # type: ignore[method-assign, misc]
         return [json.loads(json.dumps(widget.get_state(), default=str)) for widget in self.widgets]
@@ -124,7 +124,7 @@ def film(camera: Camera) -> list[Image.Image]:
     camera.pictures.clear()
 
     camera.record(5)
-    camera.click(250, 270)  # on the outage
+    camera.click(214, 270)  # on the outage
     camera.record(8)
     button = page.locator("[data-do=explain]").bounding_box()
     assert button
