@@ -328,9 +328,9 @@ class Truth:
             r"Voters compare .*: both logs ended in term (\d+), but @ had length (\d+), and @ had length (\d+)": (
                 lambda term, one, length, voter, longer: compared(one, voter, term, length, term, longer)
             ),
-            r"Voters compare .*: the log of @ ended in term (\d+), but that of @ in term (\d+)": (
+            r"Voters compare .*: the log of @ (?:ended in term (\d+)|was empty), but that of @ ended in term (\d+)": (
                 lambda one, term, voter, later: (
-                    term != later and compared(one, voter, term, len(self.logs[one]), later, len(self.logs[voter]))
+                    term != later and compared(one, voter, term or 0, len(self.logs[one]), later, len(self.logs[voter]))
                 )
             ),
             "@ was not elected": has_lost,

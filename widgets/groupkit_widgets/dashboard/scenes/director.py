@@ -108,13 +108,11 @@ class Director:
         if self._write is not None and self._scene is None:
             self._resume_write(self._write, may_have_progressed=kind_before in ("won", "repair"))
 
-        # This method runs after every event, so it looks for a countdown only if there can be a new reason for one.
+        # This method runs after every event, so it skips the slower checks unless there can be a new reason for them.
         peers_have_changed = any(row[KIND] in ("state", "fault") for row in rows)
         if peers_have_changed:
             self._refused_transfers.find_leaders()
-        refusal = self._refused_transfers.newest()
-        if refusal is not None and self._is_single_change(self._facts.now):
-            self._remarks.tell(refusal)
+        self._tell_refused_transfer()
         if self._scene is None and (kind_before or peers_have_changed):
             follows_call = kind_before in ("write", "read") and not peers_have_changed
             self._cut_to(Countdown.begin(self._facts, self._elections, follows_call=follows_call))
@@ -318,6 +316,11 @@ class Director:
             self._cut_to(None)
         elif self._last_read is not None and not is_weak:
             self._remarks.withdraw(self._last_read.ending)
+
+    def _tell_refused_transfer(self) -> None:
+        refusal = self._refused_transfers.newest()
+        if refusal is not None and self._is_single_change(self._facts.now):
+            self._remarks.tell(refusal)
 
     def _is_single_change(self, time: float) -> bool:
         return self._is_single("change", time) and self._may_explain_change(time)

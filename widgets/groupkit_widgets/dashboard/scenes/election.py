@@ -267,5 +267,6 @@ def _about_compared_logs(refusal: _Answer) -> Sentence:
         lengths = f"{candidate} had length {length}, and {voter} had length {voters_length}"
         compared = f"both logs ended in term {last_term}, but {lengths}"
     else:
-        compared = f"the log of {candidate} ended in term {last_term}, but that of {voter} in term {voters_last_term}"
+        own = f"ended in term {last_term}" if length else "was empty"
+        compared = f"the log of {candidate} {own}, but that of {voter} ended in term {voters_last_term}"
     return Sentence(f"{candidate} lost because its log was outdated. {rule}: {compared}.")
