@@ -1,8 +1,8 @@
-"""The budget of slow motion: which elections and which calls are worth the viewer's time.
+"""The limits on how many elections and requests slow motion shows.
 
 A group without a majority holds elections for ever, and a loop in a cell may write a thousand times. If slow motion
-showed them all, the clock would stay slow. These classes only count; they know neither the cluster nor the clock.
-All times are virtual seconds.
+showed all of these, the clock would stay slow. The classes in this module only count, and have no access to the cluster
+or the clock. All times are in virtual seconds.
 """
 
 from __future__ import annotations
@@ -10,16 +10,16 @@ from __future__ import annotations
 import math
 from typing import NamedTuple
 
-WINNABLE_ELECTIONS = 2  # A full budget has so many elections whose candidate reaches a majority.
-HOPELESS_ELECTIONS = 1  # It also has so many whose candidate does not.
-CALM_TIMEOUTS = 5  # A group is calm when no peer has won an election for so many election timeouts.
+WINNABLE_ELECTIONS = 2  # The number of elections in a full budget whose candidate can reach a majority.
+HOPELESS_ELECTIONS = 1  # The number of those whose candidate cannot.
+CALM_TIMEOUTS = 5  # A group is calm once no peer has won an election for this many election timeouts.
 
-SERIES_GAP = 5.0  # Calls of one cell that are closer to each other than this are a series.
-BACKGROUND_SERIES_GAP = SERIES_GAP / 4  # A series with shorter gaps than this goes on although a new cell has begun.
+SERIES_GAP = 5.0  # Requests from one cell form a series if they are less than this far apart.
+BACKGROUND_SERIES_GAP = SERIES_GAP / 4  # A series with shorter gaps than this continues into a new cell.
 
 
 class ElectionBudget:
-    """Counts how many more elections are shown. A fault refills the budget, and so does a victory in a calm group."""
+    """Counts how many more elections may be shown. A fault or a victory in a calm group refills the budget."""
 
     def __init__(self) -> None:
         self._winnable = WINNABLE_ELECTIONS
@@ -32,17 +32,17 @@ class ElectionBudget:
         return self._winnable == 0 and self._hopeless == 0
 
     def allows(self, *, can_win: bool) -> bool:
-        """Whether one more election is shown. ``can_win`` says whether its candidate reaches a majority."""
+        """Whether another election may be shown. ``can_win`` says whether its candidate can reach a majority."""
         if can_win:
             return self._winnable > 0
         return self._hopeless > 0
 
     def is_calm(self, time: float) -> bool:
-        """Whether a victory at ``time`` would be the first since a fault, or the first for a long while."""
+        """Whether a victory at ``time`` would be the first since a fault, or the first for a long time."""
         return time >= self._calm_from
 
     def spend(self, *, can_win: bool) -> None:
-        """Counts an election that is shown. Ask ``allows`` first."""
+        """Counts an election that is being shown. Call ``allows`` first."""
         if can_win:
             self._winnable -= 1
         else:
@@ -59,7 +59,7 @@ class ElectionBudget:
         self._calm_from = -math.inf
 
     def note_victory(self, time: float, election_timeout: float) -> None:
-        """Refills the budget if the group was calm. The wait for the next calm begins now."""
+        """Refills the budget if the group was calm, and restarts the wait until it counts as calm again."""
         if self.is_calm(time):
             self._refill()
         self._calm_from = time + CALM_TIMEOUTS * election_timeout
@@ -76,13 +76,13 @@ class _Call(NamedTuple):
 
 
 class CallSeries:
-    """Tells a single call, such as a write, from one that continues a series. Only the first of a series is shown."""
+    """Distinguishes a single request from one that continues a series. Only the first of a series is shown."""
 
     def __init__(self) -> None:
         self._last: _Call | None = None
 
     def note(self, time: float, cell: int) -> bool:
-        """Notes a call, and returns whether it begins a new series. ``cell`` is the notebook's execution count."""
+        """Records a request, and returns whether it begins a new series. ``cell`` is the notebook's execution count."""
         continues = self._is_continued_by(time, cell)
         self._last = _Call(time, cell, continued_series=continues)
         return not continues
@@ -94,5 +94,5 @@ class CallSeries:
         gap = time - self._last.time
         if cell == self._last.cell:
             return gap < SERIES_GAP
-        # The call of a new cell is worth showing. But if a dense series just goes on, a background task is calling.
+        # A request from a new cell is worth showing, unless a dense series continues: that is a background task.
         return self._last.continued_series and gap < BACKGROUND_SERIES_GAP

@@ -1,4 +1,4 @@
-"""``Comeback``: a heal, a restart or a thaw in words. It is the cause of a repair."""
+"""``Comeback`` describes a heal, a restart or a thaw, which is the cause of a log repair."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ COMEBACK_VERBS = frozenset({"heal", "restart", "thaw"})
 
 
 class Comeback(NamedTuple):
-    """What has brought peers back, as the beginning of a ``Sentence``, and which of them have restarted."""
+    """The event that brought peers back, as the start of a caption, and the peers that restarted."""
 
     text: str
     restarted: frozenset[str] = frozenset()
 
 
 def comeback_since(facts: Facts, time: float) -> Comeback | None:
-    """Returns the comeback in the rows from ``time`` on. One click on *Recover* can record several such rows."""
+    """Returns the comeback recorded at or after ``time``. One click on *Recover* can record several rows."""
     running = facts.running()
     restarted: set[str] = set()
     wiped: set[str] = set()
@@ -48,7 +48,7 @@ def comeback_since(facts: Facts, time: float) -> Comeback | None:
 
 
 def _what_is_lost(facts: Facts, restarted: set[str]) -> str:
-    """Returns why the restarted peers show an old value, or "" if they have no reason in common."""
+    """Explains why the restarted peers show an old value. Returns "" if no one reason applies to all of them."""
     if not facts.is_raft or not facts.state.group.index:
         return ""
 

@@ -1,4 +1,4 @@
-"""The scene ``Countdown``. It begins when a group lacks a leader, and lasts until a peer stands for election."""
+"""The ``Countdown`` scene, which begins when a group has no leader and lasts until a peer starts an election."""
 
 from __future__ import annotations
 
@@ -10,25 +10,25 @@ from groupkit_widgets.dashboard.scenes.facts import Facts
 from groupkit_widgets.dashboard.scenes.scene import Scene
 from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, named
 
-COUNTDOWN_WALL_SECONDS = 2.5  # The viewer waits so long for the first election timer to run out.
-LAST_HEARTBEAT_FLIGHTS = 2  # For so long, a heartbeat of a lost leader may still reset an election timer.
+COUNTDOWN_WALL_SECONDS = 2.5  # The wall-clock time until the first timer expires, unless the caption needs more.
+LAST_HEARTBEAT_FLIGHTS = 2  # During this time, a heartbeat from the lost leader may still reset an election timer.
 
 
 class _Timer(NamedTuple):
-    """The election timer of a peer, in virtual seconds. Timers are ordered by when they are due."""
+    """The election timer of a peer, in virtual seconds. Timers sort by the time at which they expire."""
 
     due: float
     longest_timeout: float
 
 
 class Countdown(Scene):
-    """The election timers run down."""
+    """Shows the election timers counting down."""
 
     kind = "timers"
 
     @classmethod
     def begin(cls, facts: Facts, budget: ElectionBudget, *, follows_call: bool = False) -> Countdown | None:
-        """Returns a countdown if the group lacks a leader, and its next election will be shown."""
+        """Returns a countdown if the group has no leader and its next election will be shown."""
         if budget.is_exhausted or not facts.lacks_leader():
             return None
 
@@ -39,9 +39,9 @@ class Countdown(Scene):
 
     def __init__(self, facts: Facts, first: _Timer, follows_call: bool) -> None:
         super().__init__(facts, facts.now, LAST_HEARTBEAT_FLIGHTS)
-        self._follows_call = follows_call  # The sentences of that write or read already have the cause.
+        self._follows_call = follows_call  # The captions of that write or read have already given the cause.
         self.deadline += first.longest_timeout
-        # A timer that has nearly run out is not stretched over the whole countdown: it would seem to stand still.
+        # A timer that has nearly expired is not stretched over the whole countdown, or it would seem to have stopped.
         self._virtual_seconds = max(first.due - facts.now, first.longest_timeout / 2)
 
     def pace(self) -> float:
@@ -55,7 +55,8 @@ class Countdown(Scene):
 
         followed = {facts.peers[name].leader for name in running}
         for name, peer in facts.peers.items():
-            is_lost_leader = peer.role == "down" or facts.claims_to_lead(name)  # Not one that restarted, and froze.
+            # This excludes a former leader that restarted and was then frozen.
+            is_lost_leader = peer.role == "down" or facts.claims_to_lead(name)
             if name in followed and is_lost_leader:
                 return Sentence(f"{self._fate_of_leader(name)}. No heartbeats come, so the election timers run down.")
         return Sentence("Nobody leads, so the election timers run down. Whoever runs out first tries to get elected.")
@@ -84,7 +85,7 @@ class Countdown(Scene):
 
 
 def _timers_worth_watching(facts: Facts, budget: ElectionBudget) -> Iterator[_Timer]:
-    """Yields the election timers that will run out, and whose election the budget allows."""
+    """Yields the election timers that will expire, and whose election the budget allows."""
     for name, peer in facts.network.view(wires=False)["peers"].items():
         if not peer["timer"] or peer["frozen"] or facts.hears_leader(name):
             continue

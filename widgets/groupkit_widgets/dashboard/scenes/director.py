@@ -1,22 +1,26 @@
-"""``Director``: decides which scene slow motion shows.
+"""``Director`` decides which scene slow motion shows.
 
-| scene | it begins when |
+| Scene | It begins when |
 |---|---|
-| ``Countdown`` | the group lacks a leader, and no other scene is shown |
-| ``Election`` | a peer stands for election |
-| ``Victory`` | a peer wins during an election, or in a calm group |
-| ``Write`` | a single write is submitted within a leader's reach |
+| ``Countdown`` | the group has no leader, and no other scene is being shown |
+| ``Election`` | a peer starts an election |
+| ``Victory`` | a peer wins during an ``Election`` scene, or in a calm group (see ``budget.py``) |
+| ``Write`` | a single write is submitted within reach of a leader, or an unfinished write is resumed |
 | ``Read`` | a single query is made |
-| ``VoterChange`` | a leader is asked for other voters |
-| ``Handover`` | a leader is asked to hand over, or has removed itself |
+| ``VoterChange`` | a leader is asked to change the voters |
+| ``Handover`` | a leader is asked to transfer its leadership, or has removed itself |
 | ``Repair`` | logs differ after a heal, a restart, a thaw or a victory |
 
-There is one scene at a time, and only ``_cut_to`` changes it. A new scene replaces the present one, unless
-``YIELDS_TO`` says otherwise. A notice (``remarks.py``) only covers the scene, which then goes on. So a leader that
-steps down is named at once, also during an election. While nothing is shown, the last notice or ending stays in view.
+There is one scene at a time, and only ``_cut_to`` changes it. A new scene replaces the current one, unless
+``YIELDS_TO`` says otherwise. A notice (see ``remarks.py``) only covers the scene, which continues afterwards. For
+example, a leader that steps down is reported immediately, even during an election. While there is no scene, the last
+notice or ending stays in view.
 
-The clock must not stay slow. So ``budget.py`` limits elections and calls, only one step down is told for each fault,
-and under random faults only elections and writes are shown.
+The last single write is followed until it is settled, even while other scenes are shown. The director returns to it
+after an election or a repair, and whenever its outcome has changed and no other scene is being shown.
+
+Three limits keep the clock from staying slow. ``budget.py`` limits the number of elections and requests, only one
+step-down is reported per fault, and under random faults only elections and writes are shown.
 """
 
 from __future__ import annotations
@@ -47,7 +51,7 @@ from groupkit_widgets.dashboard.scenes.voter_change import VoterChange
 from groupkit_widgets.dashboard.scenes.words import Sentence
 from groupkit_widgets.dashboard.scenes.write import Write, why_stuck
 
-# For a kind of scene: the kinds that it does not interrupt.
+# For each kind of scene, the kinds that it does not interrupt.
 YIELDS_TO: Final[dict[Kind, tuple[Kind, ...]]] = {
     "votes": ("won", "repair"),
     "write": ("votes", "repair"),
@@ -77,15 +81,15 @@ class Director:
 
     @property
     def shown(self) -> Scene | None:
-        """The notice or the scene that the viewer sees now."""
+        """The notice or scene that the viewer currently sees."""
         return self._remarks.notice or self._scene
 
     def sentence(self) -> Sentence | None:
-        """Returns what is being said, or else how the last scene has ended."""
+        """Returns the current caption. Between scenes, this is the ending of the last one."""
         return self._remarks.sentence(self._scene)
 
     def end_series(self) -> None:
-        """Makes the next write, read or change count as a single one, however soon it comes."""
+        """Makes the next write, read or change count as a single request, however soon it comes."""
         self._series.clear()
 
     def skip_notice(self) -> None:
@@ -93,7 +97,7 @@ class Director:
         self._remarks.skip_notice()
 
     def follow(self, rows: Sequence[Row]) -> None:
-        """Goes on to the present. ``rows`` were recorded since the last call."""
+        """Brings the scene up to date. ``rows`` are those that were recorded since the last call."""
         kind_before = self._kind
         for row in _without_calls_of_clients(rows):
             self._take(row)
@@ -127,7 +131,7 @@ class Director:
         return self._kind not in YIELDS_TO.get(kind, ())
 
     def _cut_to(self, scene: Scene | None) -> None:
-        """Replaces the present scene. With None, the clock has its own pace again."""
+        """Replaces the current scene. With None, the clock returns to its own pace."""
         self._scene = scene
 
     def _finish(self, scene: Scene) -> None:
@@ -140,7 +144,7 @@ class Director:
             self._conclude(scene)
 
         if scene.kind == "timers":
-            self._elections.exhaust()  # No peer has stood for election, so none would after another countdown.
+            self._elections.exhaust()  # No peer started an election, so another countdown would not lead to one.
         elif scene.kind == "votes" and not self._facts.lacks_leader():
             self._elections.exhaust()  # The leader stays, and the next attempt would end in the same way.
 
@@ -170,7 +174,7 @@ class Director:
             self._write = None
 
     def _close_calls(self) -> None:
-        """Forgets the calls that have an outcome. That of a call whose scene is not shown becomes a notice."""
+        """Forgets the requests that have an outcome. If the scene of one is not shown, its outcome becomes a notice."""
         for call, scene in list(self._open_calls.items()):
             if scene.has_outcome:
                 del self._open_calls[call]
@@ -219,7 +223,7 @@ class Director:
                 self._cut_to(Handover(facts, time, leader, target=None))
 
     def _is_news(self, time: float) -> bool:
-        """Whether a row of this time is of the present moment. When the switch goes on, older rows are read, too."""
+        """Whether a row with this time is current. Slow motion also reads older rows when it starts."""
         return self._facts.now - time <= READING_FLIGHTS * self._facts.flight
 
     # -- faults and elections
@@ -245,7 +249,7 @@ class Director:
             self._cut_to(repair)
 
     def _after_step_down(self, sentence: Sentence) -> None:
-        self._remarks.clear()  # They may call that peer a leader.
+        self._remarks.clear()  # The remarks may still call that peer a leader.
         if not self._may_tell_step_down:
             return
         self._may_tell_step_down = False
@@ -274,14 +278,14 @@ class Director:
         if was_calm or self._kind == "votes":
             self._cut_to(Victory(self._facts, time, winner))
         elif self._kind != "won":
-            # The leader changes again and again. That ends any scene, and no further election is shown.
+            # The leader keeps changing. This ends any scene, and no further election is shown.
             self._elections.exhaust()
             self._cut_to(None)
 
     # -- calls
 
     def _is_single(self, call: Call, time: float) -> bool:
-        """Notes a call, and returns whether it begins a new series."""
+        """Records a request, and returns whether it is the first of a new series."""
         cell = getattr(jupyter_shell(), "execution_count", 0)
         return self._series[call].note(time, cell)
 
@@ -329,7 +333,7 @@ class Director:
         return self._is_news(time) and self._facts.knows_reasons and not self._facts.has_random_faults
 
     def _open(self, call: Call, scene: CallScene) -> None:
-        """Follows a single call to its outcome, and shows its scene if that may begin."""
+        """Follows a single request to its outcome, and shows its scene unless the current one takes precedence."""
         self._open_calls[call] = scene
         self._remarks.forget_last_words()
         if call != "weak read" and self._may_begin(scene.kind):  # A weak read takes no time, so it is only a notice.
@@ -338,7 +342,7 @@ class Director:
 
 
 def _without_calls_of_clients(rows: Sequence[Row]) -> Iterator[Row]:
-    """Yields ``rows`` without the calls of background clients. A row "caller" comes directly before each such call."""
+    """Yields ``rows`` without the requests of background clients, each of which directly follows a "caller" row."""
     previous_kind = None
     for row in rows:
         if previous_kind != "caller":

@@ -1,9 +1,10 @@
-"""The scene ``Election``. It begins when a peer stands, and is over when no message of a candidate is on its way.
+"""The ``Election`` scene, which lasts from the first candidacy until no message to or from a candidate is in flight.
 
-If a peer wins, the scene ``Victory`` replaces it. So its own ending is always that of an election without a winner.
+If a peer wins, the ``Victory`` scene replaces this one. Its own ending therefore always describes an election without a
+winner.
 
-An election has *rounds*: usually a pre-vote, and then the vote. The sentences are about the furthest round. A peer that
-is still a candidate from an earlier election takes no part, since it asks for nothing now.
+An election has *rounds*: usually a pre-vote, followed by the real vote. The captions describe the most advanced round.
+A peer that is still a candidate from an earlier election is ignored, because it is not currently asking for votes.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from groupkit_widgets.dashboard.scenes.facts import Facts, is_candidate
 from groupkit_widgets.dashboard.scenes.scene import Scene
 from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majorities_of, majority_of, named
 
-VOTE_FLIGHTS = 6  # An election is shown for at most so long.
+VOTE_FLIGHTS = 6  # The maximum length of the scene.
 
 PRE_VOTE = "a pre-vote: “Would you vote for me?”"
 REFUSALS = {  # The recorded reason for a refused vote, and the rule behind it.
@@ -30,14 +31,14 @@ REFUSALS = {  # The recorded reason for a refused vote, and the rule behind it.
 
 
 class Round(NamedTuple):
-    """A vote or a pre-vote. A vote is further than any pre-vote, and then the higher term counts."""
+    """A vote or a pre-vote. Any vote sorts after any pre-vote, and rounds of the same kind sort by term."""
 
     is_vote: bool
     term: int
 
 
 class Candidacy(NamedTuple):
-    """A peer begins a round. The ``reason`` is the recorded one, and "" for a user's node."""
+    """The start of a round by a peer. ``reason`` is the recorded reason, or "" for a user's node."""
 
     time: float
     peer: str
@@ -50,11 +51,11 @@ class _Answer(NamedTuple):
     candidate: str
     is_granted: bool
     reason: str
-    details: tuple[object, ...]  # What the recorded reason has after its name.
+    details: tuple[object, ...]  # The fields of the recorded reason that follow its code.
 
 
 def candidacy_in(row: Row, facts: Facts) -> Candidacy | None:
-    """Returns the candidacy that a row records, if any. A user's node shows it only by its role."""
+    """Returns the candidacy that a row records, if any. For a user's node, only a change of role reveals it."""
     match row:
         case (time, "election", peer, term, is_pre_vote, (reason, *_)):
             return Candidacy(time, peer, Round(not is_pre_vote, term), reason)
@@ -64,7 +65,7 @@ def candidacy_in(row: Row, facts: Facts) -> Candidacy | None:
 
 
 class Election(Scene):
-    """Candidates ask for votes, and get their answers."""
+    """Shows candidates asking for votes and receiving the responses."""
 
     kind = "votes"
     outlasts_faults = True
@@ -73,8 +74,8 @@ class Election(Scene):
         super().__init__(facts, first.time, VOTE_FLIGHTS)
         self.can_be_won = facts.reach(first.peer).is_majority
         self._in_any_round = {first.peer}
-        self._expects_rivals = False  # Several peers are about to win the pre-vote.
-        self._is_decided = False  # It is set at the end, unless a candidate may still win.
+        self._expects_rivals = False  # Whether several peers are about to win the pre-vote.
+        self._is_decided = False  # Set at the end of the scene, unless a candidate may still win.
         self._begin_round(first)
 
     def _begin_round(self, first: Candidacy) -> None:
@@ -82,12 +83,12 @@ class Election(Scene):
         self._candidates = {first.peer}
         self._is_stale = self.facts.peers[first.peer].log.last < self.facts.state.group.index
         self._answers: set[_Answer] = set()  # Only groupkit's Raft records them.
-        self._is_answered = False  # It is set once most requests have arrived.
+        self._is_answered = False  # Set once most requests have arrived.
 
     def add(self, candidacy: Candidacy) -> None:
-        """Follows a rival, or the next round of a candidate."""
+        """Adds a rival candidate, or the next round of an existing candidate."""
         if self.can_be_won and not self.facts.reach(candidacy.peer).is_majority:
-            return  # A peer on the small side of a partition is no rival.
+            return  # A peer on the minority side of a partition is not a rival.
 
         self._in_any_round.add(candidacy.peer)
         if candidacy.round > self._first.round:
@@ -126,7 +127,7 @@ class Election(Scene):
         if standing and facts.now <= self.start + facts.flight:
             return False  # Even a candidate that reaches nobody is shown for one flight.
         if facts.world.writing:
-            return False  # A peer waits for its disk, and may send its vote after that.
+            return False  # A peer is waiting for its disk, and may send its vote afterwards.
 
         return not any(mail.src in standing or mail.dst in standing for mail in facts.on_the_way(self.start))
 
@@ -147,7 +148,7 @@ class Election(Scene):
 
         if not self.facts.is_raft:
             return f"{who} {by_number(self._candidates, 'starts', 'start')} an election{self._in_term}."
-        if has_rivals or self._expects_rivals:  # They join one after the other, so a list of them would flicker.
+        if has_rivals or self._expects_rivals:  # Rivals join one by one, so a list of their names would keep changing.
             return f"The election{self._in_term} begins. Each candidate votes for itself, and asks the others."
 
         although = ", although it has missed committed entries" if self._is_stale else ""
@@ -223,7 +224,8 @@ class Election(Scene):
             return None
 
         reach, voter_sets = facts.reach(first), facts.voter_sets(first)
-        if len(voter_sets) > 1 or first not in voter_sets[0]:  # The voters change, so one count does not explain it.
+        # The voters are changing, so a single count does not explain the result.
+        if len(voter_sets) > 1 or first not in voter_sets[0]:
             if reach.is_majority:
                 return None
             return Sentence(
@@ -259,7 +261,7 @@ class Election(Scene):
 
 
 def _about_compared_logs(refusal: _Answer) -> Sentence:
-    """Returns what a voter has compared before it refused a candidate (section 5.4.1 of the Raft paper)."""
+    """Explains what a voter compared before it refused a candidate (section 5.4.1 of the Raft paper)."""
     last_term, length, voters_last_term, voters_length = refusal.details
     candidate, voter = named(refusal.candidate), named(refusal.voter)
     rule = "Voters compare last terms, then lengths"

@@ -1,4 +1,4 @@
-"""``Facts``: the questions that scenes ask about a group as it is now. None of them changes anything."""
+"""``Facts`` answers the scenes' questions about the current state of a group, without changing anything."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ from groupkit.timeline.recording import rules_off
 from groupkit.timeline.schema import SENT_AT, TIME, is_builtin_raft
 from groupkit_widgets.dashboard.machines import hosts_of
 
-SHORTEST_FLIGHT = 1e-6  # Links without latency would otherwise give a pace of 0.
-# The logs are safe without these rules.
+SHORTEST_FLIGHT = 1e-6  # Links without latency would otherwise result in a pace of 0.
+# The logs stay safe if these rules are switched off.
 OPTIONAL_RULES = frozenset({"pre_vote", "check_quorum", "timers_randomised", "read_index"})
 
 
 class Mail(NamedTuple):
-    """A recorded message. Its ``arrival`` is None if it was lost at once."""
+    """A recorded message. ``arrival`` is None if the message was lost when it was sent."""
 
     number: int
     sent: float
@@ -35,7 +35,7 @@ class Mail(NamedTuple):
 
 
 def sent_since(recorder: Recorder, time: float) -> Iterator[Sent]:
-    """Yields the messages that were sent from ``time`` on, the newest first."""
+    """Yields the messages that were sent at or after ``time``, newest first."""
     return takewhile(lambda message: message[SENT_AT] >= time, reversed(recorder.sent))
 
 
@@ -45,7 +45,7 @@ def is_candidate(role: str) -> bool:
 
 
 class Facts:
-    """The present of one network, read from its recording. Times are virtual seconds."""
+    """The current state of one network, read from its recording. Times are in virtual seconds."""
 
     def __init__(self, network: Network) -> None:
         self.network = network
@@ -55,14 +55,14 @@ class Facts:
         self._row_count, self._state = self.recorder.count, present_of(self.recorder).state
 
         self.is_raft = is_builtin_raft(self.meta)
-        # Sentences give the reasons of the Raft paper only where these hold. For a user's nodes, under bonded quorum,
-        # and without a safety rule, they say only what the peers show.
+        # Captions give the reasons from the Raft paper only if those apply. For a user's nodes, under bonded quorum,
+        # or with a safety rule switched off, they describe only what the peers show.
         self.knows_reasons = self.meta.get("quorum") == "members" and OPTIONAL_RULES.issuperset(rules_off(self.meta))
         self.confirms_reads = "read_index" not in rules_off(self.meta)
 
     @property
     def now(self) -> float:
-        """The time of the cluster."""
+        """The current virtual time."""
         return self.world.now
 
     @property
@@ -72,7 +72,7 @@ class Facts:
 
     @property
     def election_timeout(self) -> float:
-        """The shortest election timeout. Of a user's protocol it is a guess."""
+        """The shortest election timeout. For a user's protocol, this is an estimate."""
         return election_time(self.meta)
 
     @property
@@ -89,11 +89,11 @@ class Facts:
 
     @property
     def has_random_faults(self) -> bool:
-        """Whether random faults are on. They come so often that their scenes have to be short."""
+        """Whether random faults are switched on. They are so frequent that their scenes must be short."""
         return self.world.random_faults is not None
 
     def counter_of(self, names: Collection[str]) -> str | None:
-        """Returns the value that all these peers show, or None if they differ or their machine is no ``Counter``."""
+        """Returns the value that all these peers show, or None if they differ or their machine is not a ``Counter``."""
         if self.meta.get("machine") != "Counter":
             return None
 
@@ -118,11 +118,11 @@ class Facts:
         return [name for name in self.running() if self.claims_to_lead(name)]
 
     def leads(self, name: str, term: int) -> bool:
-        """Whether this peer runs, and believes that it leads this term."""
+        """Whether this peer is running, and believes that it leads this term."""
         return name in self.leaders() and self.term_of(name) == term
 
     def leader_for(self, name: str) -> str | None:
-        """Returns the running leader that the calls of this peer get to. It can be the peer itself."""
+        """Returns the running leader that requests at this peer can reach, which may be the peer itself."""
         leaders, followed = self.leaders(), self.peers[name].leader
         if name in leaders:
             return name
@@ -131,12 +131,12 @@ class Facts:
         return None
 
     def serving_leader(self) -> str | None:
-        """Returns the leader that has a majority. Of several, it is the one with the highest term."""
+        """Returns the leader that has a majority. If there are several, it returns the one with the highest term."""
         serving = [name for name in self.leaders() if serves(self.state, name, self.meta)]
         return max(serving, key=self.term_of, default=None)
 
     def lacks_leader(self) -> bool:
-        """Whether no peer leads with a majority. A protocol without terms needs no leader, so it lacks none."""
+        """Whether no leader has a majority. This is false for a protocol without terms, which needs no leader."""
         has_terms = any(peer.term is not None for peer in self.peers.values())
         return has_terms and self.serving_leader() is None
 
@@ -154,7 +154,7 @@ class Facts:
         return links.carries((one, other)) and links.carries((other, one))
 
     def reach(self, name: str) -> Quorum:
-        """Returns how many voters this peer can exchange messages with. It counts itself."""
+        """Returns how many voters this peer can exchange messages with, including itself."""
         return quorum(self.state, name, self.meta, as_leader=False)
 
     def voter_sets(self, name: str) -> list[Sequence[str]]:
@@ -166,25 +166,28 @@ class Facts:
         return len(self.voter_sets(name)) > 1
 
     def live_hosts(self) -> dict[str, RaftHost]:
-        """Returns the live peers of groupkit's Raft, also frozen ones. They have what no row says. Only read them."""
+        """Returns the live peers of groupkit's Raft, including frozen ones, for facts that no row records.
+
+        Do not modify them.
+        """
         return {name: host for name, host in hosts_of(self.network).items() if host.process.alive}
 
     def rows_since(self, time: float) -> Iterator[Row]:
-        """Yields the rows from ``time`` on, the newest first."""
+        """Yields the rows that were recorded at or after ``time``, newest first."""
         return takewhile(lambda row: row[TIME] >= time, reversed(self.recorder.rows))
 
     def mail(self, since: float) -> list[Mail]:
-        """Returns the messages that were sent from the time ``since`` on, the newest first."""
+        """Returns the messages that were sent at or after the time ``since``, newest first."""
         return [Mail(*sent) for sent in self.recorder.opened(sent_since(self.recorder, since))]
 
     def on_the_way(self, since: float) -> list[Mail]:
-        """Returns those of ``mail(since)`` that have not arrived, and are not lost."""
+        """Returns the messages from ``mail(since)`` that are still in flight."""
         return [mail for mail in self.mail(since) if self._is_on_the_way(mail)]
 
     def _is_on_the_way(self, mail: Mail) -> bool:
         fate, _ = self.recorder.fates.get(mail.number, (None, None))
         if mail.arrival is None or fate not in (None, "duplicate"):
             return False
-        if mail.arrival == self.now:  # The recording does not say which events of this moment have run.
+        if mail.arrival == self.now:  # The recording does not say which events at this exact time have run.
             return any(message.number == mail.number for message in self.network.in_flight())
         return mail.arrival > self.now

@@ -1,7 +1,8 @@
-"""The scene ``Handover``: a leader lets another peer take over (section 3.10 of Ongaro's dissertation).
+"""The ``Handover`` scene, in which a leader lets another peer take over (section 3.10 of Ongaro's dissertation).
 
-It begins with a transfer of the leadership, or when a leader has committed its own removal. It is over when the
-successor stands for election. The scene ``Election`` then replaces it, so it has an ending only if something is wrong.
+It begins with a leadership transfer, or when a leader has committed its own removal. It ends when the successor starts
+an election. The ``Election`` scene then replaces it, so this scene has an ending only if the handover is stuck or
+fails.
 """
 
 from __future__ import annotations
@@ -13,11 +14,11 @@ from groupkit_widgets.dashboard.scenes.log_gap import agree_at
 from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, CallScene
 from groupkit_widgets.dashboard.scenes.words import Sentence, named
 
-HANDOVER_FLIGHTS = 3  # The successor gets the last entries, answers, and is told to stand.
+HANDOVER_FLIGHTS = 3  # Enough for the successor to get the last entries, respond, and be told to take over.
 
 
 class Handover(CallScene):
-    """The leader tells its successor to stand for election. Without a ``target``, the leader has removed itself."""
+    """Shows the leader telling its successor to start an election. ``target`` is None if the leader removed itself."""
 
     kind = "change"
 
@@ -33,7 +34,7 @@ class Handover(CallScene):
             case (_, "transfer", self._leader, self._target, reason) if reason:
                 self.has_outcome = self._has_failed = True
             case (_, "state", self._leader, role, _, _) if role != "leader" and self._target is not None:
-                self.has_outcome = True  # The election, or the countdown after a crash, tells the rest.
+                self.has_outcome = True  # The election, or the countdown after a crash, shows the rest.
 
     def is_being_read(self) -> bool:
         return self._target is not None and self.facts.now < self.start + READING_FLIGHTS * self.facts.flight
@@ -51,7 +52,7 @@ class Handover(CallScene):
         return why_unreachable(self.facts, self._leader, target)
 
     def _request(self) -> Mail | None:
-        """Returns the message that tells the successor to stand, while it is on its way."""
+        """Returns the message that tells the successor to start an election, while it is in flight."""
         for mail in self.facts.on_the_way(self.start):
             if mail.src == self._leader and isinstance(mail.content, TimeoutNow):
                 return mail

@@ -1,4 +1,4 @@
-"""``LogGap``: how the logs of some peers differ from that of their leader, at the beginning of a repair."""
+"""``LogGap`` describes how the logs of some peers differ from their leader's log at the start of a repair."""
 
 from __future__ import annotations
 
@@ -15,31 +15,32 @@ from groupkit_widgets.dashboard.scenes.words import entries_text, term_at
 
 @dataclass(frozen=True)
 class LogGap:
-    """The ``peers`` have equal logs, which agree with that of the ``leader`` up to the index ``agreed``."""
+    """The ``peers`` have identical logs, which match the log of the ``leader`` up to the index ``agreed``."""
 
     leader: str
     peers: tuple[str, ...]
     agreed: int
-    surplus: range  # The indexes of their entries after that, which the leader lacks.
-    missing: range  # The indexes of the leader's entries after that.
-    surplus_text: str  # It is worded now, since these entries will be gone.
+    surplus: range  # The indexes of the peers' later entries, which the leader lacks.
+    missing: range  # The indexes of the leader's later entries.
+    surplus_text: str  # Formatted in advance, because the repair removes these entries.
     missing_text: str
-    surplus_term: int | None  # That of the first surplus entry.
-    looks_alike: bool  # The commands look the same on both sides, so the texts name their terms.
+    surplus_term: int | None  # The term of the first surplus entry.
+    looks_alike: bool  # The commands look the same on both sides, so the texts include their terms.
     is_retry: bool  # The first entries that differ come from the same request, which was sent to two leaders.
-    differs_at: int  # The place in the texts of the first two commands at which these differ.
+    differs_at: int  # The first position at which the texts of the two conflicting commands differ.
     was_committed: bool  # One of the peers has committed a surplus entry, which safe Raft never does.
 
     @property
     def is_written_twice(self) -> bool:
-        """Whether each side has one entry of its own, and their commands look the same."""
+        """Whether each side has exactly one entry that the other lacks, and their commands look the same."""
         return self.looks_alike and len(self.surplus) == len(self.missing) == 1
 
 
 def widest_gap(facts: Facts, leader: str, *, up_to: int, restarted: Collection[str] = ()) -> LogGap | None:
-    """Returns the gap that is most worth showing, or None if no peer within the leader's reach needs a repair.
+    """Returns the gap that is most worth showing, or None if no peer that the leader can reach needs a repair.
 
-    A peer needs one if it has surplus entries, lacks one ``up_to`` that index, still leads, or has restarted.
+    A peer needs a repair if it has surplus entries, lacks an entry up to the index ``up_to``, still believes that it
+    leads, or has restarted and not yet learned what is committed.
     """
     peers = facts.peers
     agreed: dict[str, int] = {}
@@ -54,7 +55,7 @@ def widest_gap(facts: Facts, leader: str, *, up_to: int, restarted: Collection[s
 
 
 def gap_out_of_reach(facts: Facts, leader: str) -> LogGap | None:
-    """Returns the gap of running peers that have surplus entries, and that the leader's messages do not reach."""
+    """Returns the gap for running peers that have surplus entries and do not receive the leader's messages."""
     peers = facts.peers
     deaf = [name for name in facts.running() if name != leader and not facts.hears_leader(name)]
     agreed = {name: agreed_index(peers[name].log, peers[leader].log) for name in deaf}
@@ -66,7 +67,7 @@ def _worst_gap(facts: Facts, leader: str, agreed: Mapping[str, int]) -> LogGap |
         return None
 
     peers = facts.peers
-    # A conflict comes first, and then the shortest log. One sentence can speak only of peers whose logs are equal.
+    # Prefer a conflict, and then the shortest log. One caption can describe only peers whose logs are identical.
     worst = max(agreed, key=lambda name: (peers[name].log.last - agreed[name], -agreed[name]))
     alike = tuple(name for name in agreed if _are_equal(peers[name].log, peers[worst].log))
     return _gap(facts, leader, alike, agreed[worst])
@@ -118,7 +119,7 @@ def agreed_index(one: PeerLog, other: PeerLog) -> int:
 
 
 def agree_at(one: PeerLog, other: PeerLog, index: int) -> bool:
-    """Whether two logs have the same entry at ``index``. One that is in a snapshot counts as the same."""
+    """Whether two logs have the same entry at ``index``. An entry that is inside a snapshot counts as the same."""
     if index > min(one.last, other.last):
         return False
 

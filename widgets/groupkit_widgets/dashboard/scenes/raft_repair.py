@@ -1,7 +1,7 @@
-"""``RaftRepair``: the sentences about a repair in groupkit's Raft, message by message.
+"""``RaftRepair`` explains a log repair in groupkit's Raft, message by message.
 
-``repair_steps.py`` says which step is shown, and which peers it follows. The other peers get one sentence at the end.
-Until then, their messages have no words.
+``repair_steps.py`` determines which step is shown, and which peers the captions follow. The remaining peers are covered
+by one caption at the end, and their messages have no labels until then.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from groupkit_widgets.dashboard.scenes.words import MOST_NAMES, Sentence, by_num
 
 
 def begin_repair(facts: Facts, cause: Comeback, *, since: float, only_committed: bool) -> Repair | None:
-    """Returns the repair that is due, if any. With ``only_committed``, a peer may lack newer entries."""
+    """Returns the repair that is needed, if any. With ``only_committed``, missing uncommitted entries do not count."""
     leader = facts.serving_leader()
     if leader is None or facts.has_random_faults:
         return None
@@ -37,17 +37,17 @@ def begin_repair(facts: Facts, cause: Comeback, *, since: float, only_committed:
 
 
 class RaftRepair(Repair):
-    """A repair whose messages are known."""
+    """A repair in groupkit's Raft, whose message types are known."""
 
     slow_flights = 7
 
     def __init__(self, facts: Facts, gap: LogGap, cause: Comeback, *, since: float) -> None:
         super().__init__(facts, gap, cause, since=since)
         self._steps = RepairSteps(gap, facts.flight)
-        # Until the leader has a new bond with a restarted peer, it sends over the old one, and nothing arrives.
+        # Until the leader has a new bond (connection) to a restarted peer, it uses the old one, and nothing arrives.
         self._reachable_from = dict.fromkeys(cause.restarted, math.inf)
-        self._failed_calls: list[str] = []  # The peer of each call whose entry was replaced.
-        self._final_counter: str | None = None  # The counter at the end, if the peers have built it anew.
+        self._failed_calls: list[str] = []  # The peer of each request whose entry was replaced.
+        self._final_counter: str | None = None  # The final counter, if the peers have rebuilt their state.
 
     def take(self, row: Row) -> None:
         super().take(row)
@@ -110,7 +110,8 @@ class RaftRepair(Repair):
             case Step.CHECK if self._steps.is_crowd:
                 return f"The leader {leader} checks their logs, such as that of {who}: {self._question()}"
             case Step.CHECK:
-                logs = by_number(gap.peers, _logs_of(gap.peers), "their logs")  # Who is early is not known yet.
+                # It is not yet known which peers are early.
+                logs = by_number(gap.peers, _logs_of(gap.peers), "their logs")
                 return f"The leader {leader} checks {logs}: {self._question()}"
             case Step.REFUSAL if gap.surplus:
                 term = f"term {gap.surplus_term}" if gap.surplus_term else "another term"
@@ -130,7 +131,7 @@ class RaftRepair(Repair):
             case Step.INSTALLED:
                 took = f"{who} took the state from the snapshot.{self._about_counter(peers)}"
                 if any(self.facts.peers[name].log.last > self._steps.snapshot_index for name in peers):
-                    return took  # One of them has already got more.
+                    return took  # One of the peers has already received further entries.
                 return f"{took} Still missing: {self._after_snapshot() or 'newer entries'}."
 
     def _question(self) -> str:
@@ -140,14 +141,15 @@ class RaftRepair(Repair):
         return "“Does your log match mine?”"
 
     def _after_snapshot(self) -> str:
-        """Returns the entries that a peer lacks after the snapshot, in words, or "" if there are none."""
+        """Describes the entries that a peer still lacks after the snapshot, or returns "" if there are none."""
         indexes = range(self._steps.snapshot_index + 1, self.goal + 1)
         return self.new_entries(indexes) if indexes else ""
 
     def _about_entries(self) -> str:
         gap, leader = self.gap, self.leader
         entries = self.new_entries(self._steps.sent_entries or None)
-        if not gap.missing and is_empty_entry(self.facts.peers[gap.leader].log, self.goal):  # Or a write came first.
+        # A client's write may have come first instead.
+        if not gap.missing and is_empty_entry(self.facts.peers[gap.leader].log, self.goal):
             rule = "A follower drops an entry only for another one"
             return f"{rule}. So {leader} adds {self.new_entries()}, to replace {gap.surplus_text}."
 
@@ -185,12 +187,12 @@ class RaftRepair(Repair):
         return "commit"
 
     def _is_check(self, mail: Mail) -> bool:
-        """Whether an append only looks for the place where the logs agree. Entries after a snapshot do not."""
+        """Whether an append only probes for the index at which the logs agree. An append after a snapshot does not."""
         is_open = self.goal > self.gap.agreed and self._steps.of_peer[mail.dst] < Step.ENTRIES
         return is_open and self._steps.step_of(mail) == Step.CHECK
 
     def is_repaired(self, name: str) -> bool:
-        # A call fails only when its peer learns that another entry is committed in its place.
+        # A request fails only when its peer learns that another entry was committed in its place.
         return super().is_repaired(name) and self.facts.peers[name].committed >= self.goal
 
     def outcome(self) -> Sentence:

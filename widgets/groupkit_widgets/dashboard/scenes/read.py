@@ -1,14 +1,15 @@
-"""The scene ``Read``: a single query, from the call to its answer (section 6.4 of Ongaro's dissertation).
+"""The ``Read`` scene, which follows a single query to its result (section 6.4 of Ongaro's dissertation).
 
-A weak read is answered at once, so it has only an ending. A strong read takes these steps:
+A weak read is answered immediately, so it has only an ending. A strong read takes these steps:
 
-1. A follower asks its leader how much is committed.
-2. The leader sends heartbeats, and waits until a majority has answered. A new leader also waits for its empty entry.
-3. The leader names its committed index, the *read index*.
-4. The peer answers when it has applied that index.
+1. A follower asks its leader how much of the log is committed.
+2. The leader sends heartbeats, and waits until a majority has responded. A new leader also waits until its empty entry
+   is committed.
+3. The leader replies with its committed index, which is called the *read index*.
+4. The peer answers the query once it has applied that index.
 
 No row records these steps, so they are read from the live peers. A read that cannot be confirmed is shown for one round
-trip. Then its ending says why it waits, and the director shows the ending again when the outcome has come.
+trip. Its ending then says why it is waiting, and the director shows the ending again once the outcome is known.
 """
 
 from __future__ import annotations
@@ -22,12 +23,12 @@ from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, CallScene
 from groupkit_widgets.dashboard.scenes.staleness import Newest, applied_index, ask
 from groupkit_widgets.dashboard.scenes.words import Sentence, answer_to, majorities_of, majority_of, named, short_answer
 
-READ_FLIGHTS = 6  # A read is shown for at most so long. One at a follower usually takes four.
+READ_FLIGHTS = 6  # The maximum length of the scene. A read at a follower usually takes four flights.
 ROUND_TRIP_FLIGHTS = 2
 
 
 class Read(CallScene):
-    """A peer answers a query, at once or after a majority has confirmed its leader."""
+    """Shows a peer answering a query, either immediately or after a majority has confirmed its leader."""
 
     kind = "read"
 
@@ -92,12 +93,12 @@ class Read(CallScene):
             return f" {who} had not applied all committed entries, so that may be stale."
         if witness.agrees_with(answer):
             return f" {who} was behind, but the missing entries did not change this answer."
-        if short_answer(witness.answer) == short_answer(answer):  # They differ in the part that is cut off.
+        if short_answer(witness.answer) == short_answer(answer):  # The results differ only in the part that is cut off.
             return f" That was stale: {named(witness.peer)} would have given another answer."
         return f" That was stale: {named(witness.peer)} would have answered {short_answer(witness.answer)}."
 
     def _confirmed_leader(self) -> str:
-        """Returns the leader that has sent the read index. A leader sends no message to itself."""
+        """Returns the leader that sent the read index. If there is no such message, the peer itself was the leader."""
         replies = [mail for mail in self.facts.mail(self.start) if self._is_own(mail, messages.ReadReply)]
         return replies[0].src if replies else self._peer
 
@@ -124,7 +125,7 @@ class Read(CallScene):
         return cause + self._about_own_answer()
 
     def _about_own_answer(self) -> str:
-        """Returns what the wait is good for, if the peer's own answer would be stale."""
+        """Explains why waiting is necessary, if the peer's own result would be stale."""
         own, newest = ask(self.facts, self._peer, self._query), Newest.of(self.facts, self._query).witness
         if own is None or newest is None or own.agrees_with(newest.answer):
             return ""
@@ -155,7 +156,7 @@ class Read(CallScene):
         return Sentence(self._step() or self._why_it_waits(), self._labels())
 
     def _step(self) -> str | None:
-        """Returns what is being done for the read, or None if nothing is."""
+        """Describes what is being done for the read, or returns None if nothing is."""
         who = named(self._peer)
         if self._read_index() is not None:
             return self._about_applying()
@@ -215,7 +216,7 @@ class Read(CallScene):
     # -- what the live peers know
 
     def _read_index(self) -> int | None:
-        """Returns the read index, once the peer has got it."""
+        """Returns the read index, once the peer has received it."""
         host = self.facts.live_hosts().get(self._peer)
         request = None if host is None else host.requests.reads.get(self._number)
         return None if request is None or request.index < 0 else request.index
@@ -227,18 +228,18 @@ class Read(CallScene):
         return next((node for node in nodes if self._round_at(node) is not None), None)
 
     def _round_at(self, leader: Raft) -> int | None:
-        """Returns the round of heartbeats whose answers confirm the read at this leader."""
+        """Returns the round of heartbeats whose responses confirm the read at this leader."""
         rounds = [needed for _, number, needed in leader.waiting_reads if number == self._number]
         return min(rounds, default=None)
 
     def _confirmers(self, leader: Raft) -> set[str]:
-        """Returns the voters that have confirmed the leader since the read began. It confirms itself."""
+        """Returns the voters that have confirmed the leader since the read began, including the leader itself."""
         needed = self._round_at(leader) or 0
         answered = {name for name, progress in leader.followers.items() if progress.round >= needed}
         return {leader.id, *answered}.intersection(leader.voters)
 
     def _is_of_round(self, mail: Mail, leader: Raft) -> bool:
-        """Whether a message is a heartbeat that can confirm the read, or a yes to one."""
+        """Whether a message is a heartbeat that can confirm the read, or a response to one."""
         match mail.content:
             case messages.Append(term=term, round=number) | messages.AppendReply(term=term, round=number):
                 is_of_leader = term == leader.term and leader.id in (mail.src, mail.dst)
@@ -250,7 +251,7 @@ class Read(CallScene):
 
 
 def _flights_to_show(facts: Facts, peer: str) -> float:
-    """Returns the longest time for the scene of a strong read. One that will get stuck is short."""
+    """Returns the maximum length of a strong read's scene. It is short if the read is going to get stuck."""
     leader = facts.leader_for(peer)
     if leader is None:
         return READING_FLIGHTS

@@ -1,7 +1,10 @@
-"""``Remarks``: what slow motion says outside a scene: notices, and the words that stay in view afterwards.
+"""``Remarks`` holds the captions that do not belong to a running scene.
 
-A remark is kept as a ``Wording``, and never as a text. The run goes on while it is in view, so it is worded again for
-each frame, and it goes when its facts have gone.
+A *notice* is a caption for which the clock nearly stops, such as the ending of a scene. The most recent notice then
+stays in view at full speed as the *last words*.
+
+A remark is stored as a ``Wording``, which is a function, rather than as text. The run continues while the remark is in
+view, so it is regenerated for each update, and disappears once it is no longer true.
 """
 
 from __future__ import annotations
@@ -12,11 +15,11 @@ from groupkit_widgets.dashboard.scenes.facts import Facts
 from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, Scene
 from groupkit_widgets.dashboard.scenes.words import Sentence
 
-Wording = Callable[[], Sentence | None]  # It returns what is true at the moment of the call, or None if nothing is.
+Wording = Callable[[], Sentence | None]  # Returns what is true at the time of the call, or None if nothing is.
 
 
 class Notice(Scene):
-    """One sentence about what has just happened. The clock nearly stops, so the picture fits it while it is read."""
+    """A caption about something that has just happened. The clock nearly stops while it is read."""
 
     kind = "notice"
 
@@ -38,7 +41,7 @@ class Notice(Scene):
 
 
 class Remarks:
-    """The notices that wait for the viewer, and the last words."""
+    """The queue of notices, and the last words."""
 
     def __init__(self, facts: Facts) -> None:
         self._facts = facts
@@ -48,11 +51,11 @@ class Remarks:
 
     @property
     def notice(self) -> Notice | None:
-        """The notice that the viewer sees now."""
+        """The notice that the viewer currently sees."""
         return self._notices[0] if self._notices else None
 
     def sentence(self, scene: Scene | None) -> Sentence | None:
-        """Returns the sentence to show, given the present ``scene``."""
+        """Returns the caption to show, given the current ``scene``."""
         if self.notice is not None:
             return self.notice.sentence()
         if scene is None:
@@ -72,7 +75,7 @@ class Remarks:
         return None if current is None else current.shared_start(original)
 
     def tell(self, wording: Wording, *, interrupting: Scene | None = None) -> None:
-        """Adds a notice, which then stays as the last words. Random faults come too often for notices."""
+        """Adds a notice, which then stays as the last words. Under random faults, notices are omitted to save time."""
         if self._facts.has_random_faults or wording() is None:
             return
 
@@ -106,7 +109,7 @@ class Remarks:
         self._notices = [notice for notice in self._notices if notice.wording != wording]
 
     def drop_finished_notices(self) -> None:
-        """Removes the notices that have been read, or are no longer true."""
+        """Removes the notices whose virtual time has expired, or that are no longer true."""
         self._notices = [notice for notice in self._notices if not notice.is_over()]
 
     def clear(self) -> None:

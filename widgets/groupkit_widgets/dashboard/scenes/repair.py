@@ -1,10 +1,10 @@
-"""The scene ``Repair``. It begins when a leader can reach peers whose logs differ, and is over when these agree.
+"""The ``Repair`` scene, which begins when a leader can reach peers whose logs differ, and ends when the logs agree.
 
-It opens with its cause and the difference, while the clock nearly stands. The wait for the leader's first message then
-passes at full speed, and the messages are slow again.
+It opens with the cause and the difference, while the clock nearly stops. The wait for the leader's first message passes
+at full speed, and the messages themselves are shown slowly.
 
-This class says only what the roles, terms and logs show, so it suits any protocol. ``raft_repair.py`` adds the steps
-and the reasons of groupkit's Raft.
+This class describes only what the roles, terms and logs show, so it works for any protocol. ``raft_repair.py`` adds the
+individual steps and the reasons for groupkit's Raft.
 """
 
 from __future__ import annotations
@@ -29,13 +29,13 @@ from groupkit_widgets.dashboard.scenes.words import (
 
 
 class Repair(Scene):
-    """A leader brings the peers of one ``LogGap`` up to date."""
+    """Shows a leader bringing the peers of one ``LogGap`` up to date."""
 
     kind = "repair"
     slow_flights = 4  # The rest of a longer repair passes at full speed.
 
     def __init__(self, facts: Facts, gap: LogGap, cause: Comeback, *, since: float) -> None:
-        """The messages from the time ``since`` on belong to the repair."""
+        """Only messages that were sent at or after the time ``since`` belong to the repair."""
         super().__init__(facts, facts.now, self.slow_flights)
         self.deadline += facts.election_timeout  # The leader's first message may be its next heartbeat.
         self.gap = gap
@@ -43,23 +43,23 @@ class Repair(Scene):
         self.leader = named(gap.leader)
         self.who = named(*gap.peers)
         self.term = facts.term_of(gap.leader)
-        self.exchange: dict[int, Mail] = {}  # The messages of the repair by their numbers, the oldest first.
+        self.exchange: dict[int, Mail] = {}  # The messages of the repair, keyed by number, oldest first.
 
         self.goal = gap.agreed + len(gap.missing)  # The logs have to agree at this index.
         if gap.surplus and not gap.missing:
-            self.goal += 1  # Only another entry removes a surplus one.
+            self.goal += 1  # A surplus entry is removed only when another entry replaces it.
 
         self._committed = facts.peers[gap.leader].committed
         self._mail_read_until = since
         self._since = since
         self._opening = Sentence(f"{cause.text} {self._difference()}".strip())
-        self._compare_after = math.inf  # After this moment, the logs are compared again.
-        self._newer_gap: LogGap | None = None  # It is set if ``gap`` is out of date before the repair has begun.
+        self._compare_after = math.inf  # The logs are compared again after this time.
+        self._newer_gap: LogGap | None = None  # Set if ``gap`` becomes outdated before the repair has begun.
         self._outcome: Sentence | None = None
 
     def take(self, row: Row) -> None:
         match row:
-            # A thawed peer first reads the messages that have waited for it, so its log has to be compared again.
+            # A thawed peer first processes its queued messages, so its log must be compared again.
             case (time, "log", peer, _, _, _, _) if peer in self.gap.peers and not self._has_reached(peer):
                 self._compare_after = time
 
@@ -80,11 +80,11 @@ class Repair(Scene):
             self._newer_gap = widest_gap(self.facts, self.gap.leader, up_to=last, restarted=self.cause.restarted)
 
     def belongs(self, mail: Mail) -> bool:
-        """Whether a message is a part of the repair."""
+        """Whether a message is part of the repair."""
         return mail.src == self.gap.leader and mail.dst in self.gap.peers
 
     def take_mail(self, mail: Mail) -> None:
-        """Follows a message that ``belongs`` to the repair."""
+        """Processes a message that ``belongs`` to the repair."""
         self.exchange[mail.number] = mail
 
     def pace(self) -> float:
@@ -120,7 +120,7 @@ class Repair(Scene):
         return replace(sentence, counted=self.gap.peers) if len(self.gap.peers) > MOST_NAMES else sentence
 
     def step(self) -> Sentence:
-        """Returns what is going on while the messages of the repair travel."""
+        """Returns the caption for the current step, while the messages of the repair travel."""
         receivers = {mail.dst for mail in self.exchange.values()}
         return Sentence(f"Messages of the leader {self.leader} travel to {named(*receivers)} again.")
 
@@ -130,7 +130,7 @@ class Repair(Scene):
     def _difference(self) -> str:
         gap = self.gap
         if self.cause.restarted and self.facts.knows_reasons:
-            return ""  # The cause fills the band, and the steps will name the difference.
+            return ""  # The cause already fills the caption, and the steps will describe the difference.
 
         if gap.surplus:
             theirs = f"{self.who} {by_number(gap.peers, 'has', 'have')} {gap.surplus_text}"
@@ -157,7 +157,7 @@ class Repair(Scene):
         return all(self.is_repaired(name) for name in self.gap.peers)
 
     def is_repaired(self, name: str) -> bool:
-        """Whether the scene has nothing more to show of this peer."""
+        """Whether the scene has nothing more to show about this peer."""
         has_committed = self.facts.peers[name].committed >= self._committed
         return self.agrees_at(name, self.goal) and has_committed and not self.facts.claims_to_lead(name)
 
@@ -190,7 +190,7 @@ class Repair(Scene):
         return Sentence(text)
 
     def outcome(self) -> Sentence:
-        """Returns what a complete repair has changed."""
+        """Describes what a completed repair has changed."""
         if self.gap.surplus:
             return Sentence(f"{self.who} replaced {self.gap.surplus_text} with {self.new_entries()}.")
         if self.gap.missing:
@@ -198,7 +198,7 @@ class Repair(Scene):
         return Sentence(f"{self.who} caught up with the leader {self.leader}.")
 
     def new_entries(self, indexes: range | None = None) -> str:
-        """Returns entries of the leader in words: by default, all that the peers have to get."""
+        """Describes entries in the leader's log. By default, these are all the entries that the peers need."""
         if indexes is None:
             indexes = range(self.gap.agreed + 1, self.goal + 1)
         log = self.facts.peers[self.gap.leader].log

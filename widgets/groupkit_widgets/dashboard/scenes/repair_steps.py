@@ -1,12 +1,12 @@
-"""``RepairSteps``: how far a repair in groupkit's Raft has got at each peer (section 5.3 of the Raft paper).
+"""``RepairSteps`` tracks the progress of a log repair at each peer (section 5.3 of the Raft paper).
 
-The leader checks whether a follower has a certain entry. The follower refuses, the leader goes back to where the logs
-agree, and sends the rest or a snapshot. A follower whose log is only longer accepts the check. Then the leader appends
-an empty entry, which conflicts with the surplus ones.
+The leader checks whether a follower has a certain entry. The follower refuses, so the leader goes back to where the
+logs agree, and sends the remaining entries or a snapshot. A follower whose log is merely longer accepts the check. In
+that case, the leader appends an empty entry, which conflicts with the surplus entries and so removes them.
 
-Several peers are repaired side by side, but the leader may reach one of them a whole message later. So the steps follow
-only the *early* peers, and go on with the slowest of them. Of a crowd, they follow one peer as an example.
-This module has no words; ``raft_repair.py`` has them.
+Several peers are repaired in parallel, but the leader may reach one of them a whole message later than the others. The
+steps therefore follow only the *early* peers, and advance with the slowest of those. If there are too many peers to
+name, the steps follow one of them as an example. The captions are in ``raft_repair.py``.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from groupkit_widgets.dashboard.scenes.facts import Mail
 from groupkit_widgets.dashboard.scenes.log_gap import LogGap
 from groupkit_widgets.dashboard.scenes.words import MOST_NAMES
 
-EARLY_FLIGHTS = 0.5  # An early peer is sent its first message at most so long after the very first one.
+EARLY_FLIGHTS = 0.5  # A peer is early if its first message is sent within this time of the repair's first message.
 
 
 class Step(IntEnum):
-    """How far the repair of one peer is. It can skip steps, but never goes back."""
+    """The progress of the repair at one peer. A repair can skip steps, but never goes back."""
 
     CHECK = 0
     REFUSAL = 1
@@ -40,8 +40,8 @@ class RepairSteps:
         self.of_peer = dict.fromkeys(gap.peers, Step.CHECK)
         self.early: set[str] = set()
         self.is_crowd = len(gap.peers) > MOST_NAMES
-        self.snapshot_index = 0  # The last entry that a snapshot of this repair stands for.
-        self.sent_entries = range(0)  # The indexes of the missing entries in the first message that has them.
+        self.snapshot_index = 0  # The last index that a snapshot of this repair covers.
+        self.sent_entries = range(0)  # The missing indexes, up to the end of the first message that carries any.
 
         self._gap = gap
         self._flight = flight
@@ -49,18 +49,18 @@ class RepairSteps:
 
     @property
     def followed(self) -> Collection[str]:
-        """The peers that the sentences name."""
+        """The peers that the captions name."""
         if self.is_crowd and self._first is not None:
             return [self._first.dst]
         return self.early
 
     @property
     def present(self) -> Step:
-        """The step of the slowest peer that is followed."""
+        """The current step of the slowest peer that is followed."""
         return min(self.of_peer[name] for name in self.followed)
 
     def take_mail(self, mail: Mail) -> None:
-        """Follows the next message between the leader and a peer of the gap."""
+        """Processes the next message between the leader and a peer of the gap."""
         peer = mail.dst if mail.src == self._gap.leader else mail.src
         step = self.step_of(mail)
         self.of_peer[peer] = max(self.of_peer[peer], step)

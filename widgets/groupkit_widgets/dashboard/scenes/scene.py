@@ -1,16 +1,18 @@
-"""``Scene``: a part of a run that slow motion shows, such as an election. Each kind of scene is a subclass.
+"""``Scene``, the base class for the parts of a run that slow motion shows, such as an election.
 
-A scene follows the *rows* of the recording: tuples ``(time, kind, peer, ...)``, whose fields
-``groupkit/timeline/schema.py`` lists. Its length is measured in *flights*. A flight is the virtual time that the
+A scene follows the *rows* of the recording. These are tuples ``(time, kind, peer, ...)``, whose fields are listed in
+``groupkit/timeline/schema.py``. The length of a scene is measured in *flights*. A flight is the virtual time that the
 slowest message takes, so a scene looks the same at any latency.
 
-What always holds:
+These invariants hold for every scene:
 
-- A scene changes only when the director passes it news. No scene changes the run or the clock.
-- Each scene has a ``deadline``, so the clock never stays slow for an event that does not come.
-- ``sentence`` is true at the moment of the call. It has no count that changes with each message: that would flicker.
-- So is ``ending``. It stays in view for minutes, and is asked again for each frame. What it says in the past tense is
-  noted in ``finish``. What it says in the present tense is looked up in each call, and goes when it is no longer so.
+- It changes only when the director calls it, and it never changes the run or the clock.
+- It has a ``deadline``, so the clock does not stay slow while waiting for an event that never comes.
+- ``sentence`` is true at the time of the call. It contains no count that changes with each message, because every
+  change gives the viewer a new caption to read.
+- ``ending`` is also true at the time of the call. It can stay in view for minutes, and is called again for each update.
+  Statements in the past tense are recorded in ``finish``. Statements in the present tense are looked up in each call,
+  and are left out once they are false.
 """
 
 from __future__ import annotations
@@ -22,19 +24,19 @@ from groupkit.sim.recorder import Row
 from groupkit_widgets.dashboard.scenes.facts import Facts
 from groupkit_widgets.dashboard.scenes.words import Sentence
 
-FLIGHT_WALL_SECONDS = 1.5  # The viewer watches one flight for so long.
+FLIGHT_WALL_SECONDS = 1.5  # The wall-clock duration of one flight, unless a caption needs more time.
 READING_FLIGHTS = 0.02  # The virtual duration of an opening sentence or a notice, for which the clock nearly stops.
 
 Kind = Literal[
     "timers", "votes", "won", "write", "read", "change", "repair", "notice"
-]  # Pages choose their signs by it.
+]  # The page chooses which symbols to draw by the kind.
 
 
 class Scene(ABC):
-    """Says how slowly a part of a run is shown, what happens in it, and when it is over."""
+    """Defines how slowly a part of a run is shown, which captions explain it, and when it is over."""
 
     kind: ClassVar[Kind]
-    outlasts_faults: ClassVar[bool] = False  # Otherwise any fault ends it, without an ending.
+    outlasts_faults: ClassVar[bool] = False  # If false, any fault ends the scene, and no ending is shown.
 
     def __init__(self, facts: Facts, start: float, flights: float) -> None:
         self.facts = facts
@@ -42,10 +44,10 @@ class Scene(ABC):
         self.deadline = start + flights * facts.flight
 
     def take(self, row: Row) -> None:  # noqa: B027
-        """Follows a row that was recorded during the scene."""
+        """Processes a row that was recorded during the scene."""
 
     def update(self) -> None:  # noqa: B027
-        """Follows what has no row, such as messages. It is called after the rows of each event."""
+        """Processes changes that have no row, such as messages. It is called after the rows of each event."""
 
     def pace(self) -> float:
         """Returns the highest speed of the clock, in virtual seconds per wall-clock second.
@@ -60,12 +62,12 @@ class Scene(ABC):
 
     @abstractmethod
     def sentence(self) -> Sentence:
-        """Returns what is going on now."""
+        """Returns the caption for what is happening at present."""
 
     def message_words(self) -> dict[int, str] | None:
-        """Returns a word for each message that belongs to the scene, by its number.
+        """Returns a short label for each message that belongs to the scene, keyed by the message's number.
 
-        A message whose word is "" is drawn faintly. With None, the page chooses.
+        A message whose label is "" is drawn faintly. If the result is None, the page chooses the labels.
         """
         return None
 
@@ -74,25 +76,26 @@ class Scene(ABC):
         return self.facts.now >= self.deadline
 
     def finish(self) -> None:  # noqa: B027
-        """Notes what the ending has to know of this moment. It is called once, when the scene is over."""
+        """Records the facts that the ending needs. It is called once, when the scene is over."""
 
     def sequel(self) -> Scene | None:
-        """Returns the scene that follows this one at once, in place of an ending."""
+        """Returns the scene that follows immediately and replaces the ending, if there is one."""
         return None
 
     def ending(self) -> Sentence | None:
-        """Returns the outcome of a scene that is over, as far as it is still true."""
+        """Returns the outcome of a finished scene, as far as it is still true."""
         return None
 
     def introduce(self, notice: Sentence) -> Sentence:
-        """Returns a notice that is about to cover this scene, with what the viewer would miss meanwhile."""
+        """Returns a notice that is about to cover this scene, extended by anything that the viewer would miss."""
         return notice
 
 
 class CallScene(Scene):
-    """The scene of a call that can outlast it, such as a read at a leader without a majority.
+    """A scene for a request that can outlast it, such as a read at a leader without a majority.
 
-    The director goes on passing rows to it until it ``has_outcome``. Then its ending is shown, however late that is.
+    The director keeps passing rows to the scene until ``has_outcome`` is true, and then shows its ending, however late
+    that is.
     """
 
     outlasts_faults = True

@@ -1,8 +1,8 @@
-"""``Newest``: the newest state of a group when a read begins. It shows whether the answer was stale.
+"""``Newest`` captures the most recent state of a group when a read begins, to determine whether its result is stale.
 
-A peer that is behind can still give the right answer: the entries that it lacks may be about other keys. So the answer
-is compared with that of a peer that is up to date. Only the ready-made machines are asked for this. The ``query`` of a
-user's machine could change something, and slow motion must not change the run.
+A peer that is behind can still return the correct result, because the entries that it lacks may concern other keys. Its
+result is therefore compared with that of a peer that is up to date. Only the built-in state machines are queried for
+this purpose. The ``query`` method of a user's machine could have side effects, and slow motion must not change the run.
 """
 
 from __future__ import annotations
@@ -16,25 +16,25 @@ from groupkit_widgets.dashboard.scenes.facts import Facts
 
 
 class Witness(NamedTuple):
-    """A peer, and what its machine would answer."""
+    """A peer, and the result that its state machine would return."""
 
     peer: str
     answer: object
 
     def agrees_with(self, answer: object) -> bool:
-        """Whether another answer is the same. Their texts are compared, since ``==`` fails for arrays and NaN."""
+        """Whether another result is the same. The texts are compared, because ``==`` fails for arrays and NaN."""
         return stable_repr(self.answer) == stable_repr(answer)
 
 
 class Newest(NamedTuple):
-    """The committed index of the group, and a peer that has applied it, if one is up and can be asked."""
+    """The group's committed index, and a peer that has applied it, if there is one that can be queried."""
 
     committed: int
     witness: Witness | None
 
     @classmethod
     def of(cls, facts: Facts, query: object) -> Newest:
-        """Returns the newest state now."""
+        """Returns the most recent state at this time."""
         committed = facts.state.group.index
         leaders_first = sorted(facts.live_hosts(), key=lambda name: not facts.claims_to_lead(name))
         for name in leaders_first:
@@ -44,15 +44,15 @@ class Newest(NamedTuple):
 
 
 def applied_index(facts: Facts, name: str) -> int:
-    """Returns the last entry that the machine of this peer has applied, or 0 if it is down."""
+    """Returns the index of the last entry that this peer has applied, or 0 if the peer is down."""
     host = facts.live_hosts().get(name)
     return 0 if host is None else host.replica.applied
 
 
 def ask(facts: Facts, name: str, query: object) -> Witness | None:
-    """Returns what the machine of a peer would answer, or None if it is down, is a user's, or refuses the query."""
+    """Queries the state machine of a peer. Returns None if the peer is down, or its machine is a user's or refuses."""
     host = facts.live_hosts().get(name)
     if host is not None and type(host.replica.machine) in MACHINES.values():
-        with suppress(TypeError):  # The caller of the read gets that error.
+        with suppress(TypeError):  # The client that made the read receives this error.
             return Witness(name, copied(host.replica.machine.query(query)))
     return None

@@ -1,7 +1,7 @@
-"""``StepDowns``: finds the moment at which a leader steps down, and says why.
+"""``StepDowns`` detects when a leader steps down, and explains why.
 
-To step down takes no time, so it is a ``Notice`` within another scene: the countdown after a partition, or the repair
-after a heal. The sentences of that scene already have the cause.
+Stepping down takes no time, so it is shown as a ``Notice`` within another scene, such as the countdown after a
+partition or the repair after a heal. The captions of that scene have already given the underlying cause.
 """
 
 from __future__ import annotations
@@ -13,15 +13,15 @@ from groupkit_widgets.dashboard.scenes.words import Sentence, named
 
 
 class StepDowns:
-    """Follows who leads, since a row has only the new role of a peer."""
+    """Keeps track of the leaders, because a row records only the new role of a peer."""
 
     def __init__(self, facts: Facts) -> None:
         self._facts = facts
         self._terms = {name: facts.term_of(name) for name in facts.peers if facts.claims_to_lead(name)}
-        self._successors: dict[str, str] = {}  # For each leader that hands over, the peer that is to take over.
+        self._successors: dict[str, str] = {}  # The intended successor of each leader that is handing over.
 
     def take(self, row: Row) -> Sentence | None:
-        """Follows the next row. Returns a sentence if a leader steps down in it."""
+        """Processes the next row, and returns a caption if it records a leader stepping down."""
         match row:
             case (_, "state", peer, role, term, leader) if shown_role(peer, role, leader) == "leader":
                 self._terms[peer] = term or 0

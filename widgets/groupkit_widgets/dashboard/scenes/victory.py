@@ -1,6 +1,6 @@
-"""The scene ``Victory``. It begins when a peer becomes leader, and is over when its first messages have arrived.
+"""The ``Victory`` scene, which begins when a peer becomes leader and ends when its first messages have arrived.
 
-If the winner has added an empty entry, the clock then nearly stands for one more sentence, which says why.
+If the winner has appended an empty entry, the clock then nearly stops for one more caption, which explains why.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ VICTORY_FLIGHTS = 1.1
 
 
 class Victory(Scene):
-    """The winner of an election announces itself. The ending says what peers out of its reach still hold."""
+    """Shows the winner announcing itself. The ending describes peers that the winner cannot reach."""
 
     kind = "won"
 
@@ -68,7 +68,7 @@ class Victory(Scene):
         return self._about_former_leader() or self._about_entries_out_of_reach()
 
     def _about_former_leader(self) -> Sentence | None:
-        """Says that there are two leaders, if the one before the winner has not stepped down."""
+        """Says that there are two leaders, if the previous leader has not stepped down."""
         facts = self.facts
         term = facts.term_of(self._winner)
         former = [name for name in facts.peers if facts.claims_to_lead(name) and facts.term_of(name) < term]
@@ -82,7 +82,7 @@ class Victory(Scene):
         return Sentence(f"Two leaders: {new_leader}. {old_leader}.")
 
     def _about_entries_out_of_reach(self) -> Sentence | None:
-        """Says what has become of a write on the small side of a partition."""
+        """Describes uncommitted entries on the minority side of a partition."""
         facts = self.facts
         if not facts.knows_reasons or facts.network.violations or facts.leaders() != [self._winner]:
             return None

@@ -1,8 +1,10 @@
-"""The scene ``VoterChange``: a leader changes whose votes count (chapter 4 of Ongaro's dissertation).
+"""The ``VoterChange`` scene, in which a leader changes whose votes count (chapter 4 of Ongaro's dissertation).
 
-New voters first get the log; that passes at full speed. Then the leader appends an entry with the new voters, which
-count from that moment on. The change is over when the entry is committed. A change of several voters has two entries:
-the *joint* one needs a majority of the old voters and one of the new voters, and the second names only the new ones.
+New voters first catch up with the log, which is shown at full speed. The leader then appends an entry that lists the
+new set of voters, and this set applies immediately. The change is complete when the entry is committed.
+
+A change of several voters takes two entries. The *joint* entry needs a majority of the old voters and a majority of the
+new voters. The second entry lists only the new voters.
 """
 
 from __future__ import annotations
@@ -18,22 +20,22 @@ from groupkit_widgets.dashboard.scenes.facts import Facts, Mail
 from groupkit_widgets.dashboard.scenes.scene import READING_FLIGHTS, CallScene
 from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majorities_of, named
 
-ENTRY_FLIGHTS = 3  # An entry has so long to be committed. It usually takes two.
+ENTRY_FLIGHTS = 3  # The time allowed for an entry to be committed. It usually takes two flights.
 
 
 class VoterChange(CallScene):
-    """The entries of one change of the voters are committed."""
+    """Shows the entries of one membership change being committed."""
 
     kind = "change"
 
     def __init__(self, facts: Facts, start: float, leader: str, added: Sequence[str], removed: Sequence[str]) -> None:
         super().__init__(facts, start, ENTRY_FLIGHTS)
-        self.deadline += facts.election_timeout  # New voters have so long to answer.
+        self.deadline += facts.election_timeout  # The time allowed for new voters to respond.
         self._leader = leader
         self._term = facts.term_of(leader)
         self._added = tuple(added)
         self._removed = tuple(removed)
-        self._indexes: list[int] = []  # Those of its entries in the leader's log.
+        self._indexes: list[int] = []  # The indexes of this change's entries in the leader's log.
         self._outcome: Sentence | None = None
         self._result: set[str] | None = None  # The voters, once the change is committed.
 
@@ -50,7 +52,7 @@ class VoterChange(CallScene):
                 self._note_outcome(f"{named(self._leader)} refused the change: {_why_refused(reason)}.")
 
     def _is_result(self, voters: Sequence[str]) -> bool:
-        """Whether these are the voters after this change, and not after an earlier one that was still under way."""
+        """Whether these voters result from this change, rather than from an earlier one that was still in progress."""
         return set(voters).issuperset(self._added) and set(voters).isdisjoint(self._removed)
 
     def _note_outcome(self, text: str) -> None:
@@ -119,7 +121,7 @@ class VoterChange(CallScene):
         return ""
 
     def _is_outdated(self) -> bool:
-        """Whether a later change has begun. One of a series has no scene that would replace this ending."""
+        """Whether a later change has begun. If that change is part of a series, no scene replaces this ending."""
         if self._result is None:
             return False
         return any(set(self.facts.voter_sets(leader)[0]) != self._result for leader in self.facts.leaders()[:1])
@@ -138,6 +140,6 @@ class VoterChange(CallScene):
 
 def _why_refused(reason: Reason) -> str:
     match reason:
-        case ("no_answer_from", peer):  # The text of the error also has advice, for which a sentence has no room.
+        case ("no_answer_from", peer):  # The error's own text includes advice, which is too long for a caption.
             return f"{named(peer)} did not answer within an election timeout"
     return reason_text(reason)

@@ -1,7 +1,7 @@
-"""``Sentence``, and the phrases that several scenes use.
+"""``Sentence``, which holds a caption, and the phrases that several scenes share.
 
-A page sets the names of peers apart, or the peer "a" would read as an article. So each name gets into a sentence by
-``named``, which puts an invisible mark on both sides of it.
+The page highlights the names of peers, because the peer "a" would otherwise read as an article. Always insert a name
+with ``named``, which puts an invisible marker on both sides of it.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from groupkit.timeline.sentences import counted
 from groupkit.timeline.short_texts import command_text
 
 MAX_WORDS = 32  # in one caption
-MOST_NAMES = 4  # More peers than this are counted.
-MOST_COMMANDS = 2  # More entries than this are counted.
-LONGEST_COMMAND = 16  # letters
+MOST_NAMES = 4  # More peers than this are counted instead of named.
+MOST_COMMANDS = 2  # More entries than this are counted instead of listed.
+LONGEST_COMMAND = 16  # characters
 LONGEST_KEY = 10
 EMPTY_ENTRY = "an empty entry"
 
@@ -29,9 +29,10 @@ _MARK = "\0"
 
 @dataclass(frozen=True)
 class Sentence:
-    """What slow motion says. ``labels`` has a few words to stand beside some peers, such as "a stepped down".
+    """A caption of slow motion, which can consist of several sentences.
 
-    ``counted`` has the peers that it is about, if they are too many to name.
+    ``labels`` maps peers to a few words that are shown beside them, such as "a stepped down". ``counted`` lists the
+    peers that the caption is about, if there are too many to name.
     """
 
     marked: str
@@ -40,7 +41,7 @@ class Sentence:
 
     @property
     def parts(self) -> list[str]:
-        """The text in pieces. The second one, the fourth one and so on are names of peers."""
+        """The text split at the markers. The parts at odd indexes are the names of peers."""
         return self.marked.split(_MARK)
 
     @property
@@ -94,9 +95,9 @@ def _majority_among(voters: Sequence[str], noun: str) -> str:
 
 
 def short_command(command: object, differs_at: int = 0) -> str:
-    """Returns a command as the logs show it, such as "+3", but no longer than a sentence has room for.
+    """Returns a command as the logs show it, such as "+3", shortened to fit into a caption.
 
-    The letter at ``differs_at`` is kept: there the text differs from that of another command.
+    The character at ``differs_at`` is kept, because it distinguishes this command from another one.
     """
     text = command_text(command).replace(_MARK, "")
     if len(text) > LONGEST_COMMAND and differs_at >= LONGEST_COMMAND - 1:
@@ -105,12 +106,12 @@ def short_command(command: object, differs_at: int = 0) -> str:
 
 
 def short_answer(answer: object) -> str:
-    """Returns the answer to a query, no longer than a sentence has room for."""
+    """Returns the result of a query, shortened to fit into a caption."""
     return cut(short_repr(answer).replace(_MARK, ""), LONGEST_COMMAND)
 
 
 def answer_to(query: object, answer: object) -> str:
-    """Returns a short answer. For a key of a ``KeyValue`` it has that key, as in "x = 3"."""
+    """Returns a shortened result. For ``KeyValue.Get``, it includes the key, as in "x = 3"."""
     if isinstance(query, KeyValue.Get):
         key = query.key if isinstance(query.key, str) else short_repr(query.key)
         return f"{cut(key.replace(_MARK, ''), LONGEST_KEY)} = {short_answer(answer)}"
