@@ -1,10 +1,11 @@
 """A viewer clicks at any moment, also within a scene. ``Audience`` compares each sentence with the cluster."""
 
 import random
+from contextlib import suppress
 
 import pytest
 
-from groupkit import Counter
+from groupkit import ChangeFailed, Counter
 from tests.fake_time import in_wall_time
 from tests.seeds import seeds
 from tests.widgets.dashboard.audience import NODE, RAFT, Audience
@@ -65,7 +66,8 @@ class Viewer:
             case "weak" | "strong" as consistency:
                 ignore_outcome(cluster[at].group.query(Counter.Value(), consistency))
             case "transfer" | "voter" | "voters" as change:
-                ignore_outcome(self._change(change, cluster[leader].group, one, other))
+                with suppress(ChangeFailed):  # A request to remove the last voter fails immediately.
+                    ignore_outcome(self._change(change, cluster[leader].group, one, other))
 
     def _change(self, change, group, *peers):
         if change == "transfer":
@@ -98,7 +100,8 @@ def watch_a_viewer(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", seeds(14))
+# In seed 107, the leader appends an entry during a snapshot. In seed 188, only one of two peers refuses a check.
+@pytest.mark.parametrize("seed", sorted({*seeds(14), 107, 188}))
 def test_each_sentence_is_true_while_it_is_shown(seed):
     assert watch_a_viewer(seed).checked > 20
 

@@ -103,7 +103,7 @@ class RaftRepair(Repair):
         return all(self.is_repaired(name) for name in self._steps.early)
 
     def _step_of_followed_peers(self) -> str:
-        gap, leader, peers = self.gap, self.leader, self._steps.followed
+        gap, leader, peers = self.gap, self.leader, self._steps.actors
         who, its = named(*peers), by_number(peers, "its", "their")
         answer = f"{who} {by_number(peers, 'answers', 'answer')}"
         match self._steps.present:
@@ -132,6 +132,8 @@ class RaftRepair(Repair):
                 took = f"{who} took the state from the snapshot.{self._about_counter(peers)}"
                 if any(self.facts.peers[name].log.last > self._steps.snapshot_index for name in peers):
                     return took  # One of the peers has already received further entries.
+                if self.facts.peers[gap.leader].log.last > self.goal:
+                    return took  # The leader has appended entries that are not part of this repair.
                 return f"{took} Still missing: {self._after_snapshot() or 'newer entries'}."
 
     def _question(self) -> str:

@@ -46,6 +46,7 @@ class RepairSteps:
         self._gap = gap
         self._flight = flight
         self._first: Mail | None = None
+        self._taken: set[tuple[str, Step]] = set()
 
     @property
     def followed(self) -> Collection[str]:
@@ -59,11 +60,19 @@ class RepairSteps:
         """The current step of the slowest peer that is followed."""
         return min(self.of_peer[name] for name in self.followed)
 
+    @property
+    def actors(self) -> Collection[str]:
+        """The followed peers that the current step is about. A peer that has skipped a response is left out."""
+        if self.present not in (Step.REFUSAL, Step.LONGER_LOG):
+            return self.followed
+        return [name for name in self.followed if (name, self.present) in self._taken]
+
     def take_mail(self, mail: Mail) -> None:
         """Processes the next message between the leader and a peer of the gap."""
         peer = mail.dst if mail.src == self._gap.leader else mail.src
         step = self.step_of(mail)
         self.of_peer[peer] = max(self.of_peer[peer], step)
+        self._taken.add((peer, step))
 
         self._first = self._first or mail
         if mail.sent <= self._first.sent + EARLY_FLIGHTS * self._flight:
