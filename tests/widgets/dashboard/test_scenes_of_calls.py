@@ -445,3 +445,36 @@ def test_a_clicked_read_has_its_line_and_its_answer_stands_at_the_peer_without_s
         await cluster.close()
 
     in_wall_time(main)
+
+
+def test_a_read_among_four_voters_needs_three_confirmations():
+    async def main(_):
+        cluster, labels = await Audience(4, seed=7).begin(), set()
+        ignore_outcome(cluster[cluster.leader()].group.query(Counter.Value()))
+        for _ in range(60):
+            await asyncio.sleep(0.25)
+            if sentence := slow_motion_of(cluster).sentence():
+                labels.update(label for label in sentence.labels.values() if "confirmed" in label)
+        assert {label.split(", ")[1] for label in labels} == {"needs 3"}
+
+    in_wall_time(main)
+
+
+def test_a_failed_handover_says_that_the_leader_gave_up():
+    async def act(cluster):
+        cluster.freeze("b")
+        ignore_outcome(cluster["d"].group.transfer_leadership("b"))
+
+    async def main(_):
+        sentences, _ = await (await audience_of(act)).watch(20)
+        assert any("gave up the handover" in sentence for sentence in sentences), sentences
+
+    in_wall_time(main)
+
+
+def test_a_joint_change_is_over_only_after_its_second_entry():
+    async def main(_):
+        sentences, _ = await (await audience_of(changing("change_voters", remove=["a", "b"]))).watch(36)
+        assert "A second one" in sentences[-2] and "The change is committed" in sentences[-1], sentences
+
+    in_wall_time(main)
