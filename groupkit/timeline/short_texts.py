@@ -31,7 +31,26 @@ _SHORT_FORMS: Final = {  # class name -> (pattern for its arguments, template fo
 
 def command_text(command: Any) -> str:
     """Returns a short label for a command, such as ``+3`` or ``x=5``. Unknown commands are shown as in Python."""
+    return _label_of(short_repr(command, 4 * _COMMAND_LENGTH))
+
+
+def text_and_voters(command: Any) -> tuple[str, list[list[str]] | None]:
+    """Returns ``command_text(command)``, and the sets of voters if the command changes them.
+
+    A joint change has two sets, the old one first. The list of sets is empty if a loaded run has only a truncated
+    text of the command. For any other command, the second item is None.
+    """
     text = short_repr(command, 4 * _COMMAND_LENGTH)
+    if not text.startswith("Voters("):
+        return _label_of(text), None
+
+    names = short_repr(command, sys.maxsize).removeprefix("Voters(")
+    is_complete = names.endswith(")") and "…" not in names
+    return _label_of(text), _voter_sets(names.removesuffix(")")) if is_complete else []
+
+
+def _label_of(text: str) -> str:
+    """Returns the label of a command, given its ``repr``. That is all that a loaded run has of a command."""
     if text == "BLANK":
         return "no-op"
     class_name, _, arguments = text.partition("(")
@@ -47,9 +66,13 @@ def command_text(command: Any) -> str:
     return cut(text, _COMMAND_LENGTH)
 
 
+def _voter_sets(names: str) -> list[list[str]]:
+    return [part.split(", ") for part in names.split(" -> ")]
+
+
 def _voters_text(names: str) -> str:
     """Converts "a, b, c -> a, b, d" to "voters abc→abd". If any name is longer, the names are separated by spaces."""
-    sets = [part.split(", ") for part in names.split(" -> ")]
+    sets = _voter_sets(names)
     gap = "" if all(len(name) == 1 for name in chain(*sets)) else " "
     return "voters " + "→".join(map(gap.join, sets))
 

@@ -10,12 +10,12 @@ from tests.page import Page
 pytestmark = pytest.mark.further
 
 
-def log_after(story, peer):
+def log_after(story, peer, peers=5):
     """Returns the log of ``peer`` as the page labels it after the story."""
     runs = []
 
     async def main():
-        async with Cluster(5, machine=Counter, seed=7) as cluster:
+        async with Cluster(peers, machine=Counter, seed=7) as cluster:
             cluster.add_peer()
             await cluster.clock.advance(4)
             await story(cluster, cluster[cluster.leader()].group)
@@ -34,7 +34,7 @@ def test_a_cell_names_the_peers_that_join_or_leave():
         await group.remove_voter("f")
         await group.change_voters(add=["f"], remove=["a"])
 
-    assert [text for _, text in log_after(story, "c")["entries"][1:]] == ["+f", "+3", "−f", "+f −a", "new only"]
+    assert [text for _, text, *_ in log_after(story, "c")["entries"][1:]] == ["+f", "+3", "−f", "+f −a", "new only"]
 
 
 def test_a_cell_counts_the_voters_if_the_page_lacks_the_earlier_entries():
@@ -43,4 +43,15 @@ def test_a_cell_counts_the_voters_if_the_page_lacks_the_earlier_entries():
         await group.add_voter("f")
         await group.remove_voter("a")
 
-    assert [text for _, text in log_after(story, "c")["entries"][-2:]] == ["6 voters", "−a"]
+    assert [text for _, text, *_ in log_after(story, "c")["entries"][-2:]] == ["6 voters", "−a"]
+
+
+def test_a_cell_shows_the_change_even_if_the_names_are_too_long_for_the_text_of_the_entry():
+    names = [f"server-in-a-far-datacentre-{number}" for number in range(7)]
+
+    async def story(cluster, group):
+        await group.remove_voter(names[0] if cluster.leader() != names[0] else names[1])
+
+    log = log_after(story, names[2], peers=names)
+    assert log["entries"][-1][1] in (f"−{names[0]}", f"−{names[1]}")
+    assert len(log["terms"]) == 1

@@ -54,10 +54,11 @@ from groupkit.timeline.content.settings import settings_line
 from groupkit.timeline.protocols import ATTRIBUTES, attributes_of, carried, kind_of, recorded
 from groupkit.timeline.recording import Recording, rules_off
 from groupkit.timeline.schema import CALLED_AT, KIND, PEER, SENT_AT, TIME
-from groupkit.timeline.short_texts import checksum, command_text, is_shortened, value_text
+from groupkit.timeline.short_texts import checksum, is_shortened, text_and_voters, value_text
 from groupkit.timeline.verbs import DISABLING, LINK_VERBS, PeerFaults, label_of, undo
 
 Frame = dict[str, Any]
+CommandTexts = dict[int, tuple[str, list[list[str]] | None]]  # see ``entries_as_json``
 
 # Size limits for ``whole_run``.
 ROWS = 60_000  # Only the newest rows are kept.
@@ -233,10 +234,15 @@ def _discard_as_json(discard: Discard) -> Frame:
     """Converts a discard of log entries to JSON data.
 
     The keys are ``time``, ``first`` (the first discarded index) and ``entries``, which holds the last
-    ``ENTRIES_SHOWN`` entries as ``[index, term, text, was committed]``.
+    ``ENTRIES_SHOWN`` entries as ``[index, term, text, was committed]``. An entry that changes the voters
+    has their sets as a fifth item.
     """
     first, newest = discard.entries[0], discard.entries[-ENTRIES_SHOWN:]
-    entries = [[one.at, int(one.term), command_text(one.command), one.was_committed] for one in newest]
+    entries = []
+    for entry in newest:
+        text, voters = text_and_voters(entry.command)
+        details = [] if voters is None else [voters]
+        entries.append([entry.at, int(entry.term), text, entry.was_committed, *details])
     return {"time": round(discard.row[TIME], 6), "first": first.at, "entries": entries}
 
 
@@ -297,7 +303,7 @@ class RowWriter:
         # The health is evaluated only after the last row with a given time, because a kill is followed by a separate
         # "down" row.
         changed_at = None
-        texts: dict[int, str] = {}
+        texts: CommandTexts = {}
         for row, following in pairwise(chain(rows, [()])):
             time, kind = row[TIME], row[KIND]
             if changed_at is not None and time > changed_at:
@@ -340,7 +346,7 @@ def _faults_as_json(faults: PeerFaults) -> dict[str, str]:
     return {verb: label_of(verb, args) for verb, args in faults.items()}
 
 
-def row_as_json(row: Row, texts: dict[int, str]) -> list[Any]:
+def row_as_json(row: Row, texts: CommandTexts) -> list[Any]:
     """Converts a row to ``[time, kind, peer, …]``, keeping only the details that the browser needs.
 
     If the row has more than ``ENTRIES_SHOWN`` log entries, only the last ones are included. ``texts`` is a cache; see
@@ -373,16 +379,19 @@ def row_as_json(row: Row, texts: dict[int, str]) -> list[Any]:
     return [round(row[TIME], 6), *row[KIND:]]
 
 
-def entries_as_json(entries: Iterable[Any], texts: dict[int, str]) -> list[Any]:
+def entries_as_json(entries: Iterable[Any], texts: CommandTexts) -> list[Any]:
     """Converts recorded log entries to ``[term, text]``. With a bonded quorum, the term's leader is a third item.
 
-    ``texts`` caches the text of each command by its ``id``, because the same commands appear in the rows of all peers.
+    An entry that changes the voters is ``[term, text, None, sets of voters]``; see ``text_and_voters``. ``texts``
+    caches the result for each command by its ``id``, because the same commands appear in the rows of all peers.
     """
     converted = []
     for term, command, *_ in entries:
         if id(command) not in texts:
-            texts[id(command)] = command_text(command)
-        converted.append([int(term), texts[id(command)], *_leader_of(term)])
+            texts[id(command)] = text_and_voters(command)
+        text, voters = texts[id(command)]
+        details = _leader_of(term) if voters is None else [None, voters]
+        converted.append([int(term), text, *details])
     return converted
 
 

@@ -6,7 +6,9 @@ import { entryAt } from "./state.js";
 import { isRepairShown } from "./story.js";
 
 /** @typedef {[first: number, term: number | null, leader?: string]} TermStart See `terms` in state.js. */
-/** @typedef {{role?: string, committed?: number, base: number, entries: [number, string][], terms: TermStart[], last: number}} Log */
+/** @typedef {string[][]} VoterSets the voters from an entry on, preceded by the old ones during a joint change */
+/** @typedef {[term: number, text: string, leader?: string | null, sets?: VoterSets]} Entry */
+/** @typedef {{role?: string, committed?: number, base: number, entries: Entry[], terms: TermStart[], last: number}} Log */
 
 /** @type {(log: Log, index: number) => TermStart} */
 export const termAt = ({ terms }, index) => terms[firstAfter(terms, index) - 1] ?? [1, null];

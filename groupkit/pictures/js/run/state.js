@@ -79,7 +79,8 @@ const APPLY_ROW = {
     const terms = peer.terms.filter(([index]) => index < start);
     if (start > peer.last + 1) terms.push([peer.last + 1, null]);
     terms.push(...older);
-    for (const [place, [term, , leader]] of entries.entries()) {
+    for (const [place, [term, , named]] of entries.entries()) {
+      const leader = named ?? undefined;
       if (terms.at(-1)?.[1] !== term || terms.at(-1)[2] !== leader) terms.push([first + place, term, leader]);
     }
     let kept = start > peer.base && !skipped ? peer.entries.slice(0, start - 1 - peer.base) : [];
