@@ -188,6 +188,20 @@ async def test_a_split_brain_that_a_window_cuts_is_not_said_to_go_on():
 
 
 @virtual
+async def test_a_window_that_begins_without_a_majority_says_when_it_is_regained():
+    cluster = Cluster(3, seed=7)
+    await cluster.clock.advance(5)
+    cluster.kill("b", "c")
+    await cluster.clock.advance(5)
+    cluster.restart("b")
+    await cluster.clock.advance(1)
+
+    expected = cluster.timeline.events().query("time >= 8").text.tolist()
+    assert any("majority is regained" in text for text in expected)
+    assert cluster.timeline.between(8, 11).events().text.tolist() == expected
+
+
+@virtual
 async def test_a_window_counts_only_its_own_time():
     whole = (await leader_fails("isolate")).timeline
     part = whole.between(7, 12)
