@@ -286,7 +286,9 @@ class HealthReader:
             yield "the voters change"
         elif any(peer.role and name not in (*voters, *self._past.removed) for name, peer in self.state.peers.items()):
             yield counted(len(voters), "voter")  # Some peers are not voters, so the peer count would mislead.
-        connected, count = quorum(self.state, leader, self.meta, as_leader=True)
+        # With named voters, a rival candidate still counts: it follows the leader as soon as it hears from it.
+        is_bonded = self.meta.get("quorum") == "bonded"
+        connected, count = quorum(self.state, leader, self.meta, as_leader=is_bonded)
         if connected == count // 2 + 1:
             yield AT_THE_LIMIT
 

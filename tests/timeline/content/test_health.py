@@ -121,6 +121,11 @@ def test_a_stuck_client_is_amber_and_no_outage():
     run(main)
 
 
+def test_the_loser_of_an_election_does_not_count_as_a_failure():
+    story = Story("abcde", voters=list("abcde")).everybody(2, "a").state("d", "down", 1).state("e", "candidate", 2)
+    assert health_of(story.timeline).rests == ["d is down"]
+
+
 def test_shorter_wordings_keep_what_the_ring_does_not_show():
     story = Story("abcde", voters=list("abcde")).everybody(1, "a").state("d", "down", 1).fault("freeze", "e")
     assert health_of(story.timeline).rests == [f"d is down, e is frozen, {LIMIT}", f"d is down, {LIMIT}", LIMIT]
