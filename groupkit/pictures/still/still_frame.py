@@ -1,4 +1,7 @@
-"""What all still pictures have around their figure: the SVG document, the health line, the heading and the axis."""
+"""Draws the parts that surround the chart in a static image: the SVG document, health line, heading and time axis.
+
+The *health line* is the top line of the image. It says which peer is the leader and what is broken.
+"""
 
 from __future__ import annotations
 
@@ -16,15 +19,15 @@ from groupkit.timeline.content.health import HURT, STOPPED, WELL, Health
 from groupkit.timeline.content.settings import settings_line
 from groupkit.timeline.recording import Recording
 
-WIDTH = 900  # pixels, of a picture with the chart
-TOP = 36  # pixels for the health line
-MARGIN = 8  # pixels
-AXIS = 26  # pixels below the time axis
+WIDTH = 900  # The width of an image that includes a chart, in pixels.
+TOP = 36  # The height of the health line, in pixels.
+MARGIN = 8  # In pixels.
+AXIS = 26  # The space below the time axis, in pixels.
 LEVEL_COLOURS = {WELL: "green", HURT: "amber_text", STOPPED: "red"}
 
 
 def document(elements: Iterable[str], width: int, height: int, title: str) -> str:
-    """Returns the whole SVG around its elements. ``title`` is its text alternative."""
+    """Wraps the elements in a complete SVG document. ``title`` is its alternative text."""
     return (
         f'<svg xmlns="http://www.w3.org/2000/svg" class="gk-still" viewBox="0 0 {width} {height}" width="{width}" '
         f'height="{height}" role="img" font-family="sans-serif" font-size="11"><title>{escape(title)}'
@@ -34,16 +37,16 @@ def document(elements: Iterable[str], width: int, height: int, title: str) -> st
 
 
 def health_line(health: Health, timeline: Recording, width: int) -> Iterator[Shape]:
-    """Yields the health line with its time, and the settings. A narrow picture needs several lines."""
+    """Yields the health line, its time, and the run's settings. A narrow image puts them on several lines."""
     colour, settings = LEVEL_COLOURS.get(health.level, "quiet"), settings_line(timeline.meta, explained=False)
     is_calm = len(health.leaders) == 1 and health.level != STOPPED
     term = present_of(timeline.recorder).peers()[health.leaders[0]].term if is_calm else None
     yield Label(health.head, 8, 14, colour_of_leader(term) if is_calm else colour, "left", 15, bold=True)
     yield Label(f"at {timeline.end:.4g} s", width - 8, 14, "quiet", "right")
-    is_narrow = width == RING  # the picture has no chart
+    is_narrow = width == RING  # The image has no chart.
     x, y, size = (8, 30, TEXT) if is_narrow else (18 + 1.1 * svg.text_width(health.head, 15), 14, 13)
-    room = width - x - (8 if is_narrow else 88 + svg.text_width(settings, TEXT))  # 88 pixels are for the time
-    rest_colour = "ink" if health.level == STOPPED else colour  # text such as "now: a leads" must not be red
+    room = width - x - (8 if is_narrow else 88 + svg.text_width(settings, TEXT))  # Reserve 88 pixels for the time.
+    rest_colour = "ink" if health.level == STOPPED else colour  # Text such as "now: a leads" must not be red.
     yield Label(fitting(health.rests, room, svg.text_width, size), x, y, rest_colour, "left", size)
     if settings:
         x, y = (width - 8, HEIGHT - 8) if is_narrow else (width - 88, 14)
@@ -51,7 +54,7 @@ def health_line(health: Health, timeline: Recording, width: int) -> Iterator[Sha
 
 
 def _style() -> str:
-    """Returns the CSS of the picture, which follows the light or dark theme of the browser."""
+    """Returns the image's CSS, which follows the browser's light or dark theme."""
     return (
         ".gk-still{max-width:100%;height:auto}"
         f"{_colours(LIGHT)}@media (prefers-color-scheme:dark){{{_colours(DARK)}}}"
@@ -63,7 +66,7 @@ def _colours(theme: Theme) -> str:
 
 
 def heading_lines(finding: Headline, width: float) -> list[HeadingLine]:
-    """Returns the lines above the figure. The health line above them has the ending and the settings."""
+    """Returns the lines above the chart. They omit the run's settings and how it ended, which the health line shows."""
     lines = headline_lines(finding, width, lambda text, size: svg.text_width(text, size) * 1.05, largest=13)
     below = " ".join(filter(None, [finding.cause, finding.safe and f"{finding.safe}."]))
     return lines + text_lines(below, "quiet", width, svg.text_width)

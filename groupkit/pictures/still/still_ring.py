@@ -1,4 +1,7 @@
-"""The ring of peers in a static picture, as SVG. It has the signs of the live ring, without messages and timers."""
+"""Draws the *ring*, which shows the peers in a circle, as SVG for a static image.
+
+It uses the same symbols as the dashboard's live ring, but omits messages and timers.
+"""
 
 from __future__ import annotations
 
@@ -22,23 +25,26 @@ from groupkit.timeline.protocols import attributes_of
 from groupkit.timeline.recording import Recording
 from groupkit.timeline.short_texts import value_text
 
-Counters = Mapping[str, str]  # the counter of each peer, as text
+Counters = Mapping[str, str]  # The value of each peer's counter, as text.
 
-# Pixels. A point is a complex number: x + y·i.
-HEIGHT = 320  # of the whole picture, at least
-RING = 300  # the width of the ring's part
+# Lengths are in pixels. A point is represented as the complex number x + y·i.
+HEIGHT = 320  # The height of an image that has only the ring, and the usual minimum otherwise.
+RING = 300  # The width of the ring's area.
 CENTRE = complex(RING / 2, 176)
-RADIUS, CROWD_RADIUS = 78.0, 106.0  # of the ring; a crowd needs no room for words
-LINE = 12  # the height of a line of text
+RADIUS, CROWD_RADIUS = 78.0, 106.0  # The ring's radius. With many peers, it needs less space for labels and is larger.
+LINE = 12  # The height of a line of text.
 
-MOST_LINKS = 30  # peers: between more of them links are not drawn
-MOST_WITH_WORDS, MOST_WITH_VALUES = 12, 9  # peers
-MOST_CLIENTS = 2  # lines about them
+MOST_LINKS = 30  # With more peers than this, links are not drawn.
+MOST_WITH_WORDS, MOST_WITH_VALUES = 12, 9  # With more peers than this, most labels or values are omitted.
+MOST_CLIENTS = 2  # The maximum number of lines about clients.
 CROWN = (-0.9, -1.1 - 0.95j, -0.48 - 0.5j, -1.2j, 0.48 - 0.5j, 1.1 - 0.95j, 0.9)
 
 
 def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientSign], counters: Counters) -> list[str]:
-    """Returns the peers at the end of the run, with their links. Each has its counter, or else its committed index."""
+    """Returns the SVG elements for the peers and their links at the end of the run.
+
+    A peer's value is its entry in ``counters`` if there is one, and otherwise its commit index.
+    """
     present = present_of(timeline.recorder)
     peers, links = present.peers(), present.state.links
     count, sides = len(peers), _sides(list(peers), links)
@@ -48,7 +54,7 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
     for number, name in enumerate(name for side in sides for name in side):
         spots[name] = CENTRE + cmath.rect(size if count > 1 else 0, 2 * math.pi * number / count - math.pi / 2)
     elements = [f'<rect class="fill-card" x="4" y="38" width="{RING - 8}" height="{HEIGHT - 42}" rx="10"/>']
-    for first, *_ in sides if len(sides) > 1 else ():  # a wall from the centre, just before each side
+    for first, *_ in sides if len(sides) > 1 else ():  # Draw a wall from the centre before each side.
         outwards = (spots[first] - CENTRE) * cmath.rect(1.3, -math.pi / count)
         elements.append(svg.element(Line([_xy(CENTRE), _xy(CENTRE + outwards)], "amber", 1.8, dashed=True)))
     for a, b in (pair for side in sides for pair in combinations(side, 2)) if count <= MOST_LINKS else ():
@@ -62,7 +68,7 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
         leads = name in health.leaders
         elements += _peer(peer, spots[name], radius, leads)
         elements += map(svg.element, _words(name, peers, health, spots[name], radius, with_name=not inside))
-        is_behind = peer.committed < recent  # as ``isBehind`` in js/ring/ring_labels.js
+        is_behind = peer.committed < recent  # The same rule as ``isBehind`` in js/ring/ring_labels.js.
         has_value = has_values and peer.role != "down" and (is_behind or count <= MOST_WITH_VALUES)
         if has_value:
             elements += _value(counters.get(name, f"#{peer.committed}"), spots[name], is_behind, leads)
@@ -76,7 +82,10 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
 
 
 def _sides(names: Sequence[str], links: Links) -> list[list[str]]:
-    """Returns the peers in groups between which all links are cut. Without a partition there is one group."""
+    """Returns the sides of a partition: groups of peers between which all links are cut.
+
+    If there is no partition, all peers are in one group.
+    """
     sides: list[list[str]] = []
     for name in names:
         linked = [side for side in sides if any({(name, peer), (peer, name)} - links.cut.keys() for peer in side)]
@@ -89,7 +98,11 @@ def _xy(point: complex) -> Point:
 
 
 def _link(links: Links, a: str, b: str, spots: dict[str, complex], leader: PeerState | None) -> Iterator[Shape]:
-    """Yields a faint line, which is stronger at a ``leader``. A cut has a gap, or one way an arrow that hits a bar."""
+    """Yields the shapes for the link between two peers.
+
+    A working link is a faint line, or a stronger one if it leads to a ``leader``. A cut link has a gap. If only one
+    direction is cut, it is drawn as an arrow that runs into a bar.
+    """
     cuts = [(src, dst) for src, dst in ((a, b), (b, a)) if (src, dst) in links.cut]
     if not cuts:
         ends = [_xy(spots[a]), _xy(spots[b])]
@@ -107,7 +120,10 @@ def _link(links: Links, a: str, b: str, spots: dict[str, complex], leader: PeerS
 
 
 def _peer(peer: PeerState, spot: complex, radius: float, leads: bool) -> Iterator[str]:
-    """Yields the shape of a peer, its crown, and the badge of a fault. Only a leader has the full colour."""
+    """Yields a peer's shape, its crown if it is a leader, and a badge if it has a fault.
+
+    Only a leader that has a majority (``leads``) is drawn in solid colour.
+    """
     is_down, full = peer.role == "down", colour_of_leader(peer.term)
     fill = full if leads else colour_of_term(0 if is_down else 2 if peer.term is None else peer.term)
     x, y = _xy(spot - complex(radius, radius))
@@ -147,12 +163,12 @@ def _facts(name: str, peers: dict[str, PeerState], health: Health) -> Iterator[t
     if name in health.removed:
         yield "no voter", "quiet"
     elif peer.role != "down":
-        if peer.role not in (*QUIET_ROLES, "leader", ""):  # a role of a user's protocol, which no shape shows
+        if peer.role not in (*QUIET_ROLES, "leader", ""):  # A user-defined role, which has no symbol.
             yield short_name(peer.role), "ink"
-        if peer.term and {peer.term} != {peers[one].term for one in health.leaders}:  # the line above names theirs
+        if peer.term and {peer.term} != {peers[one].term for one in health.leaders}:  # Omit the current leader's term.
             yield f"term {peer.term}", "quiet"
         for attribute, value in peer.values:
-            is_old_vote = attribute == "vote" and peer.term and peer.leader  # its election is over
+            is_old_vote = attribute == "vote" and peer.term and peer.leader  # That election is over.
             if attribute not in ("role", "term") and not is_old_vote:
                 yield short_name(value_text(value)), "quiet"
 
@@ -160,13 +176,13 @@ def _facts(name: str, peers: dict[str, PeerState], health: Health) -> Iterator[t
 def _words(
     name: str, peers: dict[str, PeerState], health: Health, spot: complex, radius: float, with_name: bool
 ) -> Iterator[Label]:
-    """Yields the lines of text at a peer: below it, or above it in the upper half of the ring."""
+    """Yields the labels of a peer. They go below it, or above it if it is in the upper half of the ring."""
     peer, leads = peers[name], name in health.leaders
     lines = [(short_name(name), "ink")] if with_name and (radius >= 4 or leads) else []
     if len(peers) <= MOST_WITH_WORDS:
         lines += _facts(name, peers, health)
     lines = lines[:3]
-    outwards = (spot - CENTRE) / RADIUS  # the direction from the centre to the peer; y grows downwards
+    outwards = (spot - CENTRE) / RADIUS  # The direction from the centre to the peer. y grows downwards.
     if outwards.imag > -0.1:
         top = spot.imag + radius + 10
     else:

@@ -1,4 +1,8 @@
-"""Draws the rows of the peers in the still picture of ``Leadership``, with the signs of ``js/tall/peer_rows.js``."""
+"""Draws the peers' rows in the static images of ``Leadership`` and ``TimelinePlot``.
+
+Here, a *row* is a horizontal strip of the chart, and a *spell* is an interval in which a peer has one role. The symbols
+are based on those of the live chart in ``js/tall/peer_rows.js``.
+"""
 
 from __future__ import annotations
 
@@ -13,17 +17,17 @@ from groupkit.timeline.content.names import short_name
 from groupkit.timeline.content.role_rows import PeerRow, Spell, role_texts
 from groupkit.timeline.content.roles import Role
 
-# Pixels
+# These lengths are in pixels.
 ROW: Final = 26.0
 HALF_BAR: Final = 9.0
-THINNEST: Final = 1.5  # A leader or a fault has at least this width. Other spells are left out if they are narrower.
+THINNEST: Final = 1.5  # Spells in ``ALWAYS_SEEN`` are widened to at least this. Other spells are omitted if narrower.
 
 ALWAYS_SEEN: Final = frozenset({"leads", "down", "frozen"})
 MAX_NAMES: Final = 3
 
 
 def row_name(row: PeerRow) -> str:
-    """Returns the names of the peers of a row, or their number."""
+    """Returns the label of a row: the names of its peers, or just their count if there are many."""
     if len(row.names) > MAX_NAMES:
         return f"{len(row.names)} peers"
     return ", ".join(map(short_name, row.names))
@@ -32,13 +36,16 @@ def row_name(row: PeerRow) -> str:
 def row_shapes(
     rows: Sequence[PeerRow], leaders: Iterable[Bar], time: Scale, top: float, bottom: float
 ) -> Iterator[Shape]:
-    """Yields the rows from y = ``top`` to ``bottom``. The bars of the ``leaders`` give rivals different colours."""
+    """Yields the shapes of the rows between y = ``top`` and ``bottom``.
+
+    Colours are taken from the bars in ``leaders``, so that rival leaders get different colours.
+    """
     bars: dict[tuple[str | None, int | None], list[Bar]] = {}
     for bar in leaders:
         bars.setdefault((bar.leader, bar.term), []).append(bar)
 
     def colour_of(spell: Spell) -> str:
-        # Without terms a peer may lead several times, each time in another colour.
+        # In a protocol without terms, a peer may lead several times, with a different colour each time.
         role, middle = spell.role, (spell.start + spell.end) / 2
         begun = [bar.colour for bar in bars.get((role.leader, role.term), ()) if bar.start <= middle]
         spare = begun[-1] if begun else None
@@ -48,7 +55,8 @@ def row_shapes(
         y = top + (bottom - top) * (place + 0.5) / len(rows)
         yield Label(row_name(row), time.first - 10, y, "ink", "right", TEXT, bold=True)
 
-        for spell in sorted(row.spells, key=lambda spell: spell.start - spell.end):  # Nothing covers the short ones.
+        # Draw the shortest spells last, on top.
+        for spell in sorted(row.spells, key=lambda spell: spell.start - spell.end):
             if spell.role.kind in ALWAYS_SEEN or time.apart(spell.start, spell.end) >= THINNEST:
                 yield from _spell_shapes(spell, colour_of(spell), time, y)
 
@@ -67,7 +75,7 @@ def _spell_shapes(spell: Spell, colour: str, time: Scale, y: float) -> Iterator[
 
     fill, opacity, ink = _colours(role, colour)
     if fill:
-        yield Area(corners, "paper")  # The grey of an outage must not shine through.
+        yield Area(corners, "paper")  # Keep the grey of an outage from showing through.
         yield Area(corners, fill, opacity)
     elif role.kind == "waits" and not text:
         yield Line([(left, y), (right, y)], "idle", 1.0)

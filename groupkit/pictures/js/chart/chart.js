@@ -1,21 +1,25 @@
-// The chart of a run, with its headline above it. It shows the whole run up to now, or on request a close-up.
-// A click, a drag or an arrow key shows the cluster as it was then. A click on a band zooms, and one on a fault offers a fork
-// without it. chart_layout.js has the shapes, and groupkit/timeline/content/bands.py the bands and the words.
-// A band is a period in the chart: an outage of the group, or a stuck client.
+// The panel that shows the chart of a run below its headline. It shows the whole run up to now, or a *close-up* (a
+// zoomed-in time range). chart_layout.js builds the shapes, and groupkit/timeline/content/bands.py provides the bands
+// and their text. A *band* is a period that the chart marks: an outage of the group, or a stuck client.
 //
-// The fields of the store (store.js) that decide what is shown. Times are virtual seconds.
-// - `isLive`: the run may go on; false in a replay. `time` is its newest known time, and `latest` its state then.
-// - `viewTime`: the past time that is shown, or null for the present. `playing` is truthy while the past is played.
-// - `handleTime`: the time that the user has chosen, even if its events are not loaded yet.
-// - `closeUp`: a `CloseUp`, or null for the whole run. Raising `version` asks for a new drawing.
-// - `canFork`: the widget has controls and has not ended, so it can repeat the run with a change (a fork).
-// - `meta.explanation`: present while the button Explain replays a part of the run.
-// - `meta.election`: the shortest election timeout. `meta.fork` has the bars and commits of a fork's original run.
-// - `history.first`: where the chart begins. Before `history.start`, the page has only samples (the outline).
-// - `history.group`, `history.steps`: the committed index over time, of the group and by peer.
-// - `history.titled`: the leaders' bars of a protocol that has a role such as "primary" in place of "leader".
-// - `history.headline`: the worst finding of the whole run. `history.sentence`: what Zoom shows, and what a close-up says,
-//   as [text, band or null]. "{duration}" in a text stands for the band's length.
+// Clicking, dragging or pressing an arrow key rewinds the widget to that time, which the *handle* on the time axis
+// marks. Clicking a band zooms in on it, and clicking a fault offers to fork the run without that fault.
+//
+// These fields of the store (store.js) determine what is shown. Times are in virtual seconds.
+// - `isLive`: whether the run may continue; false when playing a recording. `time` is the latest known time of the run,
+//   and `latest` is its state at that time.
+// - `viewTime`: the past time being shown, or null for the present. `playing` is truthy while the past is being played.
+// - `handleTime`: the time that the user has chosen, even if its events have not been loaded yet.
+// - `closeUp`: a `CloseUp`, or null for the whole run. Incrementing `version` requests a redraw.
+// - `canFork`: whether the widget has controls and has not ended, so that it can repeat the run with a change (a fork).
+// - `meta.explanation`: present while the Explain button is replaying part of the run.
+// - `meta.election`: the shortest election timeout. `meta.fork`: the bars and commits of a fork's original run.
+// - `history.first`: where the chart begins. Before `history.start`, the page has only samples (the *outline*).
+// - `history.group`, `history.steps`: the commit index over time, for the group and for each peer.
+// - `history.titled`: the leaders' bars, for a protocol that has a role such as "primary" instead of "leader".
+// - `history.headline`: the worst problem in the whole run.
+// - `history.sentence`: the worst problems, each as [text, band or null]. The Zoom button zooms to the first band, and
+//   a close-up shows the text of a band that it overlaps. "{duration}" in a text is replaced with the band's length.
 
 import { MOST_LISTED } from "./chart_lanes.js";
 import { AXIS, GUTTER, MARGIN, compactChart, indexAt } from "./chart_layout.js";
@@ -51,15 +55,18 @@ import { entryAt } from "../run/state.js";
 
 /** @import {Band, Bar, Branch, Chart, Content, Steps} from "./chart_layout.js" */
 /** @import {Measure, Shape} from "../base/shapes.js" */
-/** @typedef {{span: number, end: number | null}} CloseUp the seconds up to `end`, or with null up to now */
+/**
+ * The last `span` seconds before `end`, or before the present if `end` is null.
+ * @typedef {{span: number, end: number | null}} CloseUp
+ */
 
-export const AIM = 4; // pixels by which a click may miss a bar, or move while the button is down
-const ELECTIONS = 6; // election timeouts in a close-up of the present
-const SHORTEST = 0.01; // seconds in a close-up
-const MOST_FACTS = 12; // bars in the text alternative
+export const AIM = 4; // How many pixels a click may miss a bar by, or move while the button is down.
+const ELECTIONS = 6; // The length of a close-up of the present, in election timeouts.
+const SHORTEST = 0.01; // The minimum length of a close-up, in seconds.
+const MOST_FACTS = 12; // The maximum number of bars in the description for screen readers.
 
 /**
- * What the chart shows, up to the time `now`.
+ * Returns the data that the chart shows, up to the time `now`.
  * @type {(store: any, now: number) => Content}
  */
 export function contentOf({ history, latest, meta: { fork } }, now) {
@@ -73,7 +80,7 @@ export function contentOf({ history, latest, meta: { fork } }, now) {
   const diverged = branches.flatMap((/** @type {Branch} */ one) =>
     one.peers.map(([peer, until, since]) => ({ peer, start: Math.max(since, partingOf(one)), end: until ?? Infinity })),
   );
-  const absences = [...history.absences, ...diverged]; // in these periods a peer is not behind
+  const absences = [...history.absences, ...diverged]; // In these periods, a peer does not count as being behind.
   const original = fork.committed.length ? (fork.steps ??= stepsOfOriginal(fork)) : null;
   const lane = (/** @type {string[]} */ ...looks) => bars.filter(({ look }) => looks.includes(look));
   /** @type {(fields: any[]) => Bar} */
@@ -102,12 +109,15 @@ export function contentOf({ history, latest, meta: { fork } }, now) {
   };
 }
 
-/** @type {(branch: Branch) => number} when it gets an entry of its own. Until then, all its peers are only behind */
+/**
+ * Returns when a branch gets its first entry of its own. Until then, its peers are merely behind.
+ * @type {(branch: Branch) => number}
+ */
 const partingOf = ({ line, shared }) => (line.find(([, index]) => index > shared) ?? line[0])[0];
 
 /**
- * Marks the points that are samples, so that the line rises evenly up to them.
- * `exact` is the period [from, to] in which the points are no samples; null stands for the whole run.
+ * Returns the commit index of a fork's original run. Points that are only samples are marked, so that the line is
+ * interpolated up to them. `exact` is the period [from, to] in which the points are exact, or null for the whole run.
  * @type {(fork: {committed: Steps, exact: number[] | null}) => Steps}
  */
 function stepsOfOriginal({ committed, exact }) {
@@ -117,10 +127,10 @@ function stepsOfOriginal({ committed, exact }) {
   );
 }
 
-/** @type {(band: Band, now: number) => Band} with an end also while it lasts */
+/** @type {(band: Band, now: number) => Band} Returns the band, extended to `now` if it is still in progress. */
 export const bandUntil = (band, now) => (band.open ? { ...band, end: Math.max(now, band.start) } : band);
 
-/** @type {(clause: [lead: string, band: Band | null], now: number) => string} a line of `history.sentence` */
+/** @type {(clause: [lead: string, band: Band | null], now: number) => string} Formats a line of `history.sentence`. */
 export const clauseText = ([lead, band], now) =>
   band ? `${textsOf({ ...bandUntil(band, now), labels: [lead] })[0]}: ${band.why}` : lead;
 
@@ -148,11 +158,14 @@ export class ChartPanel extends CanvasPanel {
       "aria-label": `${new.target.subject}, outages and faults over time. ${new.target.keys}`,
     });
     this.store = store;
-    /** @type {Chart | null} at the last drawing */
+    /** @type {Chart | null} The chart that was last drawn. */
     this.chart = null;
-    /** @type {{time: Scale, from: number, moved: boolean} | null} a drag keeps the scale on which it began */
+    /** @type {{time: Scale, from: number, moved: boolean} | null} A drag keeps using the scale on which it began. */
     this.drag = null;
-    /** @type {{theme: any, shapes: Shape[], width: number, height: number} | null} the last one, as a file would have it */
+    /**
+     * The last drawing, as it should appear in a downloaded image.
+     * @type {{theme: any, shapes: Shape[], width: number, height: number} | null}
+     */
     this.drawing = null;
     this.addTip();
     this.headline = h("strong", {});
@@ -161,7 +174,7 @@ export class ChartPanel extends CanvasPanel {
       this.isZoomed ? this.show(null) : this.zoomTo(store.history.sentence[0]?.[1] ?? null),
     );
     this.heading = h("div", { class: "gk-heading" }, this.headline, this.zoomButton, this.below);
-    this.fitted = ""; // the words and the width for which the headline was chosen
+    this.fitted = ""; // The texts and the width for which the current headline was chosen.
     this.element = h("div", { class: `gk-chart-panel gk-${new.target.kind}-panel` }, this.heading, this.box);
     this.menu = new Menu(this.element, store);
     this.box.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => this.key(event));
@@ -171,12 +184,12 @@ export class ChartPanel extends CanvasPanel {
     );
     this.canvas.addEventListener("pointerup", (/** @type {PointerEvent} */ event) => this.release(event));
     this.canvas.addEventListener("lostpointercapture", () => {
-      this.drag = this.pointer = null; // no tooltip until the pointer moves again
+      this.drag = this.pointer = null; // Hide the tooltip until the pointer moves again.
       requestDraw();
     });
   }
 
-  // The end of the chart.
+  // The time at which a chart of the whole run ends.
   get now() {
     return this.store.isLive ? this.store.now() : this.store.time;
   }
@@ -196,7 +209,7 @@ export class ChartPanel extends CanvasPanel {
     return Boolean(this.store.closeUp);
   }
 
-  /** @type {(now: number) => boolean} whether the chart goes on up to the present */
+  /** @type {(now: number) => boolean} Whether the chart extends to the present. */
   reaches(now) {
     return (this.store.closeUp?.end ?? Infinity) >= now;
   }
@@ -211,7 +224,7 @@ export class ChartPanel extends CanvasPanel {
   show(closeUp) {
     const focused = this.element.contains(document.activeElement);
     this.setCloseUp(closeUp);
-    if (focused) this.box.focus({ preventScroll: true }); // the button may go
+    if (focused) this.box.focus({ preventScroll: true }); // The focused button may disappear.
   }
 
   showAll() {
@@ -223,18 +236,18 @@ export class ChartPanel extends CanvasPanel {
     return "Whole run";
   }
 
-  /** @type {(band: Band) => boolean} whether a click on this band zooms to it */
+  /** @type {(band: Band) => boolean} Whether clicking this band zooms in on it. */
   canZoomTo() {
     return !this.isZoomed;
   }
 
-  /** @type {(band: Band) => number} the time that a close-up of this band includes before and after it */
+  /** @type {(band: Band) => number} Returns how much time a close-up of this band includes before and after it. */
   marginAround({ start, end }) {
     return Math.max(end - start, this.store.meta.election);
   }
 
   /**
-   * Shows an outage with as much time before and after it, or without one the last seconds.
+   * Zooms in on a band, with a margin on each side. If `band` is null, shows the last few election timeouts.
    * @param {Band | null} band
    */
   zoomTo(band) {
@@ -243,7 +256,7 @@ export class ChartPanel extends CanvasPanel {
     const shown = bandUntil(band, this.now);
     const { start, end } = shown;
     const margin = this.marginAround(shown);
-    if (this.store.playing) this.store.lookAt(start - margin); // or the close-up would follow the handle at once
+    if (this.store.playing) this.store.lookAt(start - margin); // Otherwise, the close-up would jump to the handle.
     this.show({ span: end - start + 2 * margin, end: end + margin });
   }
 
@@ -258,7 +271,7 @@ export class ChartPanel extends CanvasPanel {
     else this.show({ span, end: high < this.now ? (low + high + span) / 2 : null });
   }
 
-  // The first and the last time in the chart. A close-up follows the handle if that leaves it.
+  // Returns the first and last time in the chart. If the handle moves out of a close-up, the close-up follows it.
   stretch(present = this.now) {
     const { store, shownTime } = this;
     const { first } = store.history;
@@ -273,7 +286,7 @@ export class ChartPanel extends CanvasPanel {
     return [Math.max(first, high - span), high];
   }
 
-  // -- what the user does
+  // -- user input
 
   /** @param {PointerEvent} event */
   press(event) {
@@ -301,7 +314,8 @@ export class ChartPanel extends CanvasPanel {
   }
 
   /**
-   * Zooms to the band at this point, or to faults that are too many for a menu. Returns whether there was any.
+   * Zooms in on the band at this point, or on the faults there if they are too many for a menu. Returns whether it
+   * zoomed.
    * @type {(x: number, y: number) => boolean}
    */
   zoomAt(x, y) {
@@ -335,7 +349,7 @@ export class ChartPanel extends CanvasPanel {
     if (event.key === "+" || event.key === "=") this.zoom(0.5);
     else if (event.key === "-") this.zoom(2);
     else if (!store.isLive)
-      return; // a replay handles the other keys for all panels
+      return; // The player of a recording handles the other keys, for all of its panels.
     else if (event.key === "ArrowLeft") store.lookAt(from - step);
     else if (event.key === "ArrowRight") store.lookAt(shownTime + step >= this.now ? null : shownTime + step);
     else if (event.key === "PageUp") store.lookAt(middles.findLast((time) => time < shownTime) ?? store.viewTime);
@@ -381,7 +395,7 @@ export class ChartPanel extends CanvasPanel {
       `Without this${bars.length > 1 ? `: ${textsOf(bar)[0]}` : ""}`,
       () => this.store.forkWithout(bar),
     ]);
-    this.menu.open(title, x, Math.max(0, y - 24 - 40 * bars.length), items); // above the bar
+    this.menu.open(title, x, Math.max(0, y - 24 - 40 * bars.length), items); // Open it above the bar.
   }
 
   // -- drawing
@@ -389,7 +403,7 @@ export class ChartPanel extends CanvasPanel {
   /** @param {any} theme */
   draw(theme) {
     const { store } = this;
-    const content = contentOf(store, this.now); // all that is drawn takes the time from it, since the clock runs on meanwhile
+    const content = contentOf(store, this.now); // The clock keeps running, so all drawing uses `content.now`.
     const [low, high] = this.drag?.moved ? [this.drag.time.low, this.drag.time.high] : this.stretch(content.now);
     this.drawnTime = this.shownTime;
     this.writeHeading(low, high, content);
@@ -405,7 +419,7 @@ export class ChartPanel extends CanvasPanel {
     const plain = this.shapesOf(chart);
     const withHandle = [...plain.filter((shape) => !isCovered(shape)), ...handle.shapes];
     paint(context, theme, withHandle);
-    const shapes = store.viewTime === null ? plain : withHandle; // nobody can drag "now" in a file
+    const shapes = store.viewTime === null ? plain : withHandle; // Omit the "now" handle from downloaded images.
     this.drawing = { theme, shapes, width: this.width, height: this.height };
     this.showTip(chart);
     this.describe(chart);
@@ -433,7 +447,7 @@ export class ChartPanel extends CanvasPanel {
   }
 
   /**
-   * The headline of the run with its cause. A close-up has its time in their place, and what happened in it.
+   * Writes the heading: the run's headline and its cause, or for a close-up, its time range and what happened in it.
    * @type {(low: number, high: number, content: Content) => void}
    */
   writeHeading(low, high, content) {
@@ -462,7 +476,7 @@ export class ChartPanel extends CanvasPanel {
   /** @type {(low: number, high: number, content: Content) => void} */
   writeCloseUpHeading(low, high, { now }) {
     const { history, isLive } = this.store;
-    // Both times end in " s". Only the second keeps that unit.
+    // Both times end in " s". Keep the unit only on the second.
     const stretch = `${isLive ? "Past" : "Close-up"}: ${formatTime(low).replace(" s", "")} to ${formatTime(high)}`;
     this.fitHeadline([isLive && high >= now ? `The last ${durationText(high - low)}` : stretch], "");
 
@@ -476,7 +490,8 @@ export class ChartPanel extends CanvasPanel {
   writeRunHeading(low, now) {
     const { history, isLive, viewTime } = this.store;
     const { texts, red } = history.headline;
-    const isEarlier = isLive ? viewTime !== null : this.shownTime < now; // the ring shows another time than the headline
+    // The ring shows an earlier time than the headline describes.
+    const isEarlier = isLive ? viewTime !== null : this.shownTime < now;
     const isPart = isEarlier || low > history.first;
     this.fitHeadline(
       texts.map((/** @type {string} */ text) => (isPart ? `Whole run: ${text}` : text)),
@@ -491,7 +506,7 @@ export class ChartPanel extends CanvasPanel {
   }
 
   /**
-   * Writes the first of the texts that fits, or else the last. Its part `red` is red.
+   * Shows the first of the texts that fits, or the last if none does. The substring `red` is highlighted in red.
    * @type {(texts: string[], red: string) => void}
    */
   fitHeadline(texts, red) {
@@ -509,13 +524,14 @@ export class ChartPanel extends CanvasPanel {
   }
 
   /**
-   * The handle on the time axis marks the time that the ring shows, and invites a drag. In a live run, what came later is pale.
+   * Returns the draggable handle on the time axis, which marks the time that the ring shows. In a live run, the part of
+   * the chart after that time is faded.
    * @param {Chart} chart
    */
   handle({ content, time, ceiling, axis, measure }) {
     const { store } = this;
     const looksBack = store.viewTime !== null || !store.isLive;
-    const shownTime = looksBack ? this.shownTime : content.now; // the clock has run on since the chart was laid out
+    const shownTime = looksBack ? this.shownTime : content.now; // The clock has advanced since the chart was laid out.
     const outside = shownTime < time.low - time.unit || shownTime > time.high + time.unit;
     if (outside && (looksBack || this.isZoomed) && !this.drag) return { shapes: [], covers: () => false };
     const text = looksBack ? `‹ ${formatTime(shownTime)} ›` : store.meta.explanation ? "‹ replay" : "‹ now";
@@ -548,7 +564,7 @@ export class ChartPanel extends CanvasPanel {
   }
 
   /**
-   * The tooltip has the facts of the time under the pointer: also those whose labels had no room.
+   * Updates the tooltip, which describes what is under the pointer, even if there was no space for its label.
    * @param {Chart} chart
    */
   showTip(chart) {
@@ -566,7 +582,7 @@ export class ChartPanel extends CanvasPanel {
     setAttribute(this.tip, "style", `width:max-content;left:${left}px;top:${top}px`);
   }
 
-  /** @type {(chart: Chart, x: number, y: number) => string[]} the sentences of the tooltip at a point */
+  /** @type {(chart: Chart, x: number, y: number) => string[]} Returns the sentences of the tooltip at a point. */
   factsAt({ time, content, axis }, x, y) {
     if (y > axis) return ["Drag to see the group as it was"];
 
@@ -587,7 +603,7 @@ export class ChartPanel extends CanvasPanel {
   }
 
   /**
-   * The text alternative, and the facts that tests read.
+   * Sets the attributes for screen readers, and the data attributes that tests read.
    * @param {Chart} chart
    */
   describe(chart) {
@@ -613,7 +629,7 @@ export class ChartPanel extends CanvasPanel {
     setAttribute(box, "aria-description", this.description(chart));
   }
 
-  /** @type {(chart: Chart) => string} what the chart shows, in words */
+  /** @type {(chart: Chart) => string} Describes the chart in words. */
   description({ content, time, bands, losses, faults }) {
     const leaders = (content.leaders ?? []).filter(
       ({ start, end, look }) => look === "leads" && start <= time.high && end >= time.low,
@@ -640,7 +656,7 @@ export class ChartPanel extends CanvasPanel {
 export const timeAt = (time, x) => clamp(time.low + (x - time.first) * time.unit, time.low, time.high);
 
 /**
- * The bar or band at `x`, or one that is close to it.
+ * Returns the bar or band at `x`, or otherwise one that is within `AIM` pixels of it.
  * @template {{start: number, end: number}} T
  * @param {Chart} chart
  * @param {T[]} bars
@@ -656,7 +672,7 @@ function nearest(chart, bars, x) {
 const factsOf = (bars) => [...new Set(bars.map((bar) => textsOf(bar)[0]))].join("; ");
 
 /**
- * The newest committed entry at `time`, and which peers had it when it was committed.
+ * Describes the latest committed entry at `time`, including which peers had it when it was committed.
  * @param {any} store
  * @param {number} time
  */
@@ -664,7 +680,8 @@ export function describeCommit(store, time) {
   /** @type {{group: Steps}} */
   const { group } = store.history;
   const [since, index] = group.findLast(([when]) => when <= time) ?? group[0];
-  if (time < store.history.start) return `About index ${indexAt(group, time)} is committed`; // from the outline
+  // Only samples are available for this time.
+  if (time < store.history.start) return `About index ${indexAt(group, time)} is committed`;
   if (!index) return "Nothing is committed";
   if (since <= store.history.start) return `Index ${index} is committed`;
   const peers = [...store.clusterAt(since).peers.values()];

@@ -1,40 +1,54 @@
-// The traits `window`, `time` and `title` of a TimelinePlot, on the page. timeline_plot.py is the kernel's side.
+// The browser's side of the `window`, `time` and `title` traits of a TimelinePlot. The kernel's side is
+// timeline_plot.py.
 //
-// The page shows a change of the user at once, and sends it in the notice "view". The kernel has the last word: it
-// answers with all three values, which an observer may have changed. Until that answer has come, the page ignores other
-// values from the kernel, since they are older. So both sides end with the same values.
+// When the user changes a value, the page shows it immediately and sends it to the kernel in a "view" notice. The
+// kernel is authoritative: it responds with all three values, which an observer may have changed. Until that response
+// arrives, the page ignores other values from the kernel, since they are older. Both sides therefore end up with the
+// same values.
 //
-// The rewound time lives in the store, where all panels read and change it. `reportTime` notices such a change.
-// A linked dashboard can also change it; see widgets/groupkit_widgets/time_link.js.
-// Times are virtual seconds.
+// The time to which the plot is rewound is kept in the store, where any panel can read and change it. `reportTime`
+// detects such changes. A linked dashboard can also change the time; see widgets/groupkit_widgets/time_link.js.
+//
+// Times are in virtual seconds.
 
-/** @typedef {[start: number, end: number | null]} TimeWindow A null end is now. With it, a negative start counts from now. */
+/**
+ * If `end` is null, the window extends to the present, and a negative `start` is relative to the present.
+ * @typedef {[start: number, end: number | null]} TimeWindow
+ */
 /** @typedef {{window: TimeWindow, time: number | null, title: string}} View */
 
 /** @type {TimeWindow} */
 export const WHOLE_RUN = [0, null];
 
-const CALM = 1500; // milliseconds without a full frame, after which it pays to load older rows again
+const CALM = 1500; // Older rows are reloaded only after this many milliseconds without a full update.
 
-/** @param {number} time without the noise of floats */
+/** @param {number} time Rounding it to microseconds removes floating-point noise. */
 const rounded = (time) => Number(time.toFixed(6));
 
 export class SharedView {
   window = WHOLE_RUN;
   title = "";
-  /** @type {number | null} the trait. The store shows another time if this one has not come yet, or is too old */
+  /** @type {number | null} The trait's value. The store shows a different time if this is in the future, or too old. */
   time = null;
-  /** @type {number | null} the store's time when the two last agreed. Any other time there is the user's choice */
+  /**
+   * The store's time when it was last synchronised with the trait. If the store has a different time, the user chose
+   * it.
+   * @type {number | null}
+   */
   agreedTime = null;
-  /** @type {number | null} the number of the last notice, until it is answered */
+  /** @type {number | null} The ID of the last notice, until its response arrives. */
   awaited = null;
   hasUnsentTime = false; // A linked dashboard has changed `time`, and the kernel has not been told yet.
-  /** @type {number | null} the time of a replay in a linked dashboard. It is shown instead of `time`, but never reported */
+  /**
+   * The time that a replay in a linked dashboard has reached. It is shown instead of `time`, but not sent to the
+   * kernel.
+   * @type {number | null}
+   */
   replayTime = null;
-  /** @type {(isGesture: boolean) => void} called when the user has moved the time, or while the plot plays the past */
+  /** @type {(isGesture: boolean) => void} Called when the user has moved the time, or while the plot plays the past. */
   onUserMove = () => {};
-  exactFrom = Infinity; // From here on the history has every commit, although the store may have dropped the rows.
-  /** @type {ReturnType<typeof setTimeout> | null} while it is set, no rows are loaded */
+  exactFrom = Infinity; // From this time on, the history has every commit, even if the store dropped the rows.
+  /** @type {ReturnType<typeof setTimeout> | null} While this timer is set, no rows are loaded. */
   waitForCalm = null;
 
   /** @param {any} store */
@@ -56,13 +70,16 @@ export class SharedView {
     return [this.window, WHOLE_RUN].every((window) => window.join() !== this.initialWindow.join());
   }
 
-  /** @type {(now: number) => [start: number, end: number]} the window in times of the run; an open end is Infinity */
+  /**
+   * Returns the window as absolute times. An open end is Infinity.
+   * @type {(now: number) => [start: number, end: number]}
+   */
   endsAt(now) {
     const [start, end] = this.window;
     return [start < 0 ? Math.max(0, now + start) : start, end ?? Infinity];
   }
 
-  /** @returns {number | null} the rewound time of the store, even if its rows are not loaded yet */
+  /** @returns {number | null} the time to which the store is rewound, even if its rows have not been loaded yet */
   get storeTime() {
     return this.store.viewTime === null ? null : this.store.handleTime;
   }
@@ -81,7 +98,7 @@ export class SharedView {
     this.loadRows();
   }
 
-  /** @param {number | null} time that the user has chosen in the plot; null is the present */
+  /** @param {number | null} time the time that the user has chosen in the plot, or null for the present */
   rewind(time) {
     this.replayTime = null;
     this.store.lookAt(time);
@@ -96,7 +113,8 @@ export class SharedView {
     this.send({ window: this.window, time: null });
   }
 
-  // A drag changes the time with each drawing. Only one such notice is on its way, so a slow observer gets no backlog.
+  // Sends the time to the kernel if it has changed. A drag changes the time on every redraw, so this waits for the
+  // response to the previous notice. Otherwise, a slow observer would build up a backlog.
   reportTime() {
     const time = this.storeTime;
     const hasMoved = time !== this.agreedTime;
@@ -116,7 +134,7 @@ export class SharedView {
 
   // -- from a linked dashboard
 
-  /** @param {number | null} time that the user has chosen there. A plot that is out of view may not have it yet */
+  /** @param {number | null} time the time chosen in the dashboard. A plot that is out of view may not have it yet. */
   follow(time) {
     this.store.playing = 0;
     this.replayTime = null;
@@ -126,7 +144,7 @@ export class SharedView {
     this.reportTime();
   }
 
-  /** @param {number | null} time that its replay has reached, or null when the replay has ended */
+  /** @param {number | null} time the time that the dashboard's replay has reached, or null when the replay has ended */
   showReplay(time) {
     this.replayTime = time;
     if (this.storeTime === this.agreedTime) this.showTime();
@@ -134,7 +152,10 @@ export class SharedView {
 
   // -- from the kernel
 
-  /** @param {{k: string, view?: View, page?: string, id?: number, problem?: string}} message any, after the store has read it */
+  /**
+   * Handles any message from the kernel, after the store has processed it.
+   * @param {{k: string, view?: View, page?: string, id?: number, problem?: string}} message
+   */
   receive({ k, view, page, id, problem }) {
     const { store } = this;
     if (!store.latest) return;
@@ -142,7 +163,7 @@ export class SharedView {
     const isAnswer = page === store.page && id === this.awaited;
     if (isAnswer && problem) store.error = { text: problem, time: performance.now() };
     if (k === "full") this.forgetRows();
-    // The kernel may have lost a notice, if this page has lost frames.
+    // A full update may mean that messages were lost, possibly including the notice, so stop waiting for a response.
     if (isAnswer || k === "full") this.awaited = null;
     if (view && this.awaited === null) Object.assign(this, view, this.hasUnsentTime && { time: this.time });
 
@@ -151,7 +172,8 @@ export class SharedView {
     this.loadRows();
   }
 
-  // A time that has not come yet shows the present. A page that was out of view may be behind the kernel, too.
+  // Moves the store to the wanted time. If that is later than the store's latest time, the present is shown instead.
+  // This can also happen on a page that was out of view and is behind the kernel.
   showTime() {
     const { store } = this;
     const time = this.replayTime ?? this.time;
@@ -162,14 +184,16 @@ export class SharedView {
 
   // -- the data of the window
 
-  // Of the older part of a long run, the page has only samples. They are too coarse for a short window.
+  // For the older part of a long run, the page has only samples (the *outline*), which are too coarse for a short
+  // window.
   get needsEveryCommit() {
     const { time, history } = this.store;
     const [start, end] = this.endsAt(time);
     return Math.min(end, time) - start < (time - history.first) / 2;
   }
 
-  // Whether samples may replace the commits whose rows the store has dropped. If so, these count as gone from now on.
+  // Whether a new outline may replace the commits whose rows the store has dropped. If so, this also records that the
+  // history no longer has these commits.
   acceptsOutline() {
     const { time, history } = this.store;
     if (this.needsEveryCommit && this.endsAt(time)[0] < history.start) return false;
@@ -178,8 +202,9 @@ export class SharedView {
     return true;
   }
 
-  // A full frame has replaced the history. While a cell advances by hours, each frame is a full one. To load the rows
-  // of an old window after each of them would take longer than the run.
+  // Called when a full update has replaced the history. While a cell advances the clock by hours, every update is a
+  // full one, and reloading the rows of an old window each time would take longer than the run. So wait until the full
+  // updates stop.
   forgetRows() {
     const hadRows = this.exactFrom < Infinity || this.waitForCalm !== null;
     this.exactFrom = Infinity;
@@ -200,7 +225,7 @@ export class SharedView {
     const start = Math.max(this.endsAt(store.time)[0], store.oldest);
     if (start < Math.min(this.exactFrom, history.start)) {
       older.loadRows(start);
-      older.wantedTime = null; // The handle stays where it is.
+      older.wantedTime = null; // Do not move the handle when the rows arrive.
     }
     this.exactFrom = Math.min(this.exactFrom, history.start, start);
   }

@@ -1,9 +1,12 @@
-// The panel of the widget TimelinePlot: the rows of the peers above the curve, in the window that Python knows.
+// The panel of the TimelinePlot widget. It shows the peers' rows above the commit index curve, for the time range in
+// the widget's `window` trait.
 //
-// The other charts have a close-up, which belongs to the page and ends with the next cell. This one shows the window of
-// `store.view` (run/shared_view.js), and each gesture that would open a close-up sets that window. A drag in the plot
-// selects a window. A click on an outage or the axis rewinds, as does a drag on the axis or on the handle's line. Of a
-// crowded run, the whole run is a summary.
+// In the other charts, zooming opens a *close-up*, which exists only in the browser and is reset when the next cell
+// runs. This panel shows the window in `store.view` (run/shared_view.js) instead, and any gesture that would open a
+// close-up sets that window.
+//
+// Dragging in the plot selects a window. Clicking an outage or the axis rewinds, as does dragging on the axis or on the
+// handle's line. For a crowded run (see crowded_runs.js), the view of the whole run is a summary.
 
 import { clamp, formatTime, h, pointIn, setAttribute, setData, setText } from "../base/drawing.js";
 import { SIZE, area, label, line, pill, rectangle } from "../base/shapes.js";
@@ -23,12 +26,12 @@ import { findingsIn, laterText, stretchText } from "./window_words.js";
 /** @import {Band, Chart, Content} from "../chart/chart_layout.js" */
 /** @import {SharedView} from "../run/shared_view.js" */
 
-const LEAST_SPAN = 1e-3; // seconds on the axis
-const OPEN_FUTURE = 10; // seconds on the axis of a window that has not begun, and has no end
-const LEAST_SELECTION = 8; // pixels
-const MOST_FINDINGS = 2; // in the headline
+const LEAST_SPAN = 1e-3; // The minimum length of the axis, in seconds.
+const OPEN_FUTURE = 10; // The length of the axis, in seconds, for a window that is in the future and has no end.
+const LEAST_SELECTION = 8; // A drag over fewer pixels than this counts as a click.
+const MOST_FINDINGS = 2; // The maximum number of findings in the headline.
 const MIN_ZOOM = 1.1; // A click on an outage changes a window only if that enlarges the outage by this factor.
-const KEY_MOVE = 0.25; // the share of the window by which a key moves it
+const KEY_MOVE = 0.25; // The fraction of its length by which a key press pans the window.
 
 export class TimelinePanel extends LeadershipPanel {
   static kind = "plot";
@@ -38,10 +41,10 @@ export class TimelinePanel extends LeadershipPanel {
 
   /** @type {"both" | "leadership" | "commits"} */
   halves = "both";
-  roomForChart = () => 0; // in pixels. The widget knows it, once the heading is written.
-  /** @type {{time: Scale, from: number, to: number} | null} a drag that selects, with the scale on which it began */
+  roomForChart = () => 0; // In pixels. The widget supplies this function, which is valid once the heading is written.
+  /** @type {{time: Scale, from: number, to: number} | null} The selection being dragged, and the scale it began on. */
   selection = null;
-  seenIn = WHOLE_RUN; // the window that `seen` is about
+  seenIn = WHOLE_RUN; // The window to which `seen` applies.
 
   /**
    * @param {any} store
@@ -73,7 +76,7 @@ export class TimelinePanel extends LeadershipPanel {
     return this.span !== null && !this.isZoomed && this.canSumUp;
   }
 
-  // Nothing moves in a window whose end has come.
+  // A window that ends in the past does not scroll, so it need not reserve space to keep its layout stable.
   get keepsRoom() {
     return !this.isSummary && this.reaches(this.now);
   }
@@ -88,7 +91,8 @@ export class TimelinePanel extends LeadershipPanel {
     return this.view.endsAt(now)[1] >= now;
   }
 
-  // Whether the window has ended. Its summary then replaces the health line, which would describe a time outside it.
+  // Whether the window ends in the past. If so, its summary replaces the health line, which would describe a later
+  // time.
   get isPastWindow() {
     return !this.reaches(this.store.time);
   }
@@ -98,7 +102,7 @@ export class TimelinePanel extends LeadershipPanel {
     return this.isZoomed && this.view.window[0] >= now;
   }
 
-  // The window, as far as the page has the run.
+  // Returns the first and last time in the chart: the window, clipped to the part of the run that the page has.
   stretch(now = this.now) {
     if (this.selection) return [this.selection.time.low, this.selection.time.high];
     if (this.isSummary) return [this.overviewFrom, now];
@@ -140,9 +144,9 @@ export class TimelinePanel extends LeadershipPanel {
     view.choose(zoomed({ low, high }, factor, isRewoundHere ? this.shownTime : middle, now));
   }
 
-  // -- what the user does
+  // -- user input
 
-  /** @type {(x: number, y: number) => boolean} whether a drag from here rewinds */
+  /** @type {(x: number, y: number) => boolean} Whether a drag that starts here rewinds, rather than selects. */
   isOnHandle(x, y) {
     const { chart, store } = this;
     if (!chart || y < chart.ceiling || y > chart.axis + AXIS + AIM) return false;
@@ -187,7 +191,7 @@ export class TimelinePanel extends LeadershipPanel {
     if (band?.look === "outage") this.view.rewind(timeInside(band, time));
   }
 
-  /** @param {number | null} time in the summary or the overview of a crowded run */
+  /** @param {number | null} time the time that was clicked in the summary or the overview of a crowded run */
   enlarge(time) {
     if (time === null || this.span === null) return;
     const [low, high] = this.stretch();
@@ -227,7 +231,7 @@ export class TimelinePanel extends LeadershipPanel {
   setting(content, low, high, measure) {
     if (this.seenIn.join() !== this.view.window.join()) [this.seen, this.seenIn] = [nothingSeen(), this.view.window];
 
-    // A wide window of a crowded run has no room for details.
+    // In a crowded run, a wide window has no space for details.
     const hasRoom = this.span === null || high - low <= 2 * this.span;
     return { ...super.setting(content, low, high, measure), isZoomed: this.isZoomed && hasRoom };
   }
@@ -270,7 +274,7 @@ export class TimelinePanel extends LeadershipPanel {
   }
 
   /**
-   * Summarises the window. `texts` are alternatives for the headline, the longest first, and `red` is their red part.
+   * Summarises the window. `texts` are alternative headlines, the longest first, and `red` is the part to show in red.
    * @type {(low: number, high: number, content: Content) => {texts: string[], red?: string, detail: string}}
    */
   summaryOf(low, high, content) {
@@ -326,14 +330,18 @@ function rewoundText(store) {
   return `${time}: ${[present, ...facts].join(", ")}`;
 }
 
-/** @type {(selection: {time: Scale, from: number, to: number}) => {low: number, high: number} | null} null for a click */
+/**
+ * Returns the selected time range, or null if the drag was short enough to count as a click.
+ * @type {(selection: {time: Scale, from: number, to: number}) => {low: number, high: number} | null}
+ */
 function selectedStretch({ time, from, to }) {
   const [low, high] = [Math.min(from, to), Math.max(from, to)].map((x) => timeAt(time, x));
   return time.apart(low, high) >= LEAST_SELECTION ? { low, high } : null;
 }
 
 /**
- * What is not selected turns pale, so the selection keeps its colours. Its times stand on the axis.
+ * Returns the shapes that mark a selection. The rest of the chart is faded, so that the selection keeps its colours.
+ * The selected time range is shown on the axis.
  * @type {(chart: Chart, selected: {low: number, high: number}) => Shape[]}
  */
 function selectionShapes({ time, ceiling, axis, measure }, { low, high }) {
