@@ -1,10 +1,10 @@
-// The worst thing in the run, with its cause, for a pane without the chart.
-// groupkit/timeline/content/bands.py words it.
+// The line that describes the worst problem in the run and its cause. The dashboard shows it below the logs while the
+// chart is closed. groupkit/timeline/content/bands.py provides the text.
 
 import { clauseText } from "../../groupkit/pictures/js/chart/chart.js";
 import { h, setAttribute, setText } from "../../groupkit/pictures/js/base/drawing.js";
 
-const TWO_LINES = 32; // pixels
+const TWO_LINES = 32; // The height of two lines of text, in pixels.
 
 export class CauseLine {
   /** @param {any} store */
@@ -16,17 +16,18 @@ export class CauseLine {
   /** @param {boolean} isWanted */
   draw(isWanted) {
     const { store, element } = this;
-    const [lead, band] = store.history.sentence[0] ?? []; // without a band, nothing has gone wrong
-    // Slow motion tells the present. This line speaks only between its scenes, and only of what still lasts.
+    const [lead, band] = store.history.sentence[0] ?? []; // If there is no band, nothing has gone wrong.
+    // Slow motion narrates the present, so this line then appears only between scenes, and only for an ongoing problem.
     const isSlowMotion = store.slowPhase !== null;
     const lasts = band?.open || store.cluster().health.level === "stopped";
-    const isReplay = Boolean(store.meta.explanation); // The worst thing may not be what the replay explains.
+    const isReplay = Boolean(store.meta.explanation); // The replay may be explaining something else.
     element.hidden = !isWanted || !band || isReplay || (isSlowMotion && (store.slowPhase !== "" || !lasts));
     if (!element.hidden) {
       setText(element, clauseText([lead, band], store.now()));
       setAttribute(element, "title", element.textContent);
     }
-    // The logs above it get lower by as much, see panels.css. In slow motion its room stays free, so that no row moves.
+    // The logs above this line shrink by its height; see panels.css. In slow motion, the space stays reserved so that
+    // their rows do not move.
     const height = isSlowMotion ? TWO_LINES : element.offsetHeight;
     element.parentElement?.style.setProperty("--gk-cause", `${height}px`);
   }

@@ -1,18 +1,20 @@
-// The line above a fork that says what it is. `dashboard/forks.py` is the kernel's part.
+// The line at the top of a widget that explains that it is showing a fork. The kernel's side is `dashboard/forks.py`.
 //
-// A fork repeats a run (the original) up to some time, and goes on differently. The fields of the store (store.js):
-// - `origin`: sentences on how the shown run differs from its recording, or "".
-// - `fork`: the number of the fork that a click has put in place of the original, or null.
-// - `kept`: the user has gone back to the original, and the kernel still has the fork. `fork` is null then.
-// - `viewTime`: the past time that is shown, or null for the present.
-// - `meta.explanation`: the button Explain is replaying the run. A replay is a fork too, but has no such line.
+// A *fork* repeats a run (the *original*) up to some time, and then continues differently. This module uses the
+// following fields of the store (store.js):
+// - `origin`: sentences that describe how the displayed run differs from its recording, or "".
+// - `fork`: the number of the fork that is shown instead of the original after a click, or null.
+// - `kept`: whether the user has gone back to the original while the kernel keeps the fork. If so, `fork` is null.
+// - `viewTime`: the past time being shown, or null for the present.
+// - `meta.explanation`: present while the Explain button is replaying the run. That replay is also a fork, but this
+//   line is hidden for it.
 // - `meta.caveat`: whether `origin` contains the warning that counts can be wrong.
 
 import { h, setAttribute, setText } from "../../groupkit/pictures/js/base/drawing.js";
 import { makeButton } from "./controls.js";
 
-// How a fork or a replay differs from its recording: one line, which opens for more. With a fork that was made by a click,
-// it switches between the two.
+// Describes how a fork or a replay differs from its recording, in one line that the user can expand. If the fork was
+// created by a click, it also has a button to switch between the fork and the original.
 export class OriginLine {
   /** @param {any} store */
   constructor(store) {
@@ -26,7 +28,8 @@ export class OriginLine {
       "aria-live": "polite",
       onclick: () => this.toggle(),
     });
-    // Asks the kernel to show the run that is hidden now. The arguments: name, text (set in `draw`), action, tooltip.
+    // Asks the kernel to show whichever run is hidden. The arguments are name, text (set in `draw`), action and
+    // tooltip.
     this.other = makeButton(
       "original",
       "",
@@ -75,7 +78,7 @@ export class OriginLine {
     this.element.hidden = !text || Boolean(meta.explanation);
     this.other.hidden = fork === null && !kept;
     this.close.hidden = !kept;
-    // While the past is shown, controls.css hides both buttons: the user has to return to the present first.
+    // While the widget is rewound, controls.css hides both buttons, so the user has to return to the present first.
     setAttribute(this.other.parentElement, "data-away", viewTime !== null);
   }
 }

@@ -1,5 +1,5 @@
-// The parts of a TimelinePlot around its panel: the title, the order of the heading's lines, the height, the download,
-// and the scroll after Shift+Enter.
+// Manages everything around the panel of a TimelinePlot: the title, the order of the heading's lines, the height, the
+// PNG download, and scrolling the plot into view after Shift+Enter.
 
 import { formatTime, h, setData, setText } from "../../groupkit/pictures/js/base/drawing.js";
 import { downloadPng } from "../../groupkit/pictures/js/frame/png.js";
@@ -7,14 +7,14 @@ import { healthOf, healthText } from "../../groupkit/pictures/js/parts/health_li
 
 /** @import {TimelinePanel} from "../../groupkit/pictures/js/tall/timeline_panel.js" */
 
-const USUAL_HEIGHT = 460; // pixels, which a laptop can show together with the next cell
+const USUAL_HEIGHT = 460; // In pixels. At this height, the plot and the next cell both fit on a laptop's screen.
 const ABSOLUTE_LENGTH = /^[\d.]+[a-z]+$|^calc\([^%]*$/;
 
 export class PlotFrame {
   /**
    * @param {TimelinePanel} panel
-   * @param {HTMLElement} root of the picture
-   * @param {HTMLElement} home the widget's element, to which ipywidgets gives the styles of `layout`
+   * @param {HTMLElement} root the element that contains the plot and its heading
+   * @param {HTMLElement} home the widget's element, to which ipywidgets applies the styles from `layout`
    * @param {() => void} requestDraw
    */
   constructor(panel, root, home, requestDraw) {
@@ -22,7 +22,7 @@ export class PlotFrame {
     this.root = root;
     this.home = home;
     this.title = h("div", { class: "gk-plot-title" });
-    // `home` grows with a plot that does not fit, so another element measures the height that the user has asked for.
+    // `home` grows if the plot does not fit, so use a separate element to measure the height that the user asked for.
     this.ruler = h("div", { class: "gk-plot-ruler" });
 
     root.prepend(this.title, this.ruler);
@@ -30,7 +30,7 @@ export class PlotFrame {
     panel.downloadButton.addEventListener("click", () => this.download());
     panel.roomForChart = () => this.roomForChart();
 
-    // The chart takes the room that is left when the layout changes, or a line above it.
+    // The chart fills the remaining space, so redraw it when the layout or one of the lines above it changes.
     this.layoutObserver = new MutationObserver(requestDraw);
     this.layoutObserver.observe(home, { attributeFilter: ["style"] });
     this.sizeObserver = new ResizeObserver(requestDraw);
@@ -47,7 +47,7 @@ export class PlotFrame {
     this.ruler.style.height = ABSOLUTE_LENGTH.test(height) ? height : `${USUAL_HEIGHT}px`;
   }
 
-  // The summary of a past window takes the place of the health line. See also timeline_plot.css.
+  // If the window ends in the past, its summary replaces the health line. See also timeline_plot.css.
   placeHeadline() {
     const { headline, heading, isPastWindow } = this.panel;
     setData(this.root, { heading: isPastWindow ? "window" : "health" });
@@ -56,7 +56,8 @@ export class PlotFrame {
     if (headline.parentElement !== line) line?.prepend(headline);
   }
 
-  // The legend and an error stand below the plot for a while, and take nothing from it.
+  // Returns the height available for the chart. The legend and error messages appear below the plot temporarily, and do
+  // not reduce this height.
   roomForChart() {
     const { element, box } = this.panel;
     const bottom = element.offsetTop + element.offsetHeight + parseFloat(getComputedStyle(this.root).paddingBottom);
@@ -83,8 +84,8 @@ export class PlotFrame {
     downloadPng(view.title || "timeline", heading, drawing);
   }
 
-  // Shift+Enter scrolls to the next cell before the output is there, so the output grows out of view. This brings it
-  // into view, unless the reader has gone elsewhere.
+  // Shift+Enter scrolls to the next cell before the output exists, so the plot can end up out of view. This scrolls it
+  // into view, unless the user has moved elsewhere.
   reveal() {
     const cell = this.home.closest(".jp-Cell");
     const next = cell?.nextElementSibling;
@@ -102,7 +103,10 @@ export class PlotFrame {
   }
 }
 
-/** @type {(notebook: Element, cell: Element | null) => boolean} as during Run All */
+/**
+ * Whether other cells are running or queued, as during Run All.
+ * @type {(notebook: Element, cell: Element | null) => boolean}
+ */
 const runsOtherCells = (notebook, cell) =>
   [...notebook.querySelectorAll(".jp-InputPrompt")].some(
     (prompt) => prompt.textContent.includes("*") && !cell?.contains(prompt),

@@ -1,4 +1,4 @@
-"""Answers to two queries of a page: the text of one message, and a cell that builds the same group."""
+"""Answers two queries from the browser: the details of a message, and the code that builds an equivalent cluster."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from groupkit.timeline.short_texts import term_and_text
 from groupkit_widgets.dashboard.actions import name_of
 from groupkit_widgets.dashboard.machines import machine_imports
 
-ENTRIES_SHOWN = 5  # of the entries or commands in one message
+ENTRIES_SHOWN = 5  # The maximum number of entries or commands to list for one message.
 
 
 def message(network: Network, number: int) -> dict[str, Any]:
-    """Returns the content and the fate of a message as ``lines`` of text."""
+    """Returns ``lines`` of text that describe the content of a message between peers, and whether it arrived."""
     recorder = network.recorder
     messages, number_of = recorder.messages, itemgetter(0)
     position = bisect_left(messages, number, key=number_of)
@@ -49,8 +49,8 @@ def _content(recorder: Recorder, payload: Any, src: str, sent: float) -> list[st
     content = getattr(payload, field)
     if payload.kind == "forward":
         return [f"carries {text}" for _, text in map(term_and_text, content)]
-    # A recorded message has only the indexes of its entries. The rest is in the sender's log as it was at that time.
-    lines = dict.fromkeys(list(content)[: ENTRIES_SHOWN + 1], "")  # by index
+    # A recorded message contains only the indexes of its entries, so look them up in the sender's log at that time.
+    lines = dict.fromkeys(list(content)[: ENTRIES_SHOWN + 1], "")  # Keyed by log index.
     for row in reversed(recorder.rows):
         if all(lines.values()):
             break
@@ -66,20 +66,20 @@ def _content(recorder: Recorder, payload: Any, src: str, sent: float) -> list[st
 # -- A cell that builds the same group -----------------------------------------------------------------------------
 
 TIME_SETTINGS = ("heartbeat_interval", "heartbeat_jitter", "election_timeout", "election_timeout_jitter")
-# These are written only if they differ from the default.
+# These settings appear in the cell only if they differ from the default.
 OTHER_SETTINGS = ("max_missed_heartbeats", "forward_timeout", "query_timeout", "snapshot_every")
-# These are written only if they are on. A recording may lack them.
+# These settings appear only if they are enabled. They may be missing from a recording.
 OPTIONAL_SETTINGS = ("bootstrap_delay", "pipelining")
 
 
 def recipe(network: Network) -> str:
-    """Returns a cell that builds a group like this one, with its times written out so that they can be changed."""
+    """Returns a notebook cell that builds a cluster like this one, with its timing settings spelled out for editing."""
     meta = network.recorder.meta
     config, default = meta["config"], ConsensusConfig()
     names = [*TIME_SETTINGS, *(name for name in OTHER_SETTINGS if config[name] != getattr(default, name))]
     names += [name for name in OPTIONAL_SETTINGS if config.get(name)]
     added = {args[0] for _, _, verb, *args in network.recorder.inputs if verb == "add_peer"}
-    if config["voters"] and set(meta["peers"]) - added - set(config["voters"]):  # it was built with observers
+    if config["voters"] and set(meta["peers"]) - added - set(config["voters"]):  # It was built with observers.
         names += ["quorum", "voters"]
     machine, rules = meta["machine"], meta["rules"]
     imports = ["Cluster", "ConsensusConfig", *machine_imports(network)]
@@ -110,7 +110,10 @@ def _peers_argument(names: list[str]) -> str:
 
 
 def _latency_arguments(network: Network) -> dict[str, Any]:
-    """Returns the arguments ``latency`` and ``places`` as built. If all links have a new latency, the lowest."""
+    """Returns the ``latency`` and ``places`` arguments with which the cluster was built.
+
+    If the latency of every link has changed since then, ``latency`` is the lowest of the current latencies instead.
+    """
     peers = network.recorder.meta["peers"]
     built = Latencies.of_run(network.recorder.meta)
     view = network.view()

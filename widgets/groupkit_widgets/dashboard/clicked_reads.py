@@ -1,4 +1,4 @@
-"""*Read here* in the menu of a peer: what it asks, and the answer that then stands beside that peer."""
+"""Implements *Read here* in a peer's menu: chooses the query, and stores the result to display next to that peer."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from groupkit.plain import opened
 from groupkit_widgets.dashboard.machines import MACHINES, has_example_query
 from groupkit_widgets.dashboard.scenes.words import answer_to
 
-SHOWN_SECONDS = 10.0  # An answer stands at its peer for so many virtual seconds.
+SHOWN_SECONDS = 10.0  # How long a result is displayed next to its peer, in virtual seconds.
 
 
 class _Answer(NamedTuple):
@@ -20,11 +20,11 @@ class _Answer(NamedTuple):
     time: float
 
 
-_answers: WeakKeyDictionary[Network, dict[str, _Answer]] = WeakKeyDictionary()  # The last answer of each peer.
+_answers: WeakKeyDictionary[Network, dict[str, _Answer]] = WeakKeyDictionary()  # The most recent result at each peer.
 
 
 def query_to_click(network: Network) -> object:
-    """Returns the query of *Read here*. For a ``KeyValue``, it asks for the key that was written last."""
+    """Returns the query that *Read here* submits. For a ``KeyValue``, it reads the most recently written key."""
     name = network.recorder.meta["machine"]
     if not has_example_query(network):
         raise TypeError(f"the dashboard has no example query for {name}: call group.query(query)")
@@ -45,7 +45,7 @@ def _last_command_with_key(network: Network) -> object | None:
 
 
 def show_answer(network: Network, peer: str, query: object, read: Future[Any]) -> None:
-    """Lets the outcome of a ``read`` stand beside its peer, once it has one."""
+    """Arranges for the outcome of the ``read`` future to be displayed next to ``peer`` once it is done."""
     answers = _answers.setdefault(network, {})
     answers.pop(peer, None)
     network_ref = ref(network)  # A read can wait for ever, and must not keep its network alive.
@@ -64,6 +64,6 @@ def show_answer(network: Network, peer: str, query: object, read: Future[Any]) -
 
 
 def answer_labels(network: Network) -> dict[str, str]:
-    """Returns the recent outcomes of clicked reads by peer, such as ``{"a": "answered 3"}``."""
+    """Returns the recent outcomes of *Read here*, keyed by peer, such as ``{"a": "answered 3"}``."""
     answers = _answers.get(network, {})
     return {peer: answer.label for peer, answer in answers.items() if network.clock.now < answer.time + SHOWN_SECONDS}

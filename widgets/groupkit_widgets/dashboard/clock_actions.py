@@ -1,4 +1,4 @@
-"""``ClockActions``: the buttons *Pause*, *Play* and *Step*, the pace, and the caption that explains the clock."""
+"""``ClockActions``: handles the *Pause*, *Play* and *Step* buttons and the pace, and provides the clock's caption."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ from groupkit_widgets.dashboard import next_change
 from groupkit_widgets.dashboard.pages import Request
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 
-CLOCK_ACTIONS = frozenset({"pause", "resume", "step", "pace"})  # These values of "do" leave the group alone.
+CLOCK_ACTIONS = frozenset({"pause", "resume", "step", "pace"})  # These values of "do" affect only the clock.
 
 
 class _Stop(NamedTuple):
-    """Where the button *Next change* has paused the clock, and the caption that names the change."""
+    """The point at which *Next change* paused the clock, and the caption that describes the change."""
 
     time: float
-    row_count: int  # The recorder had so many rows then.
+    row_count: int  # The number of rows that had been recorded at that point.
     caption: str
 
     def is_current(self, network: Network) -> bool:
-        """Whether the caption still describes the picture: the clock has not moved, and no fault has come."""
+        """Whether the caption still applies: the clock has not moved, and no fault has been recorded since."""
         if network.clock.now != self.time:
             return False
         _, later_rows = network.recorder.since(self.row_count)
@@ -32,20 +32,20 @@ class _Stop(NamedTuple):
 
 
 class ClockActions:
-    """Carries out the actions of one widget on the clock of one network."""
+    """Performs one widget's actions on the clock of one network."""
 
     def __init__(self) -> None:
-        self._pending_step: Wait[None] | None = None  # It is set from a click on *Step* until its event has run.
+        self._pending_step: Wait[None] | None = None  # Set from a click on *Step* until its event has run.
         self._last_stop: _Stop | None = None
 
     def do(self, network: Network, request: Request) -> None:
-        """Carries out one of the ``CLOCK_ACTIONS``."""
+        """Performs one of the ``CLOCK_ACTIONS``."""
         clock = network.clock
         if request["do"] == "pace":
             clock.pace = float(pace_of(request))
             return
 
-        next_change.cancel(network)  # The user takes over, so an earlier *Next change* must not pause later.
+        next_change.cancel(network)  # The user is taking control, so a pending *Next change* must not pause the clock.
         match request["do"]:
             case "pause":
                 clock.pause()
@@ -58,11 +58,11 @@ class ClockActions:
 
     @property
     def is_stepping(self) -> bool:
-        """Whether the event of a click on *Step* is still to run. It runs in a later callback of the event loop."""
+        """Whether *Step* was clicked and its event has not run yet. It runs in a later callback of the event loop."""
         return self._pending_step is not None
 
     def call_after_step(self, function: Callable[[], None]) -> None:
-        """Calls ``function`` when the pending step has run. Such calls keep their order."""
+        """Calls ``function`` once the pending step has run. Functions are called in the order they were passed."""
         assert self._pending_step is not None, "ask is_stepping first"
         self._pending_step.when_done(lambda _: function())
 
@@ -70,11 +70,14 @@ class ClockActions:
         self._pending_step = None
 
     def note_stop(self, network: Network, caption: str) -> None:
-        """Notes that *Next change* has just paused the clock, at the change that ``caption`` names."""
+        """Records that *Next change* has just paused the clock, at the change that ``caption`` describes."""
         self._last_stop = _Stop(time=network.clock.now, row_count=network.recorder.count, caption=caption)
 
     def caption(self, network: Network) -> str:
-        """Returns why the clock stands still or when it will, or what slow motion shows; "" if there is nothing."""
+        """Returns the caption for the clock, or "" if there is none.
+
+        The caption says why the clock is paused, when it will pause, or what slow motion is showing.
+        """
         if not network.clock.paused:
             return _slow_motion_caption(network) or _next_change_caption(network)
         if self._last_stop is not None and self._last_stop.is_current(network):
@@ -83,7 +86,7 @@ class ClockActions:
 
 
 def pace_of(request: Request) -> float:
-    """Returns the pace that the action "pace" asks for. JSON has no infinity, so a negative number stands for it."""
+    """Returns the pace that a "pace" action requests. JSON has no infinity, so a negative number represents it."""
     pace: float = request["pace"]
     return math.inf if pace < 0 else pace
 
@@ -95,7 +98,7 @@ def _slow_motion_caption(network: Network) -> str:
     if slow_motion.would_disturb_apps:
         return 'Slow motion needs Cluster(app_time="virtual") for apps'
     if slow_motion.scene is None and next_change.watching(network):
-        return ""  # The viewer has moved on from the last scene.
+        return ""  # The user has pressed *Next change*, so the last scene's caption is of no further interest.
 
     sentence = slow_motion.sentence()
     return "" if sentence is None else sentence.text

@@ -1,16 +1,16 @@
-"""Chooses the part of a run that the button *Explain* replays for a given time.
+"""Chooses the *episode*: the part of a run that the *Explain* button replays for a given time.
 
 Users point at an effect, such as the middle of an outage, so the replay has to begin earlier, at the cause. The cause
 is the first of these that exists:
 
-1. the latest fault or repair shortly before the time;
+1. the latest fault or repair shortly before that time;
 2. the latest request shortly before it, other than those of background clients;
-3. the start of the outage in which the time lies;
-4. the latest start of an election shortly before the time;
+3. the start of the outage that contains that time;
+4. the latest start of an election shortly before that time;
 5. the first fault, request or election just after it.
 
-Inside an outage, the search begins at the start of the outage. In a long outage, a more recent fault takes precedence,
-such as the restart that makes an election possible again.
+If the time is inside an outage, the search goes back from the start of the outage instead. In a long outage, a more
+recent fault or repair takes precedence, such as the restart that makes an election possible again.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ LEAD_IN = 0.25  # The replay begins this long before the cause.
 LONG_OUTAGE = 10  # The replay does not wait for the end of a longer outage.
 MAX_OVERRUN = 10  # Scenes may continue for this long after the earliest end of the replay.
 
-MICROSECOND = 1e-6  # A page rounds times to this precision.
+MICROSECOND = 1e-6  # The browser rounds times to this precision.
 
 Kind = Literal["fault", "request", "election"]
 
@@ -49,10 +49,10 @@ class Event(NamedTuple):
 
 
 class Episode(NamedTuple):
-    """The part of a run to replay, in virtual seconds.
+    """The part of a run to replay. Times are in virtual seconds.
 
-    The replay ends at the first time from ``earliest_end`` on at which slow motion shows no scene, and at
-    ``latest_end`` in any case.
+    Once it has reached ``earliest_end``, the replay ends as soon as slow motion is not showing a scene. It never
+    continues past ``latest_end``.
     """
 
     start: float
@@ -70,7 +70,7 @@ def episode_at(run: Timeline, time: float) -> Episode | None:
     if cause is None:
         return None
 
-    # The effects of a fault can take time to appear, whereas a request has a scene immediately.
+    # The effects of a fault can take time to appear, whereas the scene for a request starts immediately.
     earliest_end = cause.time + AFTERMATH * timeout if cause.kind == "fault" else cause.time
     last_included = max(time, cause.time)
     if outage is None:
@@ -124,6 +124,7 @@ def _kind_of(row: Row) -> Kind | None:
             return "request"
         case (_, "election", _, _, _, _):
             return "election"
-        case (_, "state", _, role, _, _) if str(role).lower() == "candidate":  # A user's protocol records only roles.
+        # User-defined protocols record no "election" rows.
+        case (_, "state", _, role, _, _) if str(role).lower() == "candidate":
             return "election"
     return None

@@ -1,10 +1,10 @@
-"""``Explanation``: the replay that the button *Explain* plays in slow motion.
+"""``Explanation``: the slow-motion replay that the *Explain* button starts.
 
-The replay is a fork without any change, so it repeats the recorded run exactly. ``episodes.py`` chooses the part that
-is shown. The source is only read, and continues to run in the meantime. The page's side is ``explanation.js``.
+The replay is an unchanged fork, so it repeats the recorded run exactly. ``episodes.py`` chooses the part to show. The
+source cluster is not modified, and continues to run in the meantime. The browser's side is ``explanation.js``.
 
-A replay has three phases: a slow lead-in up to the cause, the scenes of slow motion, and a moment in which to read the
-last sentence. Alarms in the fork's virtual time separate the phases, so pausing its clock pauses each of them.
+A replay has three phases: a slow lead-in up to the cause, the slow-motion scenes, and a short time for reading the last
+caption. The phases are separated by alarms in the fork's virtual time, so pausing the fork's clock works in any phase.
 """
 
 from __future__ import annotations
@@ -24,16 +24,16 @@ from groupkit_widgets.dashboard.episodes import Episode, episode_at
 from groupkit_widgets.dashboard.frame_facts import cell_count, time_text
 from groupkit_widgets.dashboard.slow_motion import SlowMotion
 
-# These are seconds of wall time.
+# These durations are in seconds of wall time.
 LEAD_IN_SECONDS = 2.5
 TIMEOUT_SECONDS = 2.0  # Between scenes, an election timeout takes this long.
 READING_SECONDS = 4.0
 
 # These are multiples of the shortest election timeout.
-INSTANT = 1e-4  # This much virtual time passes while the user reads the last sentence.
+INSTANT = 1e-4  # This much virtual time passes while the user reads the last caption.
 CHECK_INTERVAL = 0.01  # The replay checks this often whether the last scene is over.
 
-# For each network, how many of its calls are known to be repeatable.
+# For each network, the number of recorded inputs that are already known to be repeatable.
 _checked_calls: weakref.WeakKeyDictionary[Network, int] = weakref.WeakKeyDictionary()
 
 
@@ -42,7 +42,10 @@ class NothingToExplain(LookupError):
 
 
 def can_replay(network: Network) -> bool:
-    """Whether ``fork`` accepts the run of this network. Each frame asks this, so only new calls are checked."""
+    """Whether this network's run can be forked.
+
+    This is called for every update of a dashboard, so it skips the recorded inputs that have already passed the check.
+    """
     calls = network.recorder.inputs
     try:
         check_timeline(network.timeline, "fork")
@@ -70,7 +73,7 @@ class Explanation:
         self._has_narrated = False
         self._is_finished = False
 
-        # Between scenes, the pace suits the election timeout, whatever the pace of the source is.
+        # Between scenes, the pace is derived from the election timeout, regardless of the source's pace.
         pace = self._timeout / TIMEOUT_SECONDS
         with outside_cells():
             self.cluster = fork(source.timeline.until(episode.latest_end), episode.start, pace=pace)
@@ -84,11 +87,15 @@ class Explanation:
         return self._is_finished or cell_count() != self._cell_count or run_of(self.cluster).pump.closed
 
     def as_json(self) -> dict[str, object]:
-        """Returns the description of the replay for a page."""
+        """Returns the description of the replay that is sent to the browser."""
         return {"time": self.time, "start": self.episode.start, "cells": self._cell_count}
 
     def caption(self, network: Network) -> str:
-        """Returns the sentence of slow motion. Until there is one, it names the cause, so that no replay is silent."""
+        """Returns the slow-motion caption.
+
+        Until slow motion has produced its first caption, this describes the cause instead, so that every replay has
+        one.
+        """
         sentence = self._slow_motion.sentence()
         if sentence is not None and sentence.text:
             self._has_narrated = True
@@ -126,7 +133,7 @@ class Explanation:
         self.cluster.clock.resume()
 
     def _end_lead_in(self) -> None:
-        self._slow_motion.end_series()  # A request gets its scene even if another one came just before it.
+        self._slow_motion.end_series()  # Give a request its own scene even if another one came just before it.
         if self._slow_motion.scene is None:
             limit_pace(self.cluster.clock, highest=math.inf)
 
@@ -148,7 +155,7 @@ class Explanation:
         self.cluster.clock.pause()
 
     def _stretch(self, virtual_seconds: float, wall_seconds: float) -> None:
-        """Slows the clock down to this ratio, unless a scene controls its speed."""
+        """Slows the clock so that ``virtual_seconds`` take ``wall_seconds``, unless a scene controls its speed."""
         if self._slow_motion.scene is None:
             limit_pace(self.cluster.clock, highest=virtual_seconds / wall_seconds)
 
@@ -157,6 +164,6 @@ class Explanation:
 
         def alarm() -> None:
             action()
-            run.pump.let_tasks_run()  # This ends the current batch of events, which was timed for the former speed.
+            run.pump.let_tasks_run()  # End the current batch of events, which was timed for the previous speed.
 
         run.world.alarm(max(time, run.world.now), alarm)

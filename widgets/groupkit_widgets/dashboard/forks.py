@@ -1,13 +1,14 @@
-"""*Try another future* and *Without this*: the fork that a dashboard shows, and the cell that makes it again.
+"""Implements *Try another future* and *Without this*: the fork that a dashboard shows, and the code to recreate it.
 
-Both buttons make a *fork*: a new cluster that repeats the recorded run with some faults left out. ``LiveWidget`` then
-shows a ``ShownFork`` in place of the user's cluster. The fork waits for the first click, and pauses again where its
-recording ends. A *bar* shows a fault in the dashboard's chart, and its *subject* is the word for that kind of fault.
+Both commands create a *fork*: a new cluster that repeats the recorded run with some faults left out. ``LiveWidget``
+then shows a ``ShownFork`` instead of the user's cluster. The fork is paused until the first click, and pauses again at
+the end of the recorded run. A *bar* represents a fault in the dashboard's chart, and its *subject* is the word for that
+kind of fault.
 
-``ForkScript`` keeps each click as a line of Python, and the user can copy these lines as a notebook cell.
-The cell must give exactly the same run. It moves the clock only with ``advance``, by whole microseconds, while a click
-comes at any time. So before a click takes effect, the fork moves on to exactly the float at which that ``advance`` will
-end. This takes a microsecond at most.
+``ForkScript`` records each click as a line of Python, and the user can copy these lines as a notebook cell. That cell
+must reproduce the run exactly. However, it moves the clock only with ``advance``, by whole microseconds, whereas a
+click can happen at any time. So before a click takes effect, the fork is advanced to the exact floating-point time at
+which that ``advance`` will end, which is at most a microsecond later.
 """
 
 from __future__ import annotations
@@ -32,11 +33,11 @@ from groupkit_widgets.dashboard.machines import machine_imports
 from groupkit_widgets.dashboard.pages import Request
 
 MICROSECOND = 1e-6
-BAR_VERBS = {word_of(verb): verb for verb in DESCRIPTIONS}  # by the subject of a bar in the figure
+BAR_VERBS = {word_of(verb): verb for verb in DESCRIPTIONS}  # Maps the subject of a bar to the fault's verb.
 
 
 class ForkScript:
-    """The Python that makes a fork, puts it in ``variable``, and repeats the clicks on it."""
+    """The Python code that creates a fork, assigns it to ``variable``, and repeats the clicks on it."""
 
     def __init__(self, cluster: Cluster, variable: str, lines: list[str], *, has_writes: bool) -> None:
         self.variable = variable
@@ -45,9 +46,10 @@ class ForkScript:
         self._note_end(cluster)
 
     def advance(self, network: Network, until: float = 0.0) -> list[str]:
-        """Runs the fork on to a time that ``clock.advance`` reaches from the last line, and at least to ``until``.
+        """Advances the fork to a time that ``clock.advance`` can reach from the end of the script.
 
-        Returns the line for that, if one is needed. It is not added to the script.
+        That time is no earlier than ``until``. Returns a list with the corresponding line of code, or an empty list if
+        no line is needed. The line is not added to the script.
         """
         seconds = _rounded_up(max(network.clock.now, until), since=self._end_time)
         run_until(network.clock, self._end_time + seconds)
@@ -56,19 +58,22 @@ class ForkScript:
         return []
 
     def add(self, network: Network, lines: list[str], *, is_write: bool) -> None:
-        """Appends the lines of a click that has just been carried out."""
+        """Appends the lines for a click that has just been handled."""
         self.lines += lines
         self.has_writes |= is_write
         self._note_end(network)
 
     def _note_end(self, network: Network) -> None:
-        """Notes how far the fork has run at the last of ``lines``. The next ``advance`` counts from there."""
+        """Records how far the fork has run at the end of the script. The next ``advance`` starts from there."""
         self._end_time = run_of(network).world.now
         self._end_counts = _event_and_call_counts(network)
 
 
 class ForkActions:
-    """The clicks on a fork, with the interface of ``Actions``. The recording ends at the virtual time ``end``."""
+    """Handles the clicks on a fork, with the same interface as ``Actions``.
+
+    ``end`` is the virtual time at which the recorded run ends.
+    """
 
     def __init__(self, script: ForkScript, end: float) -> None:
         self.script = script
@@ -78,10 +83,11 @@ class ForkActions:
         self._waits_for_first_click = True
 
     def do(self, network: Network, request: Request) -> str:
-        """Carries out one action, and returns its lines. An action on the clock gets none: it changes no run."""
+        """Performs one action, and returns its lines of code. Clock actions have none, as they do not affect the run.
+        """
         if request["do"] in CLOCK_ACTIONS:
             self.on_clock.do(network, request)
-            if request["do"] != "pace":  # a change of the speed does not count as the first click
+            if request["do"] != "pace":  # Changing the pace does not count as the first click.
                 self._waits_for_first_click = False
             return ""
 
@@ -94,7 +100,7 @@ class ForkActions:
         return "\n".join(lines)
 
     def caption(self, network: Network) -> str:
-        """Returns why the clock stands still or when it will, as a sentence; "" if there is nothing to say."""
+        """Returns the caption for the clock, such as why it is paused, or "" if there is none."""
         if self._waits_for_first_click:
             return "the fork waits: click on a peer or a link, or press Play"
         if network.clock.paused and abs(network.clock.now - self.end) <= MICROSECOND:
@@ -103,11 +109,14 @@ class ForkActions:
 
 
 class ShownFork:
-    """A fork that begins at the virtual ``time`` which a page shows, without the later faults.
+    """A fork that a dashboard shows.
 
-    With ``bar``, the subject of a bar that begins at that time, it leaves out only the faults of that bar.
-    ``bar_end`` chooses among several such bars; None is the longest.
-    It is a fork of ``earlier`` if there is one, and otherwise of ``original``, the cluster of the cells.
+    By default, the fork branches off at the virtual ``time`` that the browser is showing, and omits all later faults.
+    If ``bar`` is passed, it is the subject of a bar that begins at ``time``, and only that bar's faults are omitted. If
+    there are several such bars, the one that ends closest to ``bar_end`` is chosen, or the longest if ``bar_end`` is
+    None.
+
+    The source of the fork is the ``earlier`` fork if there is one, and otherwise ``original``, the user's cluster.
     """
 
     def __init__(
@@ -123,13 +132,15 @@ class ShownFork:
             source, source_name, lines = original, name_of(original), []
         else:
             source, source_name = earlier.cluster, name
-            # The earlier fork must first repeat all commands of its source, or its timeline would lack them.
+            # Let the earlier fork repeat all of its source's commands first, or they would be missing from its
+            # timeline.
             lines = earlier.actions.script.lines + earlier.actions.script.advance(source, earlier.actions.end)
         now = source.clock.now
         end = _rounded_up(now)
         recording, recording_text = source.timeline.until(end), f"{source_name}.timeline.until({end!r})"
-        at = min(round(time + MICROSECOND, 6), now)  # the page shows rows up to ``time`` after rounding
-        pace = 1.0 if math.isinf(source.clock.pace) else source.clock.pace  # at inf, Play would move nothing
+        at = min(round(time + MICROSECOND, 6), now)  # Include the rows whose time the browser rounds to ``time``.
+        # At an infinite pace, *Play* would not move the clock.
+        pace = 1.0 if math.isinf(source.clock.pace) else source.clock.pace
         with outside_cells():
             if bar is None:
                 self.cluster: Cluster = fork(recording, at, without="all", pace=pace)
@@ -139,24 +150,26 @@ class ShownFork:
                 self.cluster = fork(recording, without=recording.faults().query(query).iloc[places], pace=pace)
                 lines.append(f'rows = {recording_text}.faults().query("{query}").iloc[{places}]')
                 lines.append(f"{name} = fork({recording_text}, without=rows)")
-        self.name: str = name  # of the fork's variable in the cell
+        self.name: str = name  # The name of the fork's variable in the cell.
         has_writes = earlier is not None and earlier.actions.script.has_writes
         self.actions: ForkActions = ForkActions(ForkScript(self.cluster, name, lines, has_writes=has_writes), end=now)
-        self.cluster.recorder.meta["original"] = original_of(original.timeline, time)  # also in a fork of a fork
+        # Compare with the user's cluster, even in a fork of a fork.
+        self.cluster.recorder.meta["original"] = original_of(original.timeline, time)
         if self.cluster.clock.now < now:
             run_of(self.cluster).world.alarm(now, self._pause_at_end)
 
     def _pause_at_end(self) -> None:
         self.actions.do(self.cluster, {"do": "pause"})
-        run_of(self.cluster).pump.let_tasks_run()  # ends the running batch of events, so no later event runs
+        run_of(self.cluster).pump.let_tasks_run()  # End the current batch of events, so that no later event runs.
 
     def as_cell(self) -> str:
-        """Returns a cell that makes this fork as it is now, and shows it."""
+        """Returns a notebook cell that recreates this fork in its current state, and shows it."""
         script = self.actions.script
         lines = script.lines + script.advance(self.cluster)
 
         names = []
-        if script.has_writes:  # A command names its machine, except that of ``NoOp``, which is a string.
+        # Commands refer to their machine's class, except for ``NoOp``, whose command is a string.
+        if script.has_writes:
             names = [name for name in machine_imports(self.cluster) if name != NoOp.__name__]
         imports = [f"from groupkit import {', '.join([*names, 'fork'])}", "from groupkit_widgets import Dashboard"]
         return "\n".join([*imports, "", *lines, f"Dashboard({self.name})  # its clock is paused: press Play"])
@@ -167,33 +180,38 @@ class ShownFork:
 
 
 def _rounded_up(time: float, since: float = 0.0) -> float:
-    """Returns the fewest seconds, in whole microseconds, that lead from ``since`` to ``time`` or beyond."""
+    """Returns the shortest duration, in seconds rounded to microseconds, that reaches ``time`` from ``since``."""
     seconds = round(time - since, 6)
     return seconds if since + seconds >= time else round(seconds + MICROSECOND, 6)
 
 
 def _event_and_call_counts(network: Network) -> tuple[int, int]:
-    """Returns how many events and calls there were so far. Both can grow while the time stays the same."""
+    """Returns the numbers of events and recorded inputs so far. Both can grow while the time stays the same."""
     return run_of(network).world.events, len(network.recorder.inputs)
 
 
 def _unused_name() -> str:
-    """Returns "other", or "other2" and so on if the notebook has that variable: it may hold the original."""
+    """Returns the first of "other", "other2" and so on that is not a variable in the notebook.
+
+    An existing variable must not be overwritten, because it may hold the original cluster.
+    """
     names = (f"other{number if number > 1 else ''}" for number in count(1))
     return next(name for name in names if name not in vars(sys.modules["__main__"]))
 
 
 def _faults_of_bar(recording: Timeline, subject: str, start: float, end: float | None) -> tuple[str, list[int]]:
-    """Finds the faults of the bar that begins at ``start``. Returns them as ``query`` and ``places``.
+    """Finds the faults that belong to the bar that begins at ``start``.
 
-    ``recording.faults().query(query).iloc[places]`` selects them. They are of the bar's kind, and begin and end with
-    it. A bar can also begin without a new fault, as when one direction of a cut link is healed. Then they are chosen
-    from the faults that are in force at ``start``.
+    Returns ``(query, positions)`` such that ``recording.faults().query(query).iloc[positions]`` selects them. Normally,
+    these are the faults of the bar's kind that begin and end with it. A bar can also begin without a new fault, for
+    example when one direction of a cut link is healed. The faults are then chosen from those that are in effect at
+    ``start``.
     """
     verbs = ["link", "set_latency"] if subject in LINK_SETTINGS else [BAR_VERBS.get(subject, subject)]
     recorded = faults(recording.recorder.rows, recording.peers, math.inf, Latencies.of_run(recording.meta))
     candidates = [one for one in recorded if one.verb in verbs]
-    # For each link or peer: the position in ``candidates`` of the fault in force at ``start``, or None if it has ended.
+    # For each link or peer, the position in ``candidates`` of the fault in effect at ``start``, or None if it has
+    # ended.
     holds: dict[Any, int | None] = {}
     for place, one in enumerate(candidates):
         if round(one.start, 6) > start:
@@ -206,15 +224,16 @@ def _faults_of_bar(recording: Timeline, subject: str, start: float, end: float |
             case "set_latency", latency if subject == "latency":
                 # This replaces the latency of every link. Without arguments, it restores the original ones.
                 holds = {"all links": place if latency else None}
-            case verb, args if DESCRIPTIONS[verb].normal:  # sets a value of a peer; ``normal`` is the healthy value
+            # Changes a peer's setting, whose healthy value is ``normal``.
+            case verb, args if DESCRIPTIONS[verb].normal:
                 holds[one.peer] = None if args == DESCRIPTIONS[verb].normal else place
-            case _ if subject not in LINK_SETTINGS:  # a fault with an end of its own, such as a kill, is its own key
+            case _ if subject not in LINK_SETTINGS:  # A fault that has its own end, such as a kill, gets its own key.
                 holds[place] = place if round(one.end, 6) > start or round(one.start, 6) == start else None
     places = sorted(place for place in holds.values() if place is not None)
     if not places:
         raise LookupError(f"no recorded fault has caused the bar {subject!r} at {start:.4g} s")
-    # Prefer the faults that begin with the bar, and of these take those that end nearest to ``end``. If a and b are
-    # killed at 1 s, and restart at 2 s and 5 s, then end=2 selects the kill of a, and end=None that of b.
+    # Prefer the faults that begin with the bar, and among them, those that end closest to ``end``. If a and b are both
+    # killed at 1 s, and restart at 2 s and 5 s, then end=2 selects the kill of a, and end=None selects that of b.
     begun = [place for place in places if round(candidates[place].start, 6) == start]
     ends = {place: _end_of(candidates[place], candidates[place + 1 :]) for place in begun or places}
     nearest = max(ends.values()) if end is None else min(ends.values(), key=lambda time: abs(time - end))
@@ -222,7 +241,7 @@ def _faults_of_bar(recording: Timeline, subject: str, start: float, end: float |
 
 
 def _end_of(fault: Fault, later: list[Fault]) -> float:
-    """Returns when a fault ends. One that sets a value, such as a drift, ends when that value is set again."""
+    """Returns when a fault ends. A fault that sets a value, such as a drift, ends when that value is set again."""
     if not DESCRIPTIONS[fault.verb].normal and fault.verb not in ("link", "set_latency"):
         return fault.end
     same = (one for one in later if (one.verb, one.peer, one.args[:-1]) == (fault.verb, fault.peer, fault.args[:-1]))

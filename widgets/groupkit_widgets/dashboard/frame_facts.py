@@ -1,6 +1,6 @@
-"""The parts of a live frame that need no memory of earlier frames. No function here changes anything.
+"""Computes the parts of a *frame* (an update for the browser) that do not depend on earlier frames.
 
-A ``view`` is the present state of the network, as ``Network.view`` returns it.
+These functions have no side effects. A ``view`` argument is the network's current state, from ``Network.view``.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ from groupkit_widgets.dashboard.frames import (
 )
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 
-# This takes the place of a fork's ``Recording.caveat``, which is too long for a widget.
+# Replaces a fork's ``Recording.caveat``, which is too long for a widget.
 SHORT_CAVEAT = (
     "Writes from cells and clicks keep their old times, so counts can be wrong. Only clients react to a fork."
 )
 
 
 def status(network: Network, view: JsonObject, *, broken: bool, caption: str) -> Status:
-    """Returns the keys of a frame that describe the present. ``broken`` and ``caption`` are passed through."""
+    """Returns the keys of a frame that describe the current state. ``broken`` and ``caption`` are passed through."""
     return Status(
         pace=_pace_as_json(view["pace"]),
         speed=_pace_as_json(run_of(network).pump.pace.rate),
@@ -57,7 +57,7 @@ def cell_count() -> int:
 
 
 def last_fault(network: Network) -> str:
-    """Returns the time and the sentence of the newest fault or repair, or "" if there has been none."""
+    """Describes the most recent fault or repair, including its time. Returns "" if there has been none."""
     for row in reversed(run_of(network).world.history):
         if row[KIND] == "fault":
             return f"at {time_text(row[TIME])}, {feed_sentence(row)}"
@@ -65,7 +65,7 @@ def last_fault(network: Network) -> str:
 
 
 def time_text(time: float) -> str:
-    """Formats a virtual time for a sentence, as ``formatTime`` does on the page."""
+    """Formats a virtual time for use in a sentence, as ``formatTime`` does in the browser."""
     return f"{time:.{2 if time < 10 else 1}f} s"
 
 
@@ -105,31 +105,32 @@ def _story(network: Network, view: JsonObject, caption: str) -> Story | None:
 
 
 def is_broken(network: Network) -> bool:
-    """Whether the network has a fault or a rule for messages, so that ``recover`` has something to do."""
+    """Whether the network has an active fault or message rule, which ``recover`` would remove."""
     world = run_of(network).world
     return bool(world.rules) or any(repairs(world))
 
 
 def meta(recorder: Recorder, view: JsonObject) -> JsonObject:
-    """Returns the facts about the run that only a full frame has."""
+    """Returns the metadata of the run, which is sent only in full frames."""
     everyone = sorted({*view["peers"], *recorder.meta["peers"]})
     return {
         **run_facts(recorder, everyone),
         "peers": sorted(view["peers"]),
-        "everyone": everyone,  # This includes the peers that have left. The key "places" is in the same order.
+        "everyone": everyone,  # Includes the peers that have left. The "places" key uses the same order.
         "caveat": bool(Recording(recorder).caveat),
     }
 
 
 def origin(recording: Recording) -> str:
-    """Returns how a fork or a replay differs from its recording, in the words of a widget."""
+    """Describes how a fork or a replay differs from its recording, with the caveat shortened for a widget."""
     if recording.caveat:
         return recording.origin.replace(recording.caveat, SHORT_CAVEAT)
     return recording.origin
 
 
 def with_hopeless_elections_explained(feed_lines: JsonList, network: Network) -> JsonList:
-    """Returns the lines of the feed. If no leader can be elected, each election since the last fault says why."""
+    """Returns the feed lines. If no leader can be elected, the reason is added to each election since the last fault.
+    """
     if not feed_lines:
         return feed_lines
     reason = why_no_leader(network)

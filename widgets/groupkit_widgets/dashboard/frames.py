@@ -1,8 +1,11 @@
-"""The keys of a *frame*, the JSON message that carries a live run to a page.
+"""Defines the keys of a *frame*, the JSON message that updates a live widget in the browser.
 
-``groupkit/pictures/js/run/store.js`` reads these keys, so change both sides. Saved pages have many of them, too, and
-``groupkit/pictures/page/json_data.py`` describes the layout of their values. Times are virtual seconds.
-``LiveWidget._send_frame`` adds the number of the frame, and the keys that only the widget and its ``Selection`` know.
+A *page* is a browser tab that shows the widget. A *full* frame has everything that a new page needs, and a *delta* has
+only what is new. Times are in virtual seconds.
+
+``groupkit/pictures/js/run/store.js`` reads these keys, so a change here needs a matching change there. Standalone HTML
+pages use many of the same keys, and ``groupkit/pictures/page/json_data.py`` describes the format of their values.
+``LiveWidget._send_frame`` adds the frame's number, and the keys that only the widget and its ``Selection`` know about.
 """
 
 from typing import Any, Literal, TypedDict
@@ -10,66 +13,66 @@ from typing import Any, Literal, TypedDict
 JsonList = list[Any]
 JsonObject = dict[str, Any]
 
-TIME_DIGITS = 6  # Times that a page compares with each other must be rounded alike.
+TIME_DIGITS = 6  # Times that the browser compares with each other must be rounded in the same way.
 
 
 class Story(TypedDict):
-    """What slow motion adds to the picture."""
+    """The caption and annotations that slow motion adds to the dashboard."""
 
-    parts: list[str]  # The caption in pieces. The second one, the fourth one and so on are names of peers.
-    counted: list[str]  # The peers that the caption is about, if they are too many to name.
-    labels: dict[str, str]  # A few words to stand beside a peer, by its name.
-    words: dict[str, str] | None  # The words of the scene's messages, by their numbers. With None, the page chooses.
-    snapshots: dict[str, int]  # For each peer that has a snapshot, the last index that it stands for.
-    reading: bool  # The clock nearly stands, so that the viewer can read the caption.
+    parts: list[str]  # The caption, split into pieces. The pieces at odd indexes are names of peers.
+    counted: list[str]  # The peers that the caption is about, if there are too many to name.
+    labels: dict[str, str]  # Short labels to show next to peers, keyed by the peer's name.
+    words: dict[str, str] | None  # Labels for the scene's messages, by message number. None lets the page choose.
+    snapshots: dict[str, int]  # For each peer that has a snapshot, the last log index that the snapshot covers.
+    reading: bool  # Whether the clock is nearly paused so that the viewer can read the caption.
 
 
 class Status(TypedDict):
-    """The keys that describe the present. Each frame has them all, and a change of any of them is news."""
+    """The keys that describe the current state. Every frame has all of them, and a change to any counts as ``news``."""
 
-    pace: float  # The pace that the user has set. JSON has no infinity, so -1 stands for it.
-    speed: float  # The real pace, which slow motion and *Next change* may have changed.
-    slow: str | None  # The kind of scene in slow motion. It is "" between two scenes, and None while it is off.
-    story: Story | None  # It is None while slow motion is off.
+    pace: float  # The pace that the user has set. JSON has no infinity, so -1 represents it.
+    speed: float  # The effective pace, which slow motion and *Next change* may have changed.
+    slow: str | None  # The kind of slow-motion scene; "" between scenes, and None while slow motion is off.
+    story: Story | None  # None while slow motion is off.
     paused: bool
     ended: str  # Why the simulation has ended, or "".
     faults: int | None  # The seed of the random faults, while they are on.
     broken: bool  # Whether ``recover`` has anything to do.
     obstacle: str  # Why the group, or a part of it, makes no progress, or "".
-    caption: str  # Why the clock stands still or when it will, or what slow motion shows, or "".
-    answers: dict[str, str]  # By peer, the recent outcome of a click on *Read here*, such as "answered 3".
-    clients: int | None  # How many background clients run. A ``Network`` cannot have any, and gives None.
-    cells: int  # How many cells the notebook has run. A page ends a close-up when this changes.
+    caption: str  # Why the clock is paused, when it will pause, or what slow motion is showing; otherwise "".
+    answers: dict[str, str]  # The recent outcome of *Read here* at each peer, such as "answered 3".
+    clients: int | None  # The number of running background clients. None for a ``Network``, which cannot have any.
+    cells: int  # How many cells the notebook has run. When this changes, the page resets the chart's zoom.
 
 
 class Content(Status):
-    """The keys that both kinds of frame have. A page appends each list to what it has since the last full frame."""
+    """The keys that both kinds of frame have. A page appends each list to those received since the last full frame."""
 
-    t: float  # The present time.
+    t: float  # The current time.
     origin: str  # How a fork or a replay differs from its recording, or "".
     rows: JsonList  # What has happened to the peers and the links.
-    says: JsonList  # The lines of the *feed*, which is the list of events in words.
+    says: JsonList  # The lines of the *feed*, which describes the events in sentences.
     stops: JsonList  # The clients that were stopped, and when.
     msgs: JsonList  # The messages between peers.
-    late: JsonList  # The messages that were delayed on their way.
-    fates: JsonList  # What became of the messages that were not delivered as planned, such as lost ones.
-    roles: JsonObject  # For ``Leadership``: the new changes of each peer's role.
+    late: JsonList  # The messages that were delayed in transit.
+    fates: JsonList  # What happened to the messages that were not delivered as scheduled, such as lost ones.
+    roles: JsonObject  # The new role changes of each peer, for ``Leadership`` and ``TimelinePlot``.
 
 
 class Replacements(TypedDict, total=False):
-    """The keys of ``FullFrame`` that a delta may give a new value. Each is left out while the old value holds."""
+    """The keys of ``FullFrame`` that a delta can replace. A key is omitted if its previous value still applies."""
 
-    outages: JsonObject  # Only those of its keys that have changed, and that are not in ``spliced``.
-    spliced: JsonObject  # For each list of ``outages`` that has changed: how. See ``splices.py``.
+    outages: JsonObject  # Only the keys that have changed and are not in ``spliced``.
+    spliced: JsonObject  # The edits to each list in ``outages`` that has changed. See ``splices.py``.
     outline: JsonObject
     mail: float
 
 
 class DeltaFrame(Content, Replacements):
-    """What is new since the frame before."""
+    """What is new since the previous frame."""
 
     k: Literal["delta"]
-    news: bool  # It is False if only time has passed.
+    news: bool  # False if nothing has changed except the time.
     found: JsonList  # The *findings* that have begun or ended: periods such as a leadership or a peer's downtime.
 
 
@@ -77,8 +80,8 @@ class Beginning(TypedDict):
     """The state before the first row of a full frame, as ``json_data.beginning`` returns it."""
 
     base: JsonObject  # The peers.
-    wires: JsonList  # The links that differ from how they were built.
-    committed: JsonObject  # The committed index of the group and of each peer.
+    wires: JsonList  # The links whose state differs from their initial state.
+    committed: JsonObject  # The commit index of the group and of each peer.
     found: JsonList  # The findings that had not ended by then, and all later ones.
 
 
@@ -87,14 +90,14 @@ class FullFrame(Content, Beginning):
 
     k: Literal["full"]
     news: Literal[True]
-    meta: JsonObject  # The facts about the run that no delta changes.
+    meta: JsonObject  # The metadata of the run, which a delta cannot change.
     since: float  # The time of the ``Beginning``.
     oldest: float  # The earliest time that the recorder still has.
     mail: float  # From this time on, the page has every message.
-    outages: JsonObject  # The bands of the chart, and the sentence below it.
-    outline: JsonObject | None  # What the chart needs of the time before ``since``, if rows were left out.
+    outages: JsonObject  # The chart's outage bands, and the sentence that summarises them. See ``outages_as_json``.
+    outline: JsonObject | None  # The chart's summary of the time before ``since``, if earlier rows were omitted.
 
 
 def status_in(frame: Status) -> dict[str, object]:
-    """Returns the keys of ``Status`` in a frame, with their values."""
+    """Returns the items of a frame whose keys belong to ``Status``."""
     return {key: value for key, value in frame.items() if key in Status.__required_keys__}

@@ -1,10 +1,10 @@
-"""``GroupActions``: what clicks do to the group, such as faults, writes, reads, and changes of the members.
+"""``GroupActions``: handles the clicks that act on the group, such as faults, writes, reads and membership changes.
 
-Each action returns the Python that does the same. Wherever it can, it goes through ``_Target.call``, which makes the
-call and its line from the same data, so that the two cannot differ.
+Each action returns the equivalent Python code. Wherever possible, it uses ``_Target.call``, which derives both the call
+and its line of code from the same data, so that the two cannot differ.
 
-To add an action, write a function that takes a ``_Target``, and give it a case in ``GroupActions.do``. A new fault
-needs neither: its description in ``groupkit/sim/verbs.py`` puts it among the ``VERBS``.
+To add an action, write a function that takes a ``_Target``, and add a case for it to ``GroupActions.do``. This is not
+necessary for a new fault, because ``VERBS`` is built from the descriptions in ``groupkit/sim/verbs.py``.
 """
 
 from __future__ import annotations
@@ -22,30 +22,30 @@ from groupkit_widgets.dashboard.machines import MACHINES, has_example_command
 from groupkit_widgets.dashboard.pages import Request
 from groupkit_widgets.dashboard.slow_motion import slow_motion_of
 
-# The faults and repairs that a page may ask for, such as "kill" and "heal".
+# The faults and repairs that the browser may request, such as "kill" and "heal".
 VERBS = frozenset(verb for verb, description in DESCRIPTIONS.items() if description.widget)
 
 
 class _Target(NamedTuple):
-    """The network that a click acts on, and the variable that holds it in the script."""
+    """The network that a click acts on, and the name of its variable in the script."""
 
     network: Network
     variable: str
 
     def call(self, verb: str, *arguments: object) -> str:
-        """Makes one of the calls that ``groupkit/cluster/actions.py`` lists, and returns it as Python."""
+        """Makes one of the calls listed in ``groupkit/cluster/actions.py``, and returns it as Python code."""
         do(self.network, verb, *arguments)
         return as_python(verb, *arguments, cluster=self.variable)
 
 
 class GroupActions:
-    """Carries out the actions of one widget on the group of one network."""
+    """Performs one widget's actions on the group of one network."""
 
     def __init__(self) -> None:
         self._writes = 0  # Example commands are numbered, so that the viewer can tell them apart.
 
     def do(self, network: Network, request: Request, variable: str) -> str:
-        """Carries out an action. Returns the Python that does the same to the network in ``variable``."""
+        """Performs an action, and returns the equivalent Python code, in which the network is called ``variable``."""
         target = _Target(network, variable)
         match request["do"]:
             case "verb":
@@ -80,7 +80,7 @@ class GroupActions:
 
 
 def _read(target: _Target, peer: str, consistency: str) -> str:
-    """Makes an example query at ``peer``. Its answer will stand beside that peer."""
+    """Submits an example query at ``peer``. The result will be displayed next to that peer."""
     query = query_to_click(target.network)
     arguments = peer, query, consistency
     _show_next_call(target.network)
@@ -89,7 +89,7 @@ def _read(target: _Target, peer: str, consistency: str) -> str:
 
 
 def _show_next_call(network: Network) -> None:
-    """Lets slow motion show the call of a click, however many calls came before it."""
+    """Makes slow motion treat the next request as a single one, even if it closely follows other requests."""
     slow_motion = slow_motion_of(network)
     if slow_motion is not None:
         slow_motion.end_series()
@@ -109,7 +109,7 @@ def _cause_or_repair_fault(target: _Target, verb: str, json_arguments: list[obje
 
 
 def _message_comment(network: Network, number: object) -> str:
-    """Returns a comment that says which message a number means, and when another run has the same number."""
+    """Returns a Python comment that identifies a numbered message, and says when another run uses the same number."""
     condition = "same seed and same calls before, same number"
     for message in network.in_flight():
         if message.number == number:
@@ -118,9 +118,10 @@ def _message_comment(network: Network, number: object) -> str:
 
 
 def _link_settings(network: Network, request: Request) -> dict[str, object]:
-    """Returns the settings that the action "tune" asks for: usually one ``name``, such as "loss", with its ``value``.
+    """Returns the link settings that a "tune" action requests.
 
-    The name "plain" resets the latency and the loss of the link. Its value is a dict of further settings, or None.
+    Usually this is one setting: ``name``, such as "loss", with its ``value``. The special name "plain" resets the
+    link's latency and loss. In that case, ``value`` is a dict of further settings, or None.
     """
     if request["name"] != "plain":
         return {request["name"]: request["value"]}
@@ -141,7 +142,7 @@ def _tune_link(target: _Target, a: str, b: str, settings: dict[str, object]) -> 
 
 
 def _keep_writing(target: _Target, *, on: bool) -> str:
-    """Starts a client, or stops all clients, also those of cells."""
+    """Starts a client, or stops all clients, including those that were started from a cell."""
     if not isinstance(target.network, Cluster):
         raise TypeError("only a Cluster has clients: call group.execute(...) in a cell")
     if on:
@@ -153,7 +154,7 @@ def _keep_writing(target: _Target, *, on: bool) -> str:
 
 
 def _change_members(target: _Target, method: str, peer: str) -> str:
-    """Asks for a change of the voters or the leader. The outcome appears later, as a sentence in the feed."""
+    """Requests a change of the voters or the leader. The outcome appears later, as a sentence in the feed."""
     added: tuple[str, ...] = ()
     removed: tuple[str, ...] = ()
     new_leader = None
@@ -172,7 +173,7 @@ def _change_members(target: _Target, method: str, peer: str) -> str:
 
 
 def _add_peer(target: _Target, place: str | None) -> str:
-    """Adds a peer, at a ``place`` such as a data centre. The cluster chooses its name, and the line repeats that."""
+    """Adds a peer at ``place``, such as a datacentre. The returned code passes the name that the cluster chose."""
     if not isinstance(target.network, Cluster):
         raise TypeError("peers of a Network join with network.peer(name).groups()")
 
@@ -188,7 +189,7 @@ def _from_json(value: object, collection: type) -> object:
 
 
 def _leader_or_live_peer(network: Network) -> str:
-    """Returns the leader of the highest term, or else the first live peer."""
+    """Returns the leader with the highest term, or the first running peer if there is no leader."""
     peers = network.view(wires=False)["peers"]
     leaders = [(peer["term"], name) for name, peer in peers.items() if peer["role"] == "leader"]
     if leaders:

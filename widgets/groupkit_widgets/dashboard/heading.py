@@ -1,4 +1,4 @@
-"""``Heading``: how the panel beside the cells names a widget's cluster, such as "cluster: 5 peers, seed 7"."""
+"""``Heading``: the name of a widget's cluster in the side panel, such as "cluster: 5 peers, seed 7"."""
 
 from __future__ import annotations
 
@@ -9,12 +9,15 @@ from groupkit import Network
 from groupkit.runtime.notebook.interrupts import jupyter_shell
 from groupkit.timeline.sentences import counted
 
-# A page uses these ids to find the widgets of the same cluster. ``id(cluster)`` could repeat in another kernel.
+# The browser uses these IDs to find the widgets of the same cluster. ``id(cluster)`` could recur in another kernel.
 _ids: weakref.WeakKeyDictionary[Network, str] = weakref.WeakKeyDictionary()
 
 
 class Heading:
-    """Names a cluster as it was called when its widget was made. It still works after the cluster has been freed."""
+    """Names a cluster after the variable that held it when the widget was created.
+
+    The heading remains usable after the cluster has been garbage collected.
+    """
 
     def __init__(self, cluster: Network) -> None:
         self._cluster_id = _ids.setdefault(cluster, uuid4().hex)
@@ -22,7 +25,7 @@ class Heading:
         self._seed = cluster.timeline.meta.get("seed")
 
     def as_json(self, peer_count: int) -> dict[str, object]:
-        """Returns the heading for a page. The caller counts the peers, since they can join and leave."""
+        """Returns the heading for the browser. The caller counts the peers, since they can join and leave."""
         name = f"{counted(peer_count, 'peer')}, seed {self._seed}"
         if self._variable:
             name = f"{self._variable}: {name}"

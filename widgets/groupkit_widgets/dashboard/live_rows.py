@@ -1,6 +1,7 @@
-"""The rows of a frame that are not in the recording: they are made from the present state of each peer.
+"""Builds the *live rows* of an update for the browser: state that is not recorded, such as a peer's election timer.
 
-A *view* is that state, as ``Network.view`` returns it.
+Live rows have the same layout as recorded events (*rows*), but are derived from the *view*, which is the current state
+as returned by ``Network.view``.
 """
 
 from __future__ import annotations
@@ -14,15 +15,15 @@ from groupkit.plain.sameness import certainly_same, same_value
 from groupkit_widgets.dashboard.frames import TIME_DIGITS, JsonList, JsonObject
 from groupkit_widgets.dashboard.machines import machines_of
 
-# The kinds of live rows, which are also keys of a peer's view. A page assumes these values until it gets a row.
+# The kinds of live rows, which are also keys in a peer's view, and the values that the browser assumes at first.
 FIRST_VALUES: dict[str, object] = {"timer": None, "ballot": None, "progress": {}, "machine": ()}
-TIMER_DIGITS = 4  # The arc of a timer needs no more, and timers are sent often.
+TIMER_DIGITS = 4  # This is precise enough to draw a timer's arc, and timers are sent often.
 
-Label = tuple[str, str]  # How a picture shows one value of a state machine: its name, and a short text.
+Label = tuple[str, str]  # How one value of a state machine is displayed: its name, and a short text.
 
 
 class LiveRows:
-    """Remembers the live values that the pages have, so that only changes are sent."""
+    """Remembers the live values that were sent to the browser, so that only changes need to be sent."""
 
     def __init__(self) -> None:
         self._sent: dict[str, dict[str, object]] = defaultdict(FIRST_VALUES.copy)  # By peer, and then by kind.
@@ -46,10 +47,10 @@ class LiveRows:
 
 
 def mark_hidden_differences(network: Network, view: JsonObject) -> None:
-    """Changes the machines in ``view``, so that a page sees which of their values differ despite equal labels.
+    """Marks the state machine values in ``view`` that differ between peers even though their labels are equal.
 
-    Two long lists can have the same short text, for example. The second such value becomes ``(name, text, 1)`` in place
-    of ``(name, text)``, the third gets a 2, and so on.
+    For example, two long lists can be shortened to the same text. The label of the second such value then becomes
+    ``(name, text, 1)`` instead of ``(name, text)``, the third gets a 2, and so on. ``view`` is modified in place.
     """
     variants: dict[Label, _Variants] = defaultdict(_Variants)
     for name, machine in machines_of(network).items():
@@ -64,10 +65,10 @@ def mark_hidden_differences(network: Network, view: JsonObject) -> None:
 
 
 def _values_behind(labels: tuple[Label, ...], machine: StateMachine) -> list[object]:
-    """Returns the value for each label. This has to agree with ``machine_texts``, which makes the labels."""
+    """Returns the value behind each label. This must be consistent with ``machine_texts``, which creates the labels."""
     values = [value for name, value in attributes(machine).items() if not name.startswith("_")]
 
-    # If a machine consists of one small dict, its items get the labels. A large dict gets one label without a name.
+    # If a machine consists of one small dict, each of its items has a label. A large dict has one label without a name.
     is_one_dict = len(values) == 1 and type(values[0]) is dict
     if is_one_dict and any(name for name, _ in labels):
         return list(values[0].values())
@@ -75,7 +76,7 @@ def _values_behind(labels: tuple[Label, ...], machine: StateMachine) -> list[obj
 
 
 class _Variants:
-    """The different values that have one label. It uses a list, since users' values need not be hashable."""
+    """The distinct values that share one label. They are kept in a list, since users' values need not be hashable."""
 
     def __init__(self) -> None:
         self._values: list[object] = []
@@ -90,8 +91,8 @@ class _Variants:
 
 
 def _are_equal(value: object, other: object) -> bool:
-    """Whether two values of a user are equal. Objects without ``__eq__`` are, if their attributes are."""
-    with suppress(Exception):  # The comparison of two arrays, for example, has no single answer.
+    """Whether two user-defined values are equal. Objects without ``__eq__`` are compared by their attributes."""
+    with suppress(Exception):  # For example, comparing two arrays does not produce a single truth value.
         if value == other:
             return True
     with suppress(Exception):

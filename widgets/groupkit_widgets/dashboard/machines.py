@@ -1,4 +1,4 @@
-"""What the dashboard knows about the state machines of a network: which they are, and whether it can write to them."""
+"""Finds the state machines of a network, and determines whether the dashboard can write to them and read from them."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from groupkit.cluster.network import protocol_of
 from groupkit.cluster.protocols.raft import RaftProtocol
 from groupkit.raft.host import RaftHost
 
-# The ready-made machines, by name. Each has an example command for the button *Write*.
+# The built-in state machines, by name. Each has an example command for the *Write* button.
 MACHINES = {machine.__name__: machine for machine in (Counter, KeyValue, NoOp, Register)}
 
 
 def hosts_of(network: Network) -> dict[str, RaftHost]:
-    """Returns the host of each member, by the peer's name. The nodes of a user's protocol have none."""
+    """Returns each member's ``RaftHost``, keyed by the peer's name. It is empty for a user-defined protocol."""
     protocol = protocol_of(network)
     if not isinstance(protocol, RaftProtocol):
         return {}
@@ -25,21 +25,21 @@ def machines_of(network: Network) -> dict[str, StateMachine]:
 
 
 def has_example_command(network: Network) -> bool:
-    """Whether the peers take the commands of one of ``MACHINES``."""
+    """Whether the peers accept the commands of one of ``MACHINES``."""
     ready_made = MACHINES.get(network.recorder.meta.get("machine", ""))
     if ready_made is None:
         return False
-    # The name alone does not decide it, since a user's own class may be called ``Counter``, too.
+    # Checking the name is not enough, since a user's own class may also be called ``Counter``.
     return all(isinstance(machine, ready_made) for machine in machines_of(network).values())
 
 
 def has_example_query(network: Network) -> bool:
-    """Whether the peers have one of ``MACHINES`` with a state that can be read."""
+    """Whether the peers run one of ``MACHINES`` that has a state to read."""
     return has_example_command(network) and network.recorder.meta["machine"] != NoOp.__name__
 
 
 def machine_imports(network: Network) -> list[str]:
-    """Returns the names that a cell has to import from groupkit for the network's machine: one, or none."""
+    """Returns a list with the name of the state machine if a cell can import it from groupkit, or an empty list."""
     modules = [type(machine).__module__ for machine in machines_of(network).values()]
     is_ours = all(module.startswith("groupkit.") for module in modules)
     if is_ours and has_example_command(network):

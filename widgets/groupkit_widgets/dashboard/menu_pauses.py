@@ -1,7 +1,8 @@
-"""Pauses the clock while the menu of a message is open.
+"""Pauses the clock while the context menu of a message is open.
 
-A page may disappear without notice, for example when the browser is closed. So a pause is a lease: the page renews it
-every second, and it ends after ``LEASE`` seconds of wall time without a renewal.
+A *page* (a browser tab that shows the widget) can disappear without notice, for example when the browser is closed.
+Each pause is therefore a lease: the page renews it every second, and it expires after ``LEASE`` seconds of wall time
+without a renewal.
 """
 
 from __future__ import annotations
@@ -14,23 +15,23 @@ from weakref import WeakKeyDictionary
 if TYPE_CHECKING:
     from groupkit import Network
 
-LEASE = 6.0  # seconds of wall time
-LATE = 1.0  # seconds: a check that is later shows that the event loop was blocked, so no page could renew its pause
+LEASE = 6.0  # In seconds of wall time.
+LATE = 1.0  # In seconds. If a check runs later than this, the event loop was blocked, so no page could renew its lease.
 
-Menu = tuple[str, str]  # id of the widget, id of the page
+Menu = tuple[str, str]  # (widget ID, page ID)
 
 
 class MenuPauses:
-    """The open menus that pause one network, on all of its widgets. Everything runs on the network's event loop."""
+    """The open menus that pause one network, across all of its widgets. It is used on the network's event loop."""
 
     def __init__(self, network: Network) -> None:
         self._network = weakref.ref(network)
-        self._holds: dict[Menu, Any] = {}  # what ``clock.hold()`` returned
-        self._lease_ends: dict[Menu, float] = {}  # in the time of the event loop
-        self._handle: asyncio.TimerHandle | None = None  # of the next check
+        self._holds: dict[Menu, Any] = {}  # The objects returned by ``clock.hold()``.
+        self._lease_ends: dict[Menu, float] = {}  # Measured by the event loop's clock.
+        self._handle: asyncio.TimerHandle | None = None  # The timer for the next check.
 
     def hold(self, menu: Menu) -> None:
-        """Pauses the clock until ``release``. If the user has paused it too, it stays paused after that."""
+        """Pauses the clock until ``release`` is called. If the user has also paused it, it stays paused after that."""
         network = self._network()
         if network is None:
             return
@@ -46,7 +47,7 @@ class MenuPauses:
             self._lease_ends[menu] = asyncio.get_running_loop().time() + LEASE
 
     def release(self, *menus: Menu) -> None:
-        """Ends the pauses of these menus. The clock goes on when no menu is left."""
+        """Ends the pauses of these menus. The clock resumes when no menu is left."""
         for menu in menus:
             if self._lease_ends.pop(menu, None) is not None:
                 self._holds.pop(menu).release()
@@ -64,7 +65,7 @@ class MenuPauses:
             self._handle = loop.call_later(max(0.0, due - loop.time()), _check_if_alive, weakref.ref(self), due)
 
     def _check(self, due: float) -> None:
-        """Ends the pauses whose lease has run out. ``due`` is the time for which this check was planned."""
+        """Ends the pauses whose lease has expired. ``due`` is the time for which this check was scheduled."""
         self._handle = None
         now = asyncio.get_running_loop().time()
         if now > due + LATE:

@@ -1,10 +1,11 @@
-"""The messages between peers in the frames of a live widget: which ones a frame has, and what became of them.
+"""Selects the messages between peers for each *frame* (an update for the browser), and tracks what happens to them.
 
-A page gets each message once, with its planned arrival. On its way the message may still be delayed, or meet a *fate*:
-it is lost, for example, or duplicated. So ``MessageTracker`` follows each one until it has arrived or is lost.
+The browser receives each message once, with its scheduled arrival time. While in transit, the message can still be
+delayed, or meet a *fate* such as being lost or duplicated. ``MessageTracker`` therefore follows each message until it
+arrives or is lost.
 
-The recorder keeps a message as a tuple ``Sent``: (number, time, arrival, source, destination, content). The arrival is
-None if the message was lost at once. Times are virtual seconds.
+The recorder stores a message as a ``Sent`` tuple: (number, time, arrival, source, destination, content). The arrival is
+None if the message was lost immediately. Times are in virtual seconds.
 """
 
 from __future__ import annotations
@@ -22,8 +23,9 @@ from groupkit.sim.recorder import Recorder, Row, Sent
 from groupkit.timeline.schema import SENT_AT
 from groupkit_widgets.dashboard.frames import TIME_DIGITS, JsonList
 
-MESSAGES_AT_ONCE = 200  # If more messages than this are new, a frame has only the newest.
-READABLE_WALL_SECONDS = 0.1  # The viewer can point at a message that travels for longer, so its text is sent with it.
+MESSAGES_AT_ONCE = 200  # If there are more new messages than this, a frame includes only the most recent.
+# A message that takes longer than this can be pointed at with the mouse, so its text is sent along with it.
+READABLE_WALL_SECONDS = 0.1
 
 _number_of = itemgetter(0)
 
@@ -32,16 +34,16 @@ class Batch(NamedTuple):
     """The messages for one frame."""
 
     messages: list[Sent]
-    complete_from: float | None  # Messages before this time were left out. It is None if none were.
+    complete_from: float | None  # Messages before this time were omitted. None if no messages were omitted.
 
 
 def message_count(recorder: Recorder) -> int:
-    """Returns the number of all messages so far, including the old ones that the recorder has dropped."""
+    """Returns the total number of messages so far, including old ones that the recorder has dropped."""
     return recorder.dropped_messages + len(recorder.sent)
 
 
 def first_batch(network: Network) -> Batch:
-    """Returns the messages for a full frame: the newest, and older ones that are still on their way after a delay."""
+    """Returns the messages for a full frame: the most recent ones, and any older ones that are still in flight."""
     recorder = network.recorder
     newest = recorder.sent[-MESSAGES_AT_ONCE:]
     if not newest or len(newest) == message_count(recorder):
@@ -52,7 +54,7 @@ def first_batch(network: Network) -> Batch:
 
 
 def next_batch(recorder: Recorder, count_before: int) -> Batch:
-    """Returns the messages for a delta. ``count_before`` is the ``message_count`` at the frame before."""
+    """Returns the messages for a delta. ``count_before`` is the ``message_count`` at the previous frame."""
     first_new = max(0, count_before - recorder.dropped_messages)
     new = recorder.sent[first_new:]
     if len(new) <= MESSAGES_AT_ONCE:
@@ -63,7 +65,7 @@ def next_batch(recorder: Recorder, count_before: int) -> Batch:
 
 
 def _still_in_flight(network: Network, before: int) -> list[Sent]:
-    """Returns those of ``recorder.sent[:before]`` that are on their way, without reading that whole list."""
+    """Returns the messages in ``recorder.sent[:before]`` that are in flight, without scanning the whole list."""
     numbers = {message.number for message in network.in_flight()}
     if not numbers:
         return []
@@ -78,7 +80,7 @@ def _time_of(message: Sent) -> float:
 
 
 class MessageNews(NamedTuple):
-    """What one frame says about messages, as JSON."""
+    """The information about messages in one frame, as JSON."""
 
     messages: JsonList
     delays: JsonList
@@ -87,19 +89,20 @@ class MessageNews(NamedTuple):
 
 @dataclass(slots=True)
 class _Tracked:
-    arrival: float  # It is ``-inf`` for a message that was lost at once.
+    arrival: float  # ``-inf`` for a message that was lost immediately.
     reported_fate: str | None = None
 
 
 class MessageTracker:
-    """Converts messages to JSON, and reports each later delay and fate of them once."""
+    """Converts messages to JSON, and reports each later delay or fate of these messages once."""
 
     def __init__(self) -> None:
-        self._tracked: dict[int, _Tracked] = {}  # The keys are the numbers of the messages.
+        self._tracked: dict[int, _Tracked] = {}  # Keyed by message number.
 
     def take(self, recorder: Recorder, batch: Batch, rows: Iterable[Row], *, now: float, pace: float) -> MessageNews:
-        """Returns the news for a frame that has this ``batch`` and these ``rows`` of the recording."""
-        # The order matters: a new message may be delayed already, and a delayed one must not count as arrived.
+        """Returns the messages, delays and fates for a frame that contains this ``batch`` and these recorded ``rows``.
+        """
+        # The order matters: a new message may already be delayed, and a delayed one must not count as having arrived.
         messages = [self._take_message(recorder, message, now, pace) for message in recorder.opened(batch.messages)]
         delays = self._take_delays(rows)
         fates = self._take_fates(recorder, now)
@@ -126,7 +129,7 @@ class MessageTracker:
         return delays
 
     def _take_fates(self, recorder: Recorder, now: float) -> JsonList:
-        """Returns the fates that are not reported yet, and forgets the messages that have arrived or are lost."""
+        """Returns the fates that have not been reported yet, and stops tracking messages that arrived or were lost."""
         fates = []
         for number, tracked in list(self._tracked.items()):
             fate, time = recorder.fates.get(number, (None, 0.0))
@@ -134,7 +137,7 @@ class MessageTracker:
                 fates.append(fate_as_json(number, fate, time))
                 tracked.reported_fate = fate
 
-            is_lost = fate not in (None, "duplicate")  # A duplicated message travels on, and may be lost later.
+            is_lost = fate not in (None, "duplicate")  # A duplicated message is still in flight, and may be lost later.
             if is_lost or tracked.arrival <= now:
                 del self._tracked[number]
         return fates

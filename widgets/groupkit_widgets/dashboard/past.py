@@ -1,6 +1,7 @@
-"""Answers to the queries of a page that shows an earlier time: older rows, and messages and ballots around that time.
+"""Answers the queries of a rewound widget: older recorded events (*rows*), and the messages and votes around a time.
 
-A page holds only the newest part of a run. It gets and sends times rounded to microseconds.
+The browser holds only the most recent part of a run, and requests older data when it needs it. The times that it
+receives and sends are rounded to microseconds.
 """
 
 from __future__ import annotations
@@ -23,24 +24,24 @@ if TYPE_CHECKING:
     from groupkit import Network
     from groupkit.sim.recorder import Row
 
-ROWS_A_PIECE = 4000  # in one message: between two of them the cluster goes on
-ROWS_BEFORE = 2000  # so many more than were asked for, since users look back step by step
+ROWS_A_PIECE = 4000  # The number of rows per response. The cluster can run between two responses.
+ROWS_BEFORE = 2000  # This many extra rows are sent, since users tend to rewind step by step.
 MESSAGES_A_PIECE = 2000
-ROWS_AROUND = 1000  # on either side of the time whose ballots are asked for
-MESSAGES_AROUND = 5000  # on either side of that time, so many are searched for votes and for slow messages
-SECONDS_BEFORE = 2.0  # virtual seconds of messages before the time that is looked at
-ROUNDING = 5e-7  # seconds by which a time from a page may be too early
+ROWS_AROUND = 1000  # Ballots are counted in up to this many rows on either side of the requested time.
+MESSAGES_AROUND = 5000  # Up to this many messages on either side are searched for votes and for slow messages.
+SECONDS_BEFORE = 2.0  # Messages are sent for up to this many virtual seconds before the requested time.
+ROUNDING = 5e-7  # A time from the browser may be too early by this many seconds, because it is rounded.
 
-_row_time = itemgetter(0)  # of (time, kind, peer, ...)
-_sent_time = itemgetter(1)  # of (number, sent, arrival, source, destination, message)
-_arrival = itemgetter(2)  # None for a message that was lost at once
+_row_time = itemgetter(0)  # A row is (time, kind, peer, ...).
+_sent_time = itemgetter(1)  # A message is (number, sent, arrival, source, destination, content).
+_arrival = itemgetter(2)  # None for a message that was lost immediately.
 
 
 def past_rows(network: Network, time: float, until: float, *, with_roles: bool = False) -> Iterator[Frame]:
-    """Yields all rows from a little before ``time`` up to and at ``until`` (virtual seconds), in pieces.
+    """Yields, in pieces, the rows from a little before ``time`` up to and including ``until`` (in virtual seconds).
 
-    The first piece also has the state before these rows, and ``with_roles`` the roles of the peers since then.
-    In the last piece, ``last`` is true.
+    The first piece also contains the state before these rows and, if ``with_roles`` is true, the peers' roles since
+    then. In the last piece, ``last`` is true.
     """
     recorder = network.recorder
     kept = recorder.rows
@@ -50,11 +51,11 @@ def past_rows(network: Network, time: float, until: float, *, with_roles: bool =
         with_derived(kept[:first], recorder), sorted(map(str, recorder.meta["peers"])), Latencies.of_run(recorder.meta)
     )
     start = _row_time(kept[first]) if first < len(kept) else 0.0
-    shown_since = round(start, 6) if first else network.timeline.start  # rounded as the time of the first rows
+    shown_since = round(start, 6) if first else network.timeline.start  # Rounded like the times of the rows.
     header = {**beginning(state, recorder, start), "since": shown_since, "until": until}
     if with_roles:
         header["roles"] = roles_as_json(roles_of(recorder).since(shown_since, most=None))
-    chosen = kept[first:end]  # a copy: the recorder may drop some meanwhile
+    chosen = kept[first:end]  # A copy, because the recorder may drop rows between two pieces.
     since = _row_time(chosen[0]) if chosen else until
     remaining = with_timers(with_derived(chosen, recorder), recorder, since, until + ROUNDING, state)
     writer, is_last = RowWriter.after(recorder, kept[:first]), False
@@ -67,10 +68,10 @@ def past_rows(network: Network, time: float, until: float, *, with_roles: bool =
 
 
 def messages_around(network: Network, time: float) -> Frame:
-    """Returns the messages that were sent from a little before ``time`` on, and their fates.
+    """Returns a batch of messages that starts a little before ``time``, and what happened to them.
 
-    They are complete between the times ``from`` and ``to``. ``to`` is None if they reach up to now. Earlier
-    messages that are still on their way at ``time`` come first.
+    The batch includes every message that was sent between the times ``from`` and ``to``. ``to`` is None if the batch
+    extends to the present. It is preceded by earlier messages that are still in flight at ``time``.
     """
     recorder = network.recorder
     sent = recorder.messages
@@ -88,10 +89,11 @@ def messages_around(network: Network, time: float) -> Frame:
 
 
 def ballots_around(network: Network, time: float, peers: Iterable[str]) -> Frame:
-    """Returns the votes of candidates around ``time``, as rows ``[time, "ballot", peer, [pre-vote?, for, against]]``.
+    """Returns the candidates' vote counts (*ballots*) around ``time``.
 
-    ``peers`` are the candidates at that time. Each of them gets a row at or before it. That row ends with None if the
-    recorder has dropped the votes.
+    Each is a row of the form ``[time, "ballot", peer, [is_pre_vote, for, against]]``. ``peers`` are the candidates at
+    that time, and each of them gets a row at or before it. The last item of that row is None if the recorder has
+    dropped the votes.
     """
     rows, until = _rows_for_ballots(network, time, set(peers))
     since = min(time, round(_row_time(rows[0]), 6)) if rows else time
@@ -106,9 +108,9 @@ def ballots_around(network: Network, time: float, peers: Iterable[str]) -> Frame
 
 
 def _rows_for_ballots(network: Network, time: float, candidates: set[str]) -> tuple[list[Row], float]:
-    """Returns the rows around ``time`` in which ballots are counted, and the time at which that period ends.
+    """Returns the rows around ``time`` in which to count ballots, and the time at which that period ends.
 
-    ``ROWS_AROUND`` and ``MESSAGES_AROUND`` bound the period, but it always includes the elections of ``candidates``.
+    ``ROWS_AROUND`` and ``MESSAGES_AROUND`` limit the period, but it always includes the elections of ``candidates``.
     """
     rows, sent, until = network.recorder.rows, network.recorder.messages, network.clock.now
     middle_row = bisect_right(rows, time + ROUNDING, key=_row_time)
@@ -126,9 +128,9 @@ def _rows_for_ballots(network: Network, time: float, candidates: set[str]) -> tu
 
 
 def _start_of_elections(rows: list[Row], position: int, candidates: set[str]) -> int:
-    """Goes back from ``position`` until each candidate has begun an election, and returns the position of that row.
+    """Searches backwards from ``position`` for each candidate's latest election, and returns the earliest position.
 
-    Returns 0 if the recorder has dropped such a row.
+    Returns 0 if the recorder has dropped one of these rows.
     """
     missing = set(candidates)
     while position and missing:

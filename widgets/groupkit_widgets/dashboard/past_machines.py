@@ -1,10 +1,10 @@
-"""Reconstructs the state of each peer's machine at earlier times. A recording does not hold it.
+"""Reconstructs the state of each peer's state machine at earlier times, which a recording does not contain.
 
-The dashboard writes that state beside each peer of its ring (the circle of peers), also when a user goes back in time.
+The dashboard shows this state at each peer in its ring (the circle of peers), even when the user rewinds.
 
-- One of groupkit's ready-made machines is replayed: ``MachineHistory`` applies the recorded log entries to a new one.
-- A user's machine is not replayed, since its ``apply`` may have side effects. Only the states that a widget has shown
-  are known, and ``note_machines`` caches them. For other times, the ring shows the committed index.
+- groupkit's built-in machines are replayed: ``MachineHistory`` applies the recorded log entries to a new instance.
+- A user-defined machine is not replayed, since its ``apply`` may have side effects. Only the states that a widget has
+  shown are known, and ``note_machines`` caches them. At other times, the ring shows the commit index instead.
 """
 
 from __future__ import annotations
@@ -31,17 +31,18 @@ if TYPE_CHECKING:
     from groupkit.pictures.page.json_data import Frame
     from groupkit.sim.recorder import Recorder, Row
 
-STEPS_EACH_SIDE = 300  # of each peer, on either side of the time that is asked for
-MAX_CACHED_STATES = 5000  # states of each peer
+STEPS_EACH_SIDE = 300  # The maximum number of steps to send per peer, on either side of the requested time.
+MAX_CACHED_STATES = 5000  # Per peer.
 
-# The state of a machine as it is shown: pairs of name and text. Numbers may follow, which tell equal texts apart.
+# The displayed state of a machine, as (name, text) pairs. Numbers may follow a pair, to distinguish different values
+# that have the same text.
 StateTexts = tuple[tuple[Any, ...], ...]
-LogPosition = tuple[int, Any]  # index and term of a log entry. In Raft, they determine all entries up to it.
+LogPosition = tuple[int, Any]  # An entry's index and term. In Raft, they determine the whole log up to that entry.
 LOG_START: LogPosition = (0, 0)
 
 
 class Applied(NamedTuple):
-    """A log entry, with the position of the one before it, and the state of a machine after it."""
+    """A log entry that has been applied: the position of the previous entry, its command, and the resulting state."""
 
     before: LogPosition
     command: Any
@@ -49,10 +50,10 @@ class Applied(NamedTuple):
 
 
 class MachineHistory:
-    """Replays a ready-made machine from the rows of a recording, which it takes one by one.
+    """Replays a built-in state machine from the rows of a recording, which are passed to ``take`` one at a time.
 
-    ``steps[peer]`` lists each change of the peer's committed index: (time, index, state). The state is None if it
-    cannot be replayed.
+    ``steps[peer]`` lists each change of the peer's commit index as (time, index, state). The state is None if it cannot
+    be replayed.
     """
 
     def __init__(self, recorder: Recorder) -> None:
@@ -60,7 +61,7 @@ class MachineHistory:
         self._peers: dict[str, PeerState] = defaultdict(PeerState)
         self._new_machine = recorder.machine
         self._applied: dict[LogPosition, Applied] = {}
-        self._machines: dict[LogPosition, StateMachine] = {}  # at the ends of the logs, which may have diverged
+        self._machines: dict[LogPosition, StateMachine] = {}  # The state at the end of each log. Logs may diverge.
         self._can_replay = any(self._new_machine is kind for kind in MACHINES.values())
         if self._can_replay:
             self._applied[LOG_START] = Applied(LOG_START, BLANK, machine_texts(self._new_machine()))
@@ -68,7 +69,7 @@ class MachineHistory:
     def take(self, row: Row) -> None:
         """Applies the next row."""
         kind = row[KIND]
-        if kind == "violation":  # from here on, one position may have different entries
+        if kind == "violation":  # From here on, different entries may have the same position.
             self._can_replay = False
             self._applied.clear()
         if kind not in ("log", "applied", "committed", "state"):
@@ -82,15 +83,15 @@ class MachineHistory:
                 before = index, term
         peer.take(row)
         _, last_index, _ = steps[-1] if steps else (None, None, None)
-        if kind == "committed" or (kind == "state" and last_index != peer.committed):  # a restart resets the index
+        if kind == "committed" or (kind == "state" and last_index != peer.committed):  # A restart resets the index.
             applied = self._applied.get(_position_in_log(peer, peer.committed))
             steps.append((row[TIME], peer.committed, applied and applied.texts))
 
     def _apply(self, before: LogPosition, position: LogPosition, command: Any) -> None:
-        """Computes the state after the entry at ``position``, unless it is known from the log of another peer."""
+        """Computes the state after the entry at ``position``, unless it is already known from another peer's log."""
         if position not in self._applied and before in self._applied:
             machine = self._machines.pop(before, None) or self._machine_at(before)
-            with suppress(Exception):  # such a command has stopped its peer
+            with suppress(Exception):  # A command that raises an exception also stopped its peer in the real run.
                 _run(machine, command)
                 self._applied[position] = Applied(before, command, machine_texts(machine))
                 self._machines[position] = machine
@@ -108,13 +109,13 @@ class MachineHistory:
 
 
 def _position_in_log(peer: PeerState, index: int) -> LogPosition:
-    """Returns the position of an index in the log of a peer. Its term is None if the log no longer has it."""
+    """Returns the (index, term) of ``index`` in a peer's log. The term is None if the log no longer has the entry."""
     if (entry := peer.log.entry(index)) is not None:
         term, _, _ = entry
         return index, term
     if index == 0:
         return LOG_START
-    if index == peer.log.last:  # the entry is in a snapshot, but the log knows its last term
+    if index == peer.log.last:  # The entry is in a snapshot, but the log knows its last term.
         return index, peer.log.term
     return index, None
 
@@ -130,7 +131,7 @@ _time = itemgetter(0)
 
 
 def note_machines(recorder: Recorder, view: Frame) -> None:
-    """Remembers the states of the machines in a ``network.view()``."""
+    """Caches the states of the machines in ``view``, which comes from ``network.view()``."""
     cached = _CACHED_STATES.setdefault(recorder, defaultdict(lambda: deque(maxlen=MAX_CACHED_STATES)))
     for name, peer in view["peers"].items():
         state = peer["committed"], peer.get("machine", ())
@@ -139,32 +140,33 @@ def note_machines(recorder: Recorder, view: Frame) -> None:
 
 
 def machines_around(recorder: Recorder, time: float) -> Frame:
-    """Returns the message for the browser with the states near ``time``. As in all messages, "k" is its kind.
+    """Returns a response for the browser with the states of the machines near ``time``.
 
-    "steps" has a list of ``[time, state]`` for each peer. Between "from" and "to", the lists of all peers are complete.
+    "steps" holds a list of ``[time, state]`` for each peer. These lists are all complete between "from" and "to". As in
+    other responses, "k" is the kind of message.
     """
     complete_from, complete_to = 0.0, recorder.now()
     shown: dict[str, list[list[Any]]] = {}
     for name, steps in _HISTORIES.of(recorder).steps.items():
         middle = bisect_right(steps, time + ROUNDING, key=_time)
         first, stop = max(0, middle - STEPS_EACH_SIDE), middle + STEPS_EACH_SIDE
-        if first > 0:  # earlier steps are left out
+        if first > 0:  # Earlier steps are omitted.
             complete_from = max(complete_from, _time(steps[first]))
-        if stop < len(steps):  # later steps are left out
+        if stop < len(steps):  # Later steps are omitted.
             complete_to = min(complete_to, _time(steps[stop - 1]))
         cached = list(_CACHED_STATES.get(recorder, {}).get(name, ()))
-        next_times = [*map(_time, steps[first + 1 : stop + 1]), recorder.now()]  # a step lasts until the next one
+        next_times = [*map(_time, steps[first + 1 : stop + 1]), recorder.now()]  # A step lasts until the next one.
         shown[name] = []
         for (since, index, texts), until in zip(steps[first:stop], next_times):
             state = _cached_state(cached, index, since, until) if texts is None else texts
-            # A text that was cut may hide a change. With its index, it equals only the same text at that index.
+            # A shortened text may hide a change, so add the index. Such texts are then equal only at the same index.
             state = tuple((*fact, index) if is_shortened(fact[1]) else fact for fact in state)
             shown[name].append([round(since, 6), state])
     return {"k": "machines", "from": min(time, complete_from), "to": max(time, complete_to), "steps": shown}
 
 
 def _cached_state(cached: list[tuple[float, int, StateTexts]], index: int, since: float, until: float) -> StateTexts:
-    """Returns the state that was cached at this index between the two times, or else the index itself."""
+    """Returns the state that was cached for ``index`` between the two times, or a label with the index if none was."""
     for time, cached_index, texts in cached[
         bisect_left(cached, since, key=_time) : bisect_right(cached, until, key=_time)
     ]:

@@ -1,7 +1,7 @@
-"""The *queries* of a page: the requests that ask for data, and change nothing.
+"""Handles *queries*: requests from the browser that ask for data and change nothing.
 
-Each has a function here, which reads the fields of its request and returns the answer. A long answer is an iterator of
-pieces. To add a query, write such a function and enter it in ``QUERIES``.
+Each query has a function here that reads the fields of the request and returns the response. For a long response, it
+returns an iterator of pieces. To add a query, write such a function and register it in ``QUERIES``.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from groupkit_widgets.dashboard.pages import Request
 from groupkit_widgets.dashboard.past_machines import machines_around
 from groupkit_widgets.dashboard.selection import Selection
 
-Answer = Mapping[str, object]  # A JSON message to the pages. Its key "k" names its kind.
+Answer = Mapping[str, object]  # A JSON message for the browser. Its "k" key holds its kind.
 
 
 class Query(NamedTuple):
-    """A request, with the network that the widget shows and the selection that it is from."""
+    """A request, together with the network that the widget is showing and the widget's ``Selection``."""
 
     request: Request
     network: Network
@@ -27,7 +27,7 @@ class Query(NamedTuple):
 
     @property
     def time(self) -> float:
-        """The virtual time that the page asks about."""
+        """The virtual time that the request asks about."""
         return float(self.request["time"])
 
 
@@ -69,7 +69,7 @@ def _cell_count(query: Query) -> Answer:
     return {"k": "cells", "count": frame_facts.cell_count()}
 
 
-# By the name in the field "do" of the request.
+# Keyed by the "do" field of the request.
 QUERIES: Final[dict[str, Callable[[Query], Answer | Iterator[Answer]]]] = {
     "message": _message,
     "mail": _earlier_messages,

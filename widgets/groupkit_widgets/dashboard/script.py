@@ -1,20 +1,22 @@
-"""``Script``: the clicks of a widget as Python, for *Copy as cell*. On a new cluster, it must give the same run.
+"""``Script``: records the clicks in a widget as Python code, for *Copy as cell*.
 
-So each call has to come at the exact *place* of its click: at the same virtual time, and after the same number of
-events. Before the call, the script has a *route*: the lines that lead there from the place of the click before.
+Running the script on a new cluster must reproduce the run. Each call therefore has to happen at exactly the same
+*place* as its click: at the same virtual time, and after the same number of events. Each call is preceded by a *route*,
+the lines that advance the clock to that place from the place of the previous click.
 
     await cluster.clock.sleep(1.25)     # the route
     cluster.kill('a')                   # the call
 
-Several events can have the same time; together they are a *moment*. ``sleep`` and ``advance`` end after all events of
-a moment. Only ``step(n)`` reaches a place between two of them. But ``n`` also counts the events that cells have caused,
-and the script lacks the calls of cells. So it uses ``sleep`` or ``advance`` wherever it can.
+Several events can have the same time; together they form a *moment*. ``sleep`` and ``advance`` return only after all
+events of a moment have run, so only ``step(n)`` can reach a place between two of them. However, ``n`` also counts the
+events caused by calls from cells, and the script does not contain those calls. The script therefore uses ``sleep`` or
+``advance`` wherever it can.
 
-A click takes these steps:
+A click is handled in these steps:
 
-1. ``run_to_reachable_place`` finishes the present moment. No other method changes the cluster.
-2. ``route_to_now`` finds the route, and changes nothing.
-3. The caller carries out the action. If that succeeds, one of the ``add`` methods appends the route and the call.
+1. ``run_to_reachable_place`` finishes the current moment. It is the only method that changes the cluster.
+2. ``route_to_now`` computes the route.
+3. The caller performs the action. If that succeeds, one of the ``add`` methods appends the route and the call.
 """
 
 from __future__ import annotations
@@ -33,42 +35,42 @@ DIGITS = 6  # Durations are written in whole microseconds where that is exact.
 
 
 class Place(NamedTuple):
-    """A point of a run: a virtual time, and how many events have run by then (None if that is not known)."""
+    """A point in a run: a virtual time, and the number of events that have run by then (None if unknown)."""
 
     time: float
     events: int | None
 
 
 class Route(NamedTuple):
-    """The ``lines`` that lead from the end of a script to the place ``end``."""
+    """The ``lines`` of code that advance the clock from the end of a script to the place ``end``."""
 
     lines: list[str]
     end: Place
 
 
 class Script:
-    """The Python for the clicks so far, and the state in which it leaves a new cluster.
+    """The Python code for the clicks so far, and the state in which that code would leave a new cluster.
 
-    Each ``add`` method returns the text that it has appended.
+    Each ``add`` method returns the text that it appended.
     """
 
     def __init__(self) -> None:
-        self.lines: list[str] = []  # There is one item for each click. It may span several lines.
-        self.variable = DEFAULT_VARIABLE  # New lines call the cluster by this name.
+        self.lines: list[str] = []  # One item per click. An item may span several lines.
+        self.variable = DEFAULT_VARIABLE  # The name that new lines use for the cluster.
 
         self._end = Place(time=0.0, events=0)
-        self._ends_paused = False  # The live clock can differ from this, since cells and menus pause it, too.
-        self._calls_at_end = 0  # The recorder had so many calls after the last click. Later ones are in no line.
+        self._ends_paused = False  # The live clock can differ from this, since cells and menus also pause it.
+        self._calls_at_end = 0  # The number of recorded inputs after the last click. Later ones are not in the script.
 
     # -- before the action
 
     def run_to_reachable_place(self, network: Network) -> None:
-        """Runs the cluster on to a place that ``sleep`` reaches, if it may move. That takes at most a microsecond."""
+        """Advances the cluster, by at most a microsecond, to a place that ``sleep`` can reach, unless it must stay."""
         if self._must_stay(network):
             return
         finish_moment(network.clock)
 
-        # If the wall clock has chosen the time, the next whole microsecond is as good, and has fewer digits.
+        # A time that depends on the wall clock is arbitrary, so move on to a whole microsecond, which has fewer digits.
         pump = run_of(network).pump
         if pump.paused or pump.pace.infinite:
             return
@@ -79,7 +81,7 @@ class Script:
             run_until(network.clock, round_time)
 
     def route_to_now(self, network: Network) -> Route:
-        """Returns the route from the end of the script to the present place of the cluster."""
+        """Returns the route from the end of the script to the cluster's current place."""
         here = _present_place(network)
         if self._is_at_end(network):
             return Route([], here)
@@ -90,25 +92,25 @@ class Script:
         return Route([self._line_to_wait(until=here.time)], here)
 
     def _must_stay(self, network: Network) -> bool:
-        """Whether a click has to take effect exactly here, even if events of this moment are left."""
+        """Whether a click must take effect exactly here, even if some events of this moment have not run yet."""
         pump = run_of(network).pump
         if pump.closed or pump.in_turn or pump.world.busy:
-            return True  # No event may run after the end, or inside another event.
+            return True  # No event may run after the simulation has ended, or inside another event.
         if self._is_at_end(network):
-            return True  # The script is here already.
+            return True  # The script already ends here.
         if not pump.paused:
             return False
-        # The user may be going through this moment event by event, and must not miss one.
+        # The user may be stepping through this moment event by event, and must not miss one.
         return not _was_paused_in_this_moment(network) or self._cell_has_just_called(network)
 
     def _steps_needed(self, network: Network, here: Place) -> int:
-        """Returns the number of events from the end of the script to ``here``, or 0 if the route is to go by time."""
+        """Returns the number of events from the end of the script to ``here``, or 0 if the route should use a time."""
         if not has_due_events(network):
             return 0
         if here.events is None or self._end.events is None:
             return 0
         if self._cell_has_just_called(network):
-            return 0  # The due events may exist only because of that call, which the script lacks.
+            return 0  # The due events may exist only because of that call, which is not in the script.
         return here.events - self._end.events
 
     def _lines_to_step(self, count: int) -> list[str]:
@@ -132,14 +134,14 @@ class Script:
         return self._end == Place(world.now, world.events)
 
     def _cell_has_just_called(self, network: Network) -> bool:
-        """Whether the present moment has a call that is not in the script, such as ``cluster.kill`` in a cell."""
+        """Whether a call that is not in the script, such as ``cluster.kill`` in a cell, was made at this moment."""
         calls = network.recorder.inputs
         return len(calls) > self._calls_at_end and calls[-1][CALLED_AT] == network.clock.now
 
     # -- after the action
 
     def add(self, network: Network, route: Route, *code: str) -> str:
-        """Appends the route to a click, and then the ``code`` of the click."""
+        """Appends the route to a click, followed by the click's ``code``."""
         self._end = route.end
         self._calls_at_end = len(network.recorder.inputs)
 
@@ -159,7 +161,7 @@ class Script:
         return self.add(network, route, self._resume_line)
 
     def add_resume_in_place(self) -> str:
-        """Appends a click on *Play* without a route. To resume changes no run, so any place will do."""
+        """Appends a click on *Play* without a route. Resuming does not affect the run, so its place does not matter."""
         self._ends_paused = False
         self.lines.append(self._resume_line)
         return self._resume_line
@@ -174,8 +176,8 @@ class Script:
         world = run_of(network).world
         event_comes_next = bool(world.heap) and world.heap[0][TIME] == world.next_time()
         if not event_comes_next:
-            # The step may end at an alarm that the script lacks, such as that of a cell's ``sleep``. So the step gets
-            # no line, and the route of the next click makes up for it.
+            # The step may end at an alarm that the script does not have, such as that of a cell's ``sleep``. So omit
+            # the step, and let the route of the next click make up for it.
             return self.add(network, Route(lines, route.end))
 
         lines.append(f"await {self.variable}.clock.step()")
@@ -197,21 +199,22 @@ class Script:
 
 
 def has_due_events(network: Network) -> bool:
-    """Whether some events of the present moment have not run yet. Times that differ by ``SAME`` or less are equal."""
+    """Whether some events of the current moment have not run yet. Times within ``SAME`` of each other count as equal.
+    """
     world = run_of(network).world
     return bool(world.heap) and world.heap[0][TIME] <= world.now + SAME
 
 
 def _present_place(network: Network) -> Place:
     run = run_of(network)
-    # *Next change* can pause in the middle of a batch of events. The world's count of events is out of date there.
+    # *Next change* can pause in the middle of a batch of events, where the world's event count is out of date.
     if run.pump.in_turn and has_due_events(network):
         return Place(run.world.now, events=None)
     return Place(run.world.now, run.world.events)
 
 
 def _was_paused_in_this_moment(network: Network) -> bool:
-    """Whether a paused clock was running until the present moment. If not, ``step`` or ``advance`` has led here."""
+    """Whether the clock was paused at the current moment, as opposed to being moved here by ``step`` or ``advance``."""
     for row in reversed(network.recorder.rows):
         if row[TIME] != network.clock.now:
             break

@@ -1,12 +1,14 @@
-"""``Selection``: which run a live widget shows, the user's cluster or a fork of it, and at which time.
+"""``Selection``: which run a live widget shows (the user's cluster or a fork of it), and at which time.
 
-A *fork* is a second cluster that repeats the run up to some time, and goes on differently (``forks.py``). A widget has
-at most one, so there are three states: it has no fork, it shows its fork, or it keeps its fork and shows the original.
+A *fork* is a second cluster that repeats the run up to some time, and then continues differently (see ``forks.py``). A
+widget has at most one fork, so there are three states: it has no fork, it shows its fork, or it keeps its fork but
+shows the original.
 
-In each of these states, the replay of *Explain* can cover the selected run for a while (``explanation.py``). That
-changes only what the pages display. Clicks, the switch *Slow motion* and the still picture stay with the selected run.
+In any of these states, an *Explain* replay can temporarily cover the selected run (see ``explanation.py``). This
+changes only what the browser displays. Clicks, the *Slow motion* switch and the static image still refer to the
+selected run.
 
-This class only holds that state. The widget makes, pauses and closes the forks and the replay.
+This class only holds the state. The widget creates, pauses and closes the forks and the replay.
 """
 
 from __future__ import annotations
@@ -21,56 +23,57 @@ from groupkit_widgets.dashboard.frame_facts import last_fault
 
 
 class Selection:
-    """What all pages of one widget show, and what their clicks act on."""
+    """The run that one widget shows in all browser tabs, and that clicks act on."""
 
     def __init__(self, original: Network) -> None:
         self._original = weakref.ref(original)
         self._original_actions = Actions()
 
         self.fork: ShownFork | None = None  # The widget's fork, whether it is shown or not.
-        self.shown_fork: ShownFork | None = None  # The same while it is shown, and otherwise None.
-        self._fork_number = 0  # A page sees by this number that another fork has replaced the one before.
-        # The shown run up to the earlier time that a page looks at, for the still picture. None is the present.
+        self.shown_fork: ShownFork | None = None  # The same fork while it is shown, and otherwise None.
+        self._fork_number = 0  # Lets the browser detect that a new fork has replaced the previous one.
+        # While the widget is rewound, the run up to that time, for the static image. None means the present.
         self.past: Timeline | None = None
         self.explanation: Explanation | None = None
 
     @property
     def network(self) -> Network | None:
-        """The network that is selected. It is None once the user's cluster has been freed."""
+        """The selected network, or None if that is the user's cluster and it has been garbage collected."""
         if self.shown_fork is not None:
             return self.shown_fork.cluster
         return self._original()
 
     @property
     def actions(self) -> Actions | ForkActions:
-        """The object that carries out the clicks on the shown network, and has their script."""
+        """The object that handles the clicks on the selected network, and holds their script."""
         if self.shown_fork is not None:
             return self.shown_fork.actions
         return self._original_actions
 
     def displayed(self, network: Network) -> Network:
-        """Returns what frames and queries describe: the selected ``network``, or the replay that covers it."""
+        """Returns the network that updates and queries describe: the selected ``network``, or the replay over it."""
         return network if self.explanation is None else self.explanation.cluster
 
     def as_json(self) -> dict[str, object]:
-        """Returns the keys of a full frame that describe the selection: its clicks as Python, and the fork."""
+        """Returns the keys that the selection adds to a full update: the clicks as Python code, and the fork's state.
+        """
         keys: dict[str, object] = {"script": list(self.actions.script.lines)}
         if self.explanation is not None:
-            keys["fork"] = "replay"  # A page starts afresh whenever this value changes.
+            keys["fork"] = "replay"  # The browser resets its state whenever this value changes.
         elif self.shown_fork is not None:
             keys["fork"] = self._fork_number
         elif self.fork is not None:
-            keys["kept"] = True  # The page then offers to go back to the fork.
+            keys["kept"] = True  # The browser then offers to go back to the fork.
         return keys
 
     def meta(self) -> dict[str, object]:
-        """Returns the keys that a replay adds to the ``meta`` of a full frame."""
+        """Returns the keys that a replay adds to the ``meta`` of a full update."""
         if self.explanation is None:
             return {}
         return {"explanation": {**self.explanation.as_json(), "of_fork": self.shown_fork is not None}}
 
     def status(self) -> dict[str, object]:
-        """Returns the keys of a dashboard's frame that describe the selected run, even while a replay covers it."""
+        """Returns the keys of a dashboard's update that describe the selected run, even while a replay covers it."""
         network = self.network
         return {} if network is None else {"can_replay": can_replay(network), "last_fault": last_fault(network)}
 

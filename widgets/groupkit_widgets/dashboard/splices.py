@@ -1,7 +1,7 @@
-"""Describes a new version of a list by the old one, so that a frame need not repeat what a page has.
+"""Encodes a new version of a list in terms of the old one, so that an update need not resend what the browser has.
 
-A *splice* is a list of pieces, which together are the new list. ``{"keep": [first, end]}`` stands for
-``old[first:end]``, and ``{"add": item}`` for one new item. ``History.splice`` in ``js/run/past.js`` applies it.
+A *splice* is a list of pieces that are concatenated to form the new list. ``{"keep": [first, end]}`` represents
+``old[first:end]``, and ``{"add": item}`` represents one new item. ``History.splice`` in ``js/run/past.js`` applies it.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from groupkit_widgets.dashboard.frames import JsonList
 
 
 def splice(old: JsonList, new: JsonList) -> JsonList:
-    """Returns the pieces that make ``new`` from ``old``. It is short if items were only added, dropped or replaced."""
+    """Returns the splice that turns ``old`` into ``new``. It is compact if the items that remain keep their order."""
     pieces: JsonList = []
     searched = 0
     for item in new:

@@ -1,13 +1,13 @@
-"""``TimelinePlot``: the live plot whose window and time are traits.
+"""``TimelinePlot``: a live plot that exposes its time window and its rewound time as traits.
 
-The traits are not synced, because some kernels lose synced traits while a cell awaits. They travel as messages, and the
-kernel has the last word:
+The traits are not synced, because some kernels lose updates to synced traits while a cell is awaiting. They are sent as
+custom messages instead, and the kernel's values are authoritative:
 
-- A page sends the notice ``view`` with what the user has changed.
-- The kernel sends a message ``view`` with all three traits: as the answer to that notice, and after any other change.
-  Each full frame has them, too.
+- The browser sends a ``view`` notice with the values that the user has changed.
+- The kernel sends a ``view`` message with all three traits (``window``, ``time`` and ``title``), both in response to
+  that notice and after any other change. Each full update also contains them.
 
-The page's side is ``groupkit/pictures/js/run/shared_view.js``.
+The browser's side is ``groupkit/pictures/js/run/shared_view.js``.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ if TYPE_CHECKING:
     from groupkit_widgets.dashboard.updates import FrameWriter
 
 HALVES = ("leadership", "commits")
-SETTLED = 0.4  # For so many seconds of wall time the traits must rest, before the still is drawn again.
+SETTLED = 0.4  # The static image is redrawn once the traits have been unchanged for this many seconds of wall time.
 
 
 class TimelinePlot(LiveWidget):
-    """A live plot of a cluster: the role of each peer above the committed index, on one time axis.
+    """A live plot of a cluster that shows the role of each peer above the commit index, on a shared time axis.
 
     Drag across the plot to select a time range. ``window`` then holds the start and end of your selection in seconds,
     and ``timeline`` holds the data for that period::
@@ -47,49 +47,57 @@ class TimelinePlot(LiveWidget):
     The widget is not a matplotlib figure, so it has no ``savefig`` method. Use ``timeline.plot()`` as shown above, or
     click *Download PNG*.
 
-    Click or drag on the time axis to see the state of the cluster at an earlier time. Clicking an outage does the same,
-    and also zooms in on it. A ``Dashboard`` of the same cluster is rewound too, and can then *Explain* the outage.
-    *Initial window* returns to the ``window`` that you passed, and a double click returns to the whole run and the
-    present. The docstrings of ``Leadership`` and ``CommitPlot`` explain the symbols.
+    Click or drag on the time axis to *rewind* the plot, that is, to see the state of the cluster at an earlier time.
+    Clicking an outage does the same, and also zooms in on it. A ``Dashboard`` of the same cluster is rewound too, and
+    you can then press its *Explain* button to replay the outage.
+
+    Click *Initial window* to return to the ``window`` that you passed, or double-click the plot to return to the whole
+    run and the present. The docstrings of ``Leadership`` and ``CommitPlot`` explain the symbols.
 
     Parameters
     ----------
     cluster : Cluster, Network or Group
-        The cluster to show. A ``Network`` must have one group. A ``Group`` stands for its whole cluster.
+        The cluster to show. A ``Network`` must have exactly one group. If you pass a ``Group``, its whole cluster is
+        shown.
     show : {"leadership", "commits"}, optional
-        Shows only the rows of the peers, or only the curve. By default the plot has both.
+        Show only the peers' roles, or only the commit index. By default, the plot shows both.
     window : (float, float) or float, optional
-        The virtual seconds on the axis. ``(17.5, 31)`` grows until its end has come, ``(40, None)`` reaches up to now,
-        and ``10`` is the last ten seconds. By default it is the whole run.
+        The time range to show, in virtual seconds. ``(17.5, 31)`` is a fixed range; if the run has not reached 31 s
+        yet, the axis grows until it does. ``(40, None)`` extends to the present, and ``10`` means the last ten seconds.
+        By default, the plot shows the whole run.
     time : float, optional
-        The virtual time to which the plot is rewound. By default it is the present.
+        The virtual time to rewind the plot to. By default, the plot shows the present.
     title : str, optional
-        Plain text above the plot. It also names the file of *Download PNG*.
+        Plain text to show above the plot. *Download PNG* also uses it as the file name.
     layout : ipywidgets.Layout or dict, optional
-        As for any widget. A height such as ``{"height": "300px"}`` scales the plot; the default is 460 pixels, also for
-        a percentage. The widget grows if the plot cannot be that small.
+        The layout, as for other ipywidgets. Pass a height such as ``{"height": "300px"}`` to scale the plot. The
+        default height is 460 pixels, which is also used if you pass a percentage. If the plot cannot fit into the
+        requested height, the widget grows.
 
     Notes
     -----
     ``window``, ``time`` and ``title`` are traits, so you can set them, ``observe`` them, and ``link`` them to another
-    plot or to a slider. ``jslink`` does not work. Setting a trait never changes the run, and running a cell never
-    changes a trait.
+    plot or to a slider. ``jslink`` does not work. Setting a trait does not affect the run, and running a cell does not
+    reset the traits.
 
     To link a slider, use a float slider with a small step, such as ``FloatRangeSlider(max=20, step=0.001)``. The slider
     rounds the window to its step and writes the result back. Integer sliders and ``Play`` cannot hold ``inf``.
 
-    Once you have rewound the plot by mouse or keyboard, rewinding the dashboard also sets ``time``, until you run a
-    cell. Setting ``time`` from Python does not move the dashboard. During the replay of *Explain*, the plot's handle
-    moves, but ``time`` does not change.
+    Once you have rewound the plot with the mouse or keyboard, it is linked to the dashboard: rewinding the dashboard
+    also sets ``time``, until you run a cell. Setting ``time`` from Python does not move the dashboard. While *Explain*
+    is replaying, the handle on the plot's time axis follows the replay, but ``time`` does not change.
 
-    After a click on the plot, ``+`` and ``-`` zoom, Shift with an arrow key moves the window, and ``0`` resets it. The
-    arrow keys alone move ``time``, and End returns to the present.
+    To use the keyboard, click the plot first. ``+`` and ``-`` zoom, Shift with the left or right arrow key pans the
+    window, and ``0`` returns to the whole run and the present. Without Shift, these arrow keys change ``time``, and End
+    returns to the present.
 
-    Above a window that has ended, the heading summarises the window, and its second line gives the cause or the state
-    at ``time``. Any other window also has the health line, which describes the present, or ``time`` if that is set.
+    If the window ends in the past, the heading summarises that window. Its second line gives the cause of the worst
+    problem or, if the plot is rewound, the state of the cluster at ``time``. Any other window also has a *health line*,
+    which says which peer is the leader and what is broken. It describes the present, or ``time`` if that is set.
 
-    After about 60 faults and elections, the whole run appears as a summary. A click or a drag in it sets the window.
-    The plot marks only the newest 100 outages, and says so in an older window. ``timeline`` has all of them.
+    After about 60 faults and elections, the view of the whole run is replaced by a summary. Click or drag in the
+    summary to set the window. The plot marks only the 100 most recent outages, and tells you so if the window is older
+    than that. ``timeline`` is not subject to this limit.
     """
 
     parts: ClassVar[tuple[str, ...]] = ("plot",)
@@ -100,7 +108,7 @@ class TimelinePlot(LiveWidget):
     time = TimeTrait(help="The virtual time to which the plot is rewound, or ``inf`` for the present.")
     title = traitlets.Unicode(help="Plain text above the plot.")
 
-    _is_taking_view = False  # The notice ``view`` of a page is being handled. Its answer will have all changes.
+    _is_taking_view = False  # True while handling a ``view`` notice, whose response will include all changes.
     _next_still: asyncio.TimerHandle | None = None
 
     def __init__(
@@ -113,7 +121,7 @@ class TimelinePlot(LiveWidget):
         title: str = "",
         layout: LayoutArgument = None,
     ) -> None:
-        # A wrong value is refused before the widget is opened.
+        # Validate the arguments before the widget is opened.
         self._show = _halves_in(show)
         self.window, self.time, self.title = window, time, title
         self._initial_window = self.window
@@ -122,9 +130,10 @@ class TimelinePlot(LiveWidget):
 
     @property
     def timeline(self) -> Timeline:
-        """The part of the run in ``window``, as ``cluster.timeline.between(*plot.window)`` gives it.
+        """The part of the run that is inside ``window``, as a ``Timeline``.
 
-        It does not grow with the run, and it does not depend on ``time``.
+        This is equivalent to ``cluster.timeline.between(*live_plot.window)``. The result does not grow as the run
+        continues, and does not depend on ``time``.
         """
         cluster = self._network_ref()
         if cluster is None:
@@ -132,7 +141,7 @@ class TimelinePlot(LiveWidget):
         return cluster.timeline.between(*self.window)
 
     def close(self) -> None:
-        """Removes the widget from all pages."""
+        """Closes the widget, and removes it from every browser tab that shows it."""
         super().close()
         self._keep_alive = None
 
@@ -141,12 +150,12 @@ class TimelinePlot(LiveWidget):
         self._window_still.forget()
 
     def _keep_final_state(self, writer: FrameWriter, cluster: Network) -> None:
-        """Keeps a cluster that has ended for as long as a page shows it: the user can still select a window."""
+        """Keeps an ended cluster alive while a browser tab shows it, since the user can still select a window."""
         super()._keep_final_state(writer, cluster)
         self._keep_alive = cluster
 
     def _admit(self, page_id: str) -> Page:
-        self._keep_alive = self._network_ref()  # Also if it has ended.
+        self._keep_alive = self._network_ref()  # Even if it has ended.
         return super()._admit(page_id)
 
     # -- the traits, to and from the pages -----------------------------------------------------------------------
@@ -158,9 +167,10 @@ class TimelinePlot(LiveWidget):
         return {**super()._widget_meta(peer_count), "initial_window": list(map(time_as_json, self._initial_window))}
 
     def notify_change(self, change: Any) -> None:
-        """Sends a change to the pages, and then calls the observers.
+        """Sends a change of ``window``, ``time`` or ``title`` to the browser, and then calls the observers.
 
-        This is not an observer itself, because ``unobserve_all`` would then disconnect the plot from its pages.
+        This overrides the traitlets method rather than registering an observer, because ``unobserve_all`` would
+        otherwise disconnect the plot from the browser.
         """
         if change["name"] in ("window", "time", "title") and self.comm is not None:
             self._view_changed()
@@ -172,7 +182,8 @@ class TimelinePlot(LiveWidget):
         self._update_still_when_settled()
 
     def _take_view(self, request: Request) -> None:
-        """Sets the traits that the user has changed on a page. The answer has what the observers have made of them."""
+        """Sets the traits that the user changed in the browser, and responds with their values after the observers ran.
+        """
         problem = ""
         self._is_taking_view = True
         try:
@@ -180,19 +191,19 @@ class TimelinePlot(LiveWidget):
                 try:
                     if name in request:
                         setattr(self, name, request[name])
-                except Exception as error:  # It comes from an observer, and there is no cell to show it.
+                except Exception as error:  # An observer raised it, and there is no cell in which to show it.
                     problem = f"An observer of {name} raised {type(error).__name__}: {error}"
-        finally:  # The page waits for the answer, also if the stop button has ended an observer.
+        finally:  # The browser waits for the response, even if the user interrupted an observer.
             self._is_taking_view = False
             self._reply(request, {"k": "view", "view": self._view_as_json(), "problem": problem})
 
     # -- the still -----------------------------------------------------------------------------------------------
 
     def _update_still_when_settled(self) -> None:
-        """Draws the still once the traits rest. A slider changes them many times a second."""
+        """Redraws the static image once the traits stop changing. A slider can change them many times a second."""
         if self._next_still is not None:
             self._next_still.cancel()
-        with suppress(RuntimeError):  # This thread has no event loop. The end of the next cell draws the still.
+        with suppress(RuntimeError):  # This thread has no event loop. The image is redrawn when the next cell ends.
             self._next_still = asyncio.get_running_loop().call_later(SETTLED, self._show_view_in_still)
 
     def _show_view_in_still(self) -> None:
@@ -205,7 +216,7 @@ class TimelinePlot(LiveWidget):
 
 
 def _halves_in(show: str | Iterable[str] | None) -> list[str]:
-    """Returns the halves of the plot that ``show`` names, from the top."""
+    """Returns the halves of the plot that ``show`` selects, from top to bottom."""
     if show is None:
         return list(HALVES)
 

@@ -1,6 +1,7 @@
-"""The traits ``window`` and ``time`` of ``TimelinePlot``: which values they take, and how they read.
+"""The ``window`` and ``time`` traits of ``TimelinePlot``, which validate and normalise the values assigned to them.
 
-Both take None, but never read as None. A slider cannot take None from a link, and it clips ``inf`` to its maximum.
+Both traits accept None, but store a value with ``inf`` instead. This is because a linked slider cannot accept None,
+whereas it clips ``inf`` to its maximum.
 """
 
 from __future__ import annotations
@@ -20,12 +21,12 @@ PRESENT: Final = math.inf
 
 # Before traitlets 5.10, ``TraitType`` takes no type arguments.
 class WindowTrait(TraitType):  # type: ignore[type-arg]
-    """A stretch of virtual time, which always reads as ``(start, end)``."""
+    """A range of virtual time, which is always stored as ``(start, end)``."""
 
     default_value = WHOLE_RUN
 
     def validate(self, obj: object, value: object) -> Window:
-        """Returns the pair for None, for a number of seconds, or for a pair with open ends."""
+        """Converts None, a number of seconds, or a pair whose ends may be None to ``(start, end)``."""
         if value is None:
             return WHOLE_RUN
         if _is_number(value):
@@ -44,7 +45,7 @@ class WindowTrait(TraitType):  # type: ignore[type-arg]
 
 
 class TimeTrait(TraitType):  # type: ignore[type-arg]
-    """A virtual time, which reads as ``inf`` for the present."""
+    """A virtual time. The present is stored as ``inf``."""
 
     default_value = PRESENT
 
@@ -58,7 +59,7 @@ class TimeTrait(TraitType):  # type: ignore[type-arg]
 
 
 def time_as_json(time: float) -> float | None:
-    """Returns a time for a page. JSON has no infinity, so None stands for it."""
+    """Converts a time to JSON for the browser. JSON has no infinity, so None represents it."""
     return None if time == math.inf else time
 
 
@@ -73,7 +74,7 @@ def _last_seconds(seconds: float) -> Window:
 
 
 def _ends_of(value: Any) -> Window:
-    """Returns the two numbers of a pair, such as a tuple or an array. None is an open end."""
+    """Returns the two numbers in a pair, such as a tuple or an array. None means the start of the run, or no end."""
     is_ordered = hasattr(value, "__len__") and not isinstance(value, str | bytes | Set | Mapping)
     if is_ordered and len(value) == 2 and all(one is None or _is_number(one) for one in value):
         start, end = value
