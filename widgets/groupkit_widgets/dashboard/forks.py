@@ -83,8 +83,7 @@ class ForkActions:
         self._waits_for_first_click = True
 
     def do(self, network: Network, request: Request) -> str:
-        """Performs one action, and returns its lines of code. Clock actions have none, as they do not affect the run.
-        """
+        """Performs one action, and returns its code. Clock actions have none, as they do not affect the run."""
         if request["do"] in CLOCK_ACTIONS:
             self.on_clock.do(network, request)
             if request["do"] != "pace":  # Changing the pace does not count as the first click.

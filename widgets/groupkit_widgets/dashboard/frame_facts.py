@@ -129,8 +129,7 @@ def origin(recording: Recording) -> str:
 
 
 def with_hopeless_elections_explained(feed_lines: JsonList, network: Network) -> JsonList:
-    """Returns the feed lines. If no leader can be elected, the reason is added to each election since the last fault.
-    """
+    """Returns the feed lines. If no leader can be elected, each election since the last fault gets the reason."""
     if not feed_lines:
         return feed_lines
     reason = why_no_leader(network)

@@ -100,8 +100,7 @@ class MessageTracker:
         self._tracked: dict[int, _Tracked] = {}  # Keyed by message number.
 
     def take(self, recorder: Recorder, batch: Batch, rows: Iterable[Row], *, now: float, pace: float) -> MessageNews:
-        """Returns the messages, delays and fates for a frame that contains this ``batch`` and these recorded ``rows``.
-        """
+        """Returns the messages, delays and fates for a frame that has this ``batch`` and these recorded ``rows``."""
         # The order matters: a new message may already be delayed, and a delayed one must not count as having arrived.
         messages = [self._take_message(recorder, message, now, pace) for message in recorder.opened(batch.messages)]
         delays = self._take_delays(rows)

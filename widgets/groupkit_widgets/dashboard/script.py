@@ -199,8 +199,7 @@ class Script:
 
 
 def has_due_events(network: Network) -> bool:
-    """Whether some events of the current moment have not run yet. Times within ``SAME`` of each other count as equal.
-    """
+    """Whether some events of the current moment have not run yet. Times that differ by ``SAME`` or less are equal."""
     world = run_of(network).world
     return bool(world.heap) and world.heap[0][TIME] <= world.now + SAME
 

@@ -182,8 +182,7 @@ class TimelinePlot(LiveWidget):
         self._update_still_when_settled()
 
     def _take_view(self, request: Request) -> None:
-        """Sets the traits that the user changed in the browser, and responds with their values after the observers ran.
-        """
+        """Sets the traits that the user changed, and replies with their values once the observers have run."""
         problem = ""
         self._is_taking_view = True
         try:
