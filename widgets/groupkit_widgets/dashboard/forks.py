@@ -230,7 +230,7 @@ def _faults_of_bar(recording: Timeline, subject: str, start: float, end: float |
                 holds[place] = place if round(one.end, 6) > start or round(one.start, 6) == start else None
     places = sorted(place for place in holds.values() if place is not None)
     if not places:
-        raise LookupError(f"no recorded fault has caused the bar {subject!r} at {start:.4g} s")
+        raise LookupError(f"no recorded fault matches the {subject!r} bar at {start:.4g} s")
     # Prefer the faults that begin with the bar, and among them, those that end closest to ``end``. If a and b are both
     # killed at 1 s, and restart at 2 s and 5 s, then end=2 selects the kill of a, and end=None selects that of b.
     begun = [place for place in places if round(candidates[place].start, 6) == start]

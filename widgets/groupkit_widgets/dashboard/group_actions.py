@@ -65,7 +65,7 @@ class GroupActions:
             case "add_peer":
                 return _add_peer(target, request.get("place"))
             case unknown:
-                raise ValueError(f"a widget cannot do {unknown!r}")
+                raise ValueError(f"a widget cannot perform the action {unknown!r}")
 
     def _write(self, target: _Target, peer: str) -> str:
         """Submits an example command at ``peer``."""
@@ -97,7 +97,7 @@ def _show_next_call(network: Network) -> None:
 
 def _cause_or_repair_fault(target: _Target, verb: str, json_arguments: list[object]) -> str:
     if verb not in VERBS:
-        raise ValueError(f"a widget can call {', '.join(sorted(VERBS))}, not {verb!r}")
+        raise ValueError(f"a widget can only call {', '.join(sorted(VERBS))}, not {verb!r}")
 
     collection = set if verb == "partition" else tuple
     arguments = [_from_json(argument, collection) for argument in json_arguments]
@@ -175,7 +175,7 @@ def _change_members(target: _Target, method: str, peer: str) -> str:
 def _add_peer(target: _Target, place: str | None) -> str:
     """Adds a peer at ``place``, such as a datacentre. The returned code passes the name that the cluster chose."""
     if not isinstance(target.network, Cluster):
-        raise TypeError("peers of a Network join with network.peer(name).groups()")
+        raise TypeError("the dashboard cannot add a peer to a Network: use network.peer(name).groups() in a cell")
 
     peer = target.network.add_peer(place=place)
     return as_python("add_peer", str(peer.id), place, cluster=target.variable)
@@ -199,4 +199,4 @@ def _leader_or_live_peer(network: Network) -> str:
     for name, peer in peers.items():
         if peer["role"] != "down":
             return str(name)
-    raise LookupError("every peer is down: restart one before writing")
+    raise LookupError("every peer is down: restart one first")

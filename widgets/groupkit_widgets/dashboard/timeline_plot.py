@@ -103,7 +103,8 @@ class TimelinePlot(LiveWidget):
     parts: ClassVar[tuple[str, ...]] = ("plot",)
 
     window = WindowTrait(
-        help="The shown seconds, ``(start, end)``. The end ``inf`` is now; with it, a negative start counts from now."
+        help="The time range that is shown, as ``(start, end)`` in virtual seconds. If ``end`` is ``inf``, the range "
+        "extends to the present, and a negative ``start`` is relative to the present."
     )
     time = TimeTrait(help="The virtual time to which the plot is rewound, or ``inf`` for the present.")
     title = traitlets.Unicode(help="Plain text above the plot.")
@@ -137,7 +138,7 @@ class TimelinePlot(LiveWidget):
         """
         cluster = self._network_ref()
         if cluster is None:
-            raise LookupError("the cluster of this plot is gone: keep it in a variable, and make the plot again")
+            raise LookupError("this plot's cluster no longer exists: keep it in a variable, and create the plot again")
         return cluster.timeline.between(*self.window)
 
     def close(self) -> None:
@@ -221,5 +222,5 @@ def _halves_in(show: str | Iterable[str] | None) -> list[str]:
 
     names = list(show) if isinstance(show, Iterable) and not isinstance(show, str) else [show]
     if not names or any(name not in HALVES for name in names):
-        raise ValueError(f"show takes 'leadership' or 'commits', or None for both, not {show!r}")
+        raise ValueError(f"show must be 'leadership' or 'commits', or None for both, not {show!r}")
     return [half for half in HALVES if half in names]

@@ -34,11 +34,11 @@ class WindowTrait(TraitType):  # type: ignore[type-arg]
 
         start, end = _ends_of(value)
         if start > end:
-            raise TraitError(f"window={value!r} starts after its end; write (start, end)")
+            raise TraitError(f"window={value!r} starts after it ends; pass (start, end) in that order")
         if end < 0:
-            raise TraitError(f"window={value!r} ends before the run; for the last 10 seconds, write window=10")
+            raise TraitError(f"window={value!r} ends before the run starts; for the last 10 seconds, pass window=10")
         if start == math.inf:
-            raise TraitError(f"window={value!r} never starts; for the whole run, write window=None")
+            raise TraitError(f"window={value!r} starts at infinity; for the whole run, pass window=None")
 
         counts_from_now = end == math.inf and start > -math.inf
         return (start if counts_from_now else max(0.0, start), end)
@@ -54,7 +54,9 @@ class TimeTrait(TraitType):  # type: ignore[type-arg]
         if value is None:
             return PRESENT
         if not _is_number(value) or value < 0:
-            raise TraitError(f"time takes virtual seconds from 0 on, or None for the present, not {value!r}")
+            raise TraitError(
+                f"time must be a non-negative number of virtual seconds, or None for the present, not {value!r}"
+            )
         return float(value)
 
 
@@ -69,7 +71,7 @@ def _is_number(value: object) -> TypeGuard[float]:
 
 def _last_seconds(seconds: float) -> Window:
     if seconds <= 0:
-        raise TraitError(f"window={seconds!r} would be empty; for the last 10 seconds, write window=10")
+        raise TraitError(f"window={seconds!r} would be empty; for the last 10 seconds, pass window=10")
     return WHOLE_RUN if seconds == math.inf else (-float(seconds), math.inf)
 
 
@@ -81,6 +83,6 @@ def _ends_of(value: Any) -> Window:
         return (0.0 if start is None else float(start), math.inf if end is None else float(end))
 
     raise TraitError(
-        "window takes (start, end) in virtual seconds, a number for the last so many seconds, or None for the whole "
+        "window must be (start, end) in virtual seconds, a number n for the last n seconds, or None for the whole "
         f"run, not {value!r}"
     )
