@@ -94,7 +94,7 @@ class FullFrame(Content, Beginning):
     since: float  # The time of the ``Beginning``.
     oldest: float  # The earliest time that the recorder still has.
     mail: float  # From this time on, the page has every message.
-    outages: JsonObject  # The chart's outage bands, and the sentence that summarises them. See ``outages_as_json``.
+    outages: JsonObject  # The chart's bands, headline and summary sentence, among others. See ``outages_as_json``.
     outline: JsonObject | None  # The chart's summary of the time before ``since``, if earlier rows were omitted.
 
 

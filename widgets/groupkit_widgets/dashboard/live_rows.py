@@ -1,7 +1,7 @@
-"""Builds the *live rows* of an update for the browser: state that is not recorded, such as a peer's election timer.
+"""Builds the *live rows* of an update for the browser, such as the current values of each peer's state machine.
 
-Live rows have the same layout as recorded events (*rows*), but are derived from the *view*, which is the current state
-as returned by ``Network.view``.
+Live rows have the same layout as recorded events (*rows*), but are not in the recording. They are derived from the
+*view*, which is the current state as returned by ``Network.view``.
 """
 
 from __future__ import annotations

@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 ROWS_A_PIECE = 4000  # The number of rows per response. The cluster can run between two responses.
 ROWS_BEFORE = 2000  # This many extra rows are sent, since users tend to rewind step by step.
 MESSAGES_A_PIECE = 2000
-ROWS_AROUND = 1000  # Ballots are counted in up to this many rows on either side of the requested time.
+ROWS_AROUND = 1000  # Ballots are normally counted in up to this many rows on either side of the requested time.
 MESSAGES_AROUND = 5000  # Up to this many messages on either side are searched for votes and for slow messages.
-SECONDS_BEFORE = 2.0  # Messages are sent for up to this many virtual seconds before the requested time.
+SECONDS_BEFORE = 2.0  # A batch of messages starts up to this many virtual seconds before the requested time.
 ROUNDING = 5e-7  # A time from the browser may be too early by this many seconds, because it is rounded.
 
 _row_time = itemgetter(0)  # A row is (time, kind, peer, ...).

@@ -65,7 +65,10 @@ class Script:
     # -- before the action
 
     def run_to_reachable_place(self, network: Network) -> None:
-        """Advances the cluster, by at most a microsecond, to a place that ``sleep`` can reach, unless it must stay."""
+        """Advances the cluster, by at most a microsecond, to a place that ``sleep`` can reach.
+
+        This does nothing if the click has to take effect at the current place; see ``_must_stay``.
+        """
         if self._must_stay(network):
             return
         finish_moment(network.clock)

@@ -18,8 +18,9 @@
 // - `history.group`, `history.steps`: the commit index over time, for the group and for each peer.
 // - `history.titled`: the leaders' bars, for a protocol that has a role such as "primary" instead of "leader".
 // - `history.headline`: the worst problem in the whole run.
-// - `history.sentence`: the worst problems, each as [text, band or null]. The Zoom button zooms to the first band, and
-//   a close-up shows the text of a band that it overlaps. "{duration}" in a text is replaced with the band's length.
+// - `history.sentence`: the lines of the run's summary, each as [text, band or null]. The Zoom button zooms to the
+//   first line's band, and a close-up shows the first line whose band it overlaps. "{duration}" in a text is replaced
+//   with the band's length.
 
 import { MOST_LISTED } from "./chart_lanes.js";
 import { AXIS, GUTTER, MARGIN, compactChart, indexAt } from "./chart_layout.js";
