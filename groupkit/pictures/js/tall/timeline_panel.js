@@ -286,7 +286,7 @@ export class TimelinePanel extends LeadershipPanel {
       return { texts: ["The window is older than what the plot has"], detail };
     }
     if (low < this.overviewFrom) {
-      const detail = `Outages before ${formatTime(this.overviewFrom)} are not marked. plot.timeline has them.`;
+      const detail = `Outages before ${formatTime(this.overviewFrom)} are not marked. Use .timeline to list them.`;
       return { texts: [stretch], detail };
     }
 
