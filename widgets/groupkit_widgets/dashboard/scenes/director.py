@@ -70,8 +70,8 @@ class Director:
         self._elections = ElectionBudget()
         self._series: defaultdict[Call, CallSeries] = defaultdict(CallSeries)
         self._open_calls: dict[Call, CallScene] = {}  # The last single call of each kind, until it has an outcome.
-        self._write: FollowedWrite | None = None  # The last single write, until its final outcome has been told.
-        self._told_of_write: tuple[Fate, str] | None = None  # Its fate and its client's outcome at its last ending.
+        self._write: FollowedWrite | None = None  # The last single write, until its final outcome has been shown.
+        self._told_of_write: tuple[Fate, str] | None = None  # The fate and the outcome that its last ending reported.
         self._last_read: Read | None = None
         self._refused_transfers = RefusedTransfers(facts)
         self._step_downs = StepDowns(facts)
@@ -112,7 +112,7 @@ class Director:
         if self._write is not None and self._scene is None:
             self._resume_write(self._write, may_have_progressed=kind_before in ("won", "repair"))
 
-        # This method runs after every event, so it skips the slower checks unless there can be a new reason for them.
+        # This method runs after every event, so it skips the slower checks unless their results can have changed.
         peers_have_changed = any(row[KIND] in ("state", "fault") for row in rows)
         if peers_have_changed:
             self._refused_transfers.find_leaders()
@@ -169,7 +169,7 @@ class Director:
                 self._cut_to(scene)
 
     def _forget_settled_write(self) -> None:
-        """Drops the ending of a write that is over, because a newer request has the viewer's attention."""
+        """Stops following a settled write, so that its ending does not replace the captions of a newer request."""
         if self._write is not None and self._write.is_settled and self._kind != "write":
             self._write = None
 

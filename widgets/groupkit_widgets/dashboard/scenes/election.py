@@ -75,7 +75,7 @@ class Election(Scene):
         self.can_be_won = facts.reach(first.peer).is_majority
         self._in_any_round = {first.peer}
         self._expects_rivals = False  # Whether several peers are about to win the pre-vote.
-        self._is_decided = False  # Set at the end of the scene, unless a candidate may still win.
+        self._is_decided = False  # Set at the end if voting has stopped and all candidates are still running.
         self._begin_round(first)
 
     def _begin_round(self, first: Candidacy) -> None:

@@ -40,7 +40,7 @@ class Fate(Enum):
 
 
 class Decision(NamedTuple):
-    """The commit that decided the fate of an entry. The ``leader`` committed an entry of ``term``."""
+    """The commit that decided the fate of an entry: ``leader`` had committed up to an entry of ``term``."""
 
     leader: str
     term: int
@@ -140,7 +140,7 @@ class FollowedWrite:
 
     @property
     def is_settled(self) -> bool:
-        """Whether the client has a result or an error, and no log has an entry that may still be committed."""
+        """Whether the client has a result or an error, and no log has an undecided entry of this write."""
         return bool(self.outcome) and not (self.fate is Fate.OPEN and self.open_holders())
 
     @property
@@ -158,7 +158,7 @@ class FollowedWrite:
 
     @property
     def has_waiting_client(self) -> bool:
-        """Whether the client awaits the commit. A call of ``feed`` returns as soon as the entry is in a log."""
+        """Whether the request waits for the commit. ``feed`` does not: it returns once the entry is in a log."""
         return not getattr(self._submission, "verb", "").startswith("feed")
 
     def holds(self, name: str, entry: WrittenEntry) -> bool:

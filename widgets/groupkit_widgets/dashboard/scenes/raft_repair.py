@@ -110,7 +110,7 @@ class RaftRepair(Repair):
             case Step.CHECK if self._steps.is_crowd:
                 return f"The leader {leader} checks their logs, such as that of {who}: {self._question()}"
             case Step.CHECK:
-                # It is not yet known which peers are early.
+                # It is not yet known which peers are early, so the caption is about all of them.
                 logs = by_number(gap.peers, _logs_of(gap.peers), "their logs")
                 return f"The leader {leader} checks {logs}: {self._question()}"
             case Step.REFUSAL if gap.surplus:
@@ -150,7 +150,7 @@ class RaftRepair(Repair):
     def _about_entries(self) -> str:
         gap, leader = self.gap, self.leader
         entries = self.new_entries(self._steps.sent_entries or None)
-        # A client's write may have come first instead.
+        # The entry that replaces the surplus is usually an empty one, but it can also be a client's write.
         if not gap.missing and is_empty_entry(self.facts.peers[gap.leader].log, self.goal):
             rule = "A follower drops an entry only for another one"
             return f"{rule}. So {leader} adds {self.new_entries()}, to replace {gap.surplus_text}."

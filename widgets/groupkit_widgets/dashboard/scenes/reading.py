@@ -16,8 +16,8 @@ WORDS_PER_SECOND = 4.0  # 240 words a minute
 MAX_CAPTION_SECONDS = MAX_WORDS / WORDS_PER_SECOND
 MARGIN_SECONDS = 0.25  # The next event comes at least this long after the caption has been read.
 MIN_GAP = 1e-9  # In virtual seconds. An event that is due immediately would otherwise result in a pace of 0.
-# The time in which a nearly paused clock covers READING_FLIGHTS. It is long enough for several captions, so that a
-# scene still shows its opening sentence after the notices that have covered it.
+# The wall-clock time in which a nearly paused clock covers READING_FLIGHTS. It is long enough for several captions, so
+# that a scene still shows its opening sentence after the notices that have covered it.
 NEARLY_PAUSED_SECONDS = 4 * MAX_CAPTION_SECONDS
 
 

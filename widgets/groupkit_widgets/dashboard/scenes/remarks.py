@@ -67,7 +67,7 @@ class Remarks:
         return sentence
 
     def _last_sentence(self) -> Sentence | None:
-        """Returns as much of the last words as is still true. The viewer would have no time to read anything new."""
+        """Returns the unchanged start of the last words. At full speed, there is no time to read anything new."""
         if self._last_words is None:
             return None
         wording, original = self._last_words
@@ -86,7 +86,7 @@ class Remarks:
             self._interrupted = interrupting.sentence()
 
     def conclude(self, ending: Wording) -> None:
-        """Tells the ending of a scene, if it has one. Under random faults, it is shown without slowing the clock."""
+        """Shows the ending of a scene, if it has one. Under random faults, it is shown without slowing the clock."""
         if ending() is not None:
             self._leave_in_view(ending)
             self.tell(ending)

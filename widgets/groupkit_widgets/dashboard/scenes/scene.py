@@ -8,8 +8,8 @@ These invariants hold for every scene:
 
 - It changes only when the director calls it, and it never changes the run or the clock.
 - It has a ``deadline``, so the clock does not stay slow while waiting for an event that never comes.
-- ``sentence`` is true at the time of the call. It contains no count that changes with each message, because every
-  change gives the viewer a new caption to read.
+- ``sentence`` is true at the time of the call. Its text contains no count that changes with each message, because
+  every change gives the viewer a new caption to read.
 - ``ending`` is also true at the time of the call. It can stay in view for minutes, and is called again for each update.
   Statements in the past tense are recorded in ``finish``. Statements in the present tense are looked up in each call,
   and are left out once they are false.

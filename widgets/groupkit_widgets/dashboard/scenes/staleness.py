@@ -50,7 +50,10 @@ def applied_index(facts: Facts, name: str) -> int:
 
 
 def ask(facts: Facts, name: str, query: object) -> Witness | None:
-    """Queries the state machine of a peer. Returns None if the peer is down, or its machine is a user's or refuses."""
+    """Queries the state machine of a peer.
+
+    Returns None if the peer is down, if its state machine is not a built-in one, or if the query is invalid.
+    """
     host = facts.live_hosts().get(name)
     if host is not None and type(host.replica.machine) in MACHINES.values():
         with suppress(TypeError):  # The client that made the read receives this error.
