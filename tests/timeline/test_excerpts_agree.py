@@ -5,6 +5,7 @@ import json
 import pickle
 import sys
 from functools import cache
+from pathlib import Path
 from random import Random
 
 import pytest
@@ -229,6 +230,13 @@ async def test_an_early_window_makes_no_more_calls_in_a_longer_run():
     short = count_calls(cluster.timeline)
     await cluster.clock.advance(100)
     assert count_calls(cluster.timeline) < 1.2 * short
+
+
+@virtual
+async def test_an_excerpt_that_an_earlier_release_has_saved_keeps_its_outages():
+    stored = Timeline.load(Path(__file__).parents[1] / "data" / "0.16.0" / "excerpt.jsonl.gz")
+    assert_agrees(stored, (await leader_fails("slow_disk")).timeline)
+    assert len(stored.outages()) == 1
 
 
 def test_every_field_of_an_outage_is_checked_in_a_file():
