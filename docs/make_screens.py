@@ -49,10 +49,12 @@ def beside_the_cells(lab: Lab, path: Path) -> None:
     notebook.command("application:toggle-left-area")
     notebook.run_cell(0)
     notebook.locator(".gk[data-leader]:not([data-leader=''])").wait_for()
-    lab.page.wait_for_timeout(5000)  # the heartbeats arrive, and the client writes
+    notebook.locator(".gk-change:empty").wait_for(timeout=60_000)  # slow motion has finished with the election
+    lab.page.wait_for_timeout(2500)  # the client writes
     notebook.run_cell(1, wait=False)  # or the election may be over before the next cell awaits it
     notebook.run_cell(2)
-    lab.page.wait_for_timeout(3500)
+    notebook.locator(".gk-change:empty").wait_for(timeout=60_000)
+    lab.page.wait_for_timeout(2000)
     notebook.run_cell(3)
     notebook.outputs()  # waits until they are drawn
     lab.page.mouse.move(0, 0)
