@@ -76,7 +76,8 @@ def test_waiting_while_the_clock_is_paused_gives_one_hint_a_pause(caplog: pytest
             assert len(caplog.messages) == reported
             cluster.clock.resume()
             await waiting
-        assert caplog.messages[0].startswith(f"still waiting for execute() on {leader}, and the clock is paused: clock")
+        hint = f"still waiting for execute() on {leader}, and the clock is paused: call clock.resume()"
+        assert caplog.messages[0].startswith(hint)
 
     in_wall_time(main)
 

@@ -286,9 +286,11 @@ class HealthReader:
             yield "the voters change"
         elif any(peer.role and name not in (*voters, *self._past.removed) for name, peer in self.state.peers.items()):
             yield counted(len(voters), "voter")  # Some peers are not voters, so the peer count would mislead.
-        # With named voters, a rival candidate still counts: it follows the leader as soon as it hears from it.
-        is_bonded = self.meta.get("quorum") == "bonded"
-        connected, count = quorum(self.state, leader, self.meta, as_leader=is_bonded)
+        # A voter that has given up on the leader is not a spare. The loser of the election is one, however: it remains
+        # a candidate only until the winner's first message arrives.
+        term = self.state.peers[leader].term
+        has_loser = any(peer.role == "candidate" and peer.term == term for peer in self.state.peers.values())
+        connected, count = quorum(self.state, leader, self.meta, as_leader=self._bonded or not has_loser)
         if connected == count // 2 + 1:
             yield AT_THE_LIMIT
 

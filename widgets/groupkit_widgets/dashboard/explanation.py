@@ -13,7 +13,7 @@ import math
 import weakref
 from collections.abc import Callable
 
-from groupkit import Network, fork
+from groupkit import GroupkitError, Network, fork
 from groupkit.cluster.network import run_of
 from groupkit.cluster.replays.playback import Call, check_repeatable
 from groupkit.cluster.replays.replay import check_timeline, forget_known_errors
@@ -37,7 +37,7 @@ CHECK_INTERVAL = 0.01  # The replay checks this often whether the last scene is 
 _checked_calls: weakref.WeakKeyDictionary[Network, int] = weakref.WeakKeyDictionary()
 
 
-class NothingToExplain(LookupError):
+class NothingToExplain(LookupError, GroupkitError):
     """Nothing happened near the time that the user has chosen."""
 
 
