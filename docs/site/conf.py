@@ -145,10 +145,11 @@ def changed(app, env, added, changed, removed):
 
 
 def mark_examples(app, what, name, thing, options, lines):
-    """In a docstring, a paragraph that is indented is code."""
+    """Marks each indented paragraph of a docstring as code, unless it continues a list item or a field."""
+    continued = (" ", "- ", ":param ", ":returns: ", ":raises ")
     written = ""
     for place, line in enumerate([*lines]):
-        if line.startswith("    ") and not lines[place - 1] and not written.startswith((" ", "- ")):
+        if line.startswith("    ") and not lines[place - 1] and not written.startswith(continued):
             lines[place - 1] = "\n::\n"
         written = line or written
     lines[:] = "\n".join(lines).split("\n")
