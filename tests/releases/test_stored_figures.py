@@ -16,4 +16,9 @@ STORED = {release: json.loads((folder_of(release) / "facts.json").read_text(enco
 def test_a_pickled_figure_is_drawn_zoomed_and_cleared(release, name):
     if matplotlib.__version__ != STORED[release]["matplotlib"]:
         pytest.skip("matplotlib opens only its own pickles")
-    assert facts_of(release, name) == STORED[release]["figures"][name]
+    assert without_in_all(facts_of(release, name)) == without_in_all(STORED[release]["figures"][name])
+
+
+def without_in_all(facts):
+    """Undoes a corrected label: since 0.16, the length of an outage or a wait that a figure cuts has "in all"."""
+    return json.loads(json.dumps(facts).replace(" in all", ""))
