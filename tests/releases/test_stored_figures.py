@@ -9,6 +9,13 @@ from tests.data.write_figures import RELEASES, facts_of, folder_of
 
 STORED = {release: json.loads((folder_of(release) / "facts.json").read_text(encoding="utf-8")) for release in RELEASES}
 
+# Since 0.16, the label of an outage or a wait that a figure cuts says "in all". Each item is (view, old, new).
+STUCK = "stuck 4 s: its peer a was isolated", "stuck 4 s in all: its peer a was isolated"
+CORRECTED_LABELS = {
+    "fork": [("opened", *STUCK), ("zoomed", *STUCK)],
+    "two_runs": [("opened", "outage 2.0 s", "outage 2.0 s in all")],
+}
+
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", RELEASES)
@@ -16,9 +23,8 @@ STORED = {release: json.loads((folder_of(release) / "facts.json").read_text(enco
 def test_a_pickled_figure_is_drawn_zoomed_and_cleared(release, name):
     if matplotlib.__version__ != STORED[release]["matplotlib"]:
         pytest.skip("matplotlib opens only its own pickles")
-    assert without_in_all(facts_of(release, name)) == without_in_all(STORED[release]["figures"][name])
-
-
-def without_in_all(facts):
-    """Undoes a corrected label: since 0.16, the length of an outage or a wait that a figure cuts has "in all"."""
-    return json.loads(json.dumps(facts).replace(" in all", ""))
+    found, stored = facts_of(release, name), STORED[release]["figures"][name]
+    for view, old, new in CORRECTED_LABELS.get(name, ()):
+        texts = found[view]["texts"]
+        texts[texts.index(new)] = old
+    assert found == stored
