@@ -91,6 +91,12 @@ def test_a_test_runs_with_each_seed_up_to_the_first_that_fails(tmp_path: Path) -
     assert "3 passed" in pytest_in(tmp_path, "--groupkit-seed", "0-1", "-k", "storm or numbers")
 
 
+@pytest.mark.parametrize("text", ["many", "", "9-3", "-1", "1.5", "1-2-3"])
+def test_an_invalid_seed_option_shows_the_value_and_the_accepted_forms(text, pytestconfig):
+    with pytest.raises(pytest.UsageError, match=re.escape(f"a range such as 0-999, not {text!r}")):
+        pytestconfig._parser.parse([f"--groupkit-seed={text}"])
+
+
 @pytest.mark.slow
 def test_marks_that_would_not_do_what_they_say_are_refused(tmp_path: Path) -> None:
     (tmp_path / "conftest.py").write_text(CONFTEST, encoding="utf-8")

@@ -31,6 +31,7 @@ from groupkit.exercises.grading.file_grading import LIMIT, grade_file
 from groupkit.exercises.grading.handed_out import classes_in
 from groupkit.internal.console import print_any_text
 from groupkit.internal.whole_files import write_whole
+from groupkit.timeline.sentences import counted
 
 PROGRAM = "groupkit exercises"
 EXERCISES = f"{', '.join(ALL)}; or your own exercise, such as my.py:lock"
@@ -218,9 +219,11 @@ def _save_tables(path: Path, course: submissions.Course, marks: list[class_gradi
     """
     path = tables.save_table(path, tables.grades(course, marks, points))
     not_graded = sum(mark.result.grade["score"] is None for mark in marks)
-    print(f"{path}: {len(marks)} submissions{f', {not_graded} of them without a grade' if not_graded else ''}")
+    without_grade = f", {not_graded} of them without a grade" if not_graded else ""
+    print(f"{path}: {counted(len(marks), 'submission')}{without_grade}")
     rows = tables.files(course, marks)
-    print(f"{tables.save_table(path.with_stem(f'{path.stem}-files'), rows)}: the outcome for {len(rows) - 1} files")
+    files_path = tables.save_table(path.with_stem(f"{path.stem}-files"), rows)
+    print(f"{files_path}: the outcome for {counted(len(rows) - 1, 'file')}")
     for file, why in course.others.items():  # files that belong to no submission
         if why != submissions.OF_THE_SYSTEM:  # hidden and operating system files are not worth reporting
             print(f"  {file} {why}")

@@ -92,7 +92,7 @@ def test_grades_go_to_another_file_if_the_table_cannot_be_written(tmp_path, monk
     monkeypatch.setattr(class_grading, "grade_all", grade_all)
     assert command.main(["class", "disk", "all.zip"]) == 0
     printed = capsys.readouterr()
-    assert "grades.csv cannot be written" in printed.err and "\ngrades-3.csv: 1 submissions" in printed.out
+    assert "grades.csv cannot be written" in printed.err and "\ngrades-3.csv: 1 submission," in printed.out
     assert b"ann,,why" in Path("grades-3.csv").read_bytes() and Path("grades-2.csv").read_bytes() == b"older"
     with pytest.raises(SystemExit):
         command.main(["class", "disk", "all.zip"])

@@ -277,7 +277,10 @@ class _Candidates:
         """Returns a message that lists these classes, and asks the lecturer to choose one."""
         example = ",".join(["Name"] * len(self.exercise.takes))
         file = Path(self.loaded.path).name
-        return f"defines {', '.join(dict.fromkeys(names))}. Specify what to grade, as in {file}:{example}"
+        return (
+            f"defines {', '.join(dict.fromkeys(names))}. Specify what to grade, as in {file}:{example} "
+            f"(or --class {example} if you are grading all submissions)"
+        )
 
 
 def _may_have(cls: type, name: str) -> bool:

@@ -202,3 +202,4 @@ def test_a_class_gets_its_known_marks(layout, tmp_path, monkeypatch):
     assert command.main(["class", "timeout", "all.zip", "--file", "lab-2.*", "--class", "Mine"]) == 0
     _, points, reasons, *_ = zip(*table("grades.csv")[1:])
     assert points == ("", "10", "0", "") and "the grader skipped" in reasons[0] and "defines Own" in reasons[3]
+    assert "--class Name" in reasons[3]  # This command does not accept the other notation, file.py:Name.
