@@ -262,7 +262,8 @@ def check_readers(timeline: Timeline) -> None:
     with warnings.catch_warnings():
         warnings.filterwarnings("ignore", r"outages\(\) finds no outage of these nodes")  # some have no leader
         frames = {name: getattr(timeline, name)() for name in FRAMES}
-    assert frames["events"]["kind"].tolist() == [kind for kind in kinds if kind not in schema.UNCOUNTED]
+    _, restated = timeline.meta.get("restated", (0, 0))  # An excerpt begins with rows that describe its initial state.
+    assert frames["events"]["kind"].tolist() == [kind for kind in kinds[restated:] if kind not in schema.UNCOUNTED]
     assert frames["events"]["text"].str.len().all()
     assert len(frames["elections"]) == kinds.count("election")
     assert len(frames["votes"]) == kinds.count("vote") + kinds.count("election")
