@@ -11,6 +11,7 @@
 - ``progress.py``: shows a progress bar when a call takes a long time.
 - ``signal_errors.py``: makes an exception from a signal handler abort a sweep or a storm, instead of being recorded as
   the result of a run.
+- ``report_layout.py``: wraps the paragraphs and aligns the tables of printed reports.
 - ``formulas.py``: stops MathJax from rendering user text as a formula.
 - ``garbage.py``: pauses the garbage collector.
 - ``whole_files.py``: writes files atomically.
