@@ -30,6 +30,18 @@ class Replay(SavedWidget):
         The run to play, such as ``cluster.timeline`` or ``Timeline.load(path)``.
     layout : ipywidgets.Layout or dict, optional
         The widget's layout, as for any other ipywidget.
+
+    Examples
+    --------
+    Record a crash of the leader, and play it back:
+
+    >>> from groupkit import Cluster
+    >>> from groupkit_widgets import Replay
+    >>> cluster = Cluster(3, seed=7)
+    >>> await cluster.clock.advance(5)
+    >>> cluster.kill(cluster.leader())
+    >>> await cluster.clock.advance(5)
+    >>> Replay(cluster.timeline)
     """
 
     _esm = bundle("replay.min.js")

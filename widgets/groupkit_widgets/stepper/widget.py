@@ -48,11 +48,11 @@ class Stepper(Stepping, SavedWidget):
 
     Examples
     --------
-    Allow peers to vote twice in a term, and try to elect two leaders::
+    Allow peers to vote twice in a term, and try to elect two leaders:
 
-        from groupkit import Rules
-
-        Stepper(rules=Rules().without("one_vote_a_term", "pre_vote"), timers=2)
+    >>> from groupkit import Rules
+    >>> from groupkit_widgets import Stepper
+    >>> Stepper(rules=Rules().without("one_vote_a_term", "pre_vote"), timers=2)
     """
 
     _esm = bundle("stepper.min.js")
