@@ -1,4 +1,4 @@
-"""Adds two faults of links to a copy of groupkit, by the steps of CONTRIBUTING.md and no others."""
+"""Adds two faults of links to a copy of groupkit, by the steps of docs/contributing/extending.md and no others."""
 
 import os
 import re
@@ -54,7 +54,7 @@ def line_up(world): _cut_as_described(world, "line_up", None, tuple(sorted(world
 
 
 def test_these_are_the_documented_steps():
-    section = (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8").partition("## How to add a fault")[2]
+    section = (ROOT / "docs/contributing/extending.md").read_text(encoding="utf-8").partition("## Add a fault")[2]
     assert re.findall(r"^\| \d\..*? \| `(\S+)` \|", section, re.MULTILINE) == list(STEPS)
     assert "_cut_as_described" in section and "EACH_OTHER_PEER" in section
 

@@ -9,5 +9,5 @@ the helper methods, called *steps*, that the runs are built from (``steps.py``).
 appear in grades, so students read them.
 
 A run must not depend on how a solution names its messages, or on its timers. After making a change, run
-``python -m tests.exercises.mutation`` (see CONTRIBUTING.md).
+``python -m tests.exercises.mutation`` (see docs/contributing/testing.md).
 """
