@@ -71,6 +71,17 @@ DARK = Theme(
     rule="#555b66",
 )
 
+# The fill colour of each phase of an outage, in both themes. Text on these colours uses ``on_term``.
+PHASE_COLOURS: Final = {
+    "no_majority": "#eba7a0",
+    "reconnecting": TERMS[3],
+    "old_leader": TERMS[1],
+    "timeout": "#aeb9cb",
+    "failed_election": TERMS[2],
+    "election": TERMS[0],
+    "unknown": LIGHT.none,
+}
+
 # The CSS for an alert in HTML. It sets its own background, since no red is legible on both white and dark grey.
 ALARM: Final = f"color:#fff;background:{LIGHT.red};border-radius:3px;padding:0 .4em"
 

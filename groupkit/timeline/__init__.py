@@ -14,5 +14,6 @@ lists the fields of each kind of row. Then read ``timeline.py``, which defines t
 - ``protocols.py``: the differences between a recording of the built-in Raft and one of a user's protocol.
 - ``verbs.py``: the descriptions of all faults and repairs.
 - ``analysis/``: facts derived from the rows, such as the state at a given time, and who was the leader when.
+- ``postmortem/``: the sentences and the card of ``Timeline.explain``.
 - ``content/``: what plots and widgets show about a run, independent of layout. ``groupkit/pictures/`` draws it.
 """
