@@ -17,7 +17,7 @@ PeerFaults = Mapping[str, tuple[Any, ...]]  # a peer's active faults: verb -> re
 # ``peer_row`` and ``world_row`` specify the arguments that are recorded for a fault of one peer, and for a fault of the
 # whole network. ``Description`` explains all the fields.
 RAFT_VERBS: Final[dict[str, Description]] = {
-    "timeout_now": Description(peer_row="", menu=("Let its election timer run out",)),  # "": no arguments
+    "timeout_now": Description(peer_row="", menu=("Expire election timer",)),  # "": no arguments
     "align_timers": Description(world_row="due+", acts_on="network"),  # "due+": one or more pairs (peer, deadline)
     "spread_timers": Description(world_row="due+", acts_on="network"),
     "fail_disk": Description(

@@ -191,7 +191,7 @@ def test_the_latency_of_all_links_is_changed_and_the_line_on_timings_follows(not
     assert nb.outputs()[1].count("(0.6, 0.9)") == 2
     assert nb.locator("[data-odd=true]").count() == 0, "all alike: none is dashed"
     nb.locator("[data-bond='a-b']").click(button="right")
-    nb.click("Lose half")
+    nb.click("Packet loss")
     wait_attribute(nb, "[data-bond='a-b']", "data-odd", "true")
     nb.locator("[data-bond='a-b']").click(button="right")
     nb.click("Same settings as the other links")
@@ -209,7 +209,7 @@ def test_the_latency_of_all_links_is_changed_and_the_line_on_timings_follows(not
 def test_a_cell_with_other_times_builds_such_a_group(notebook):
     nb = led_dashboard(notebook, "", "cluster.seed, len(cluster), cluster['a'].group.config().heartbeat_interval")
     open_drawer(nb)
-    nb.click("Cell with other times")
+    nb.click("Cell with other timings")
     nb.locator(".gk-script").wait_for()
     text = nb.locator(".gk-script").input_value()
     assert "heartbeat_interval=0.5,\n" in text and "cluster = Cluster(5, machine=Counter, config=config, seed=7" in text

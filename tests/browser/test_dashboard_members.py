@@ -25,7 +25,7 @@ def test_a_peer_is_added_and_gets_a_vote(notebook):
     nb.wait_text(".gk-sentences li", "the voters are a b c d f now")
     wait_attribute(nb, "[data-peer='e']", "data-role", "observer")
     nb.locator("[data-peer='e']").first.click(button="right")
-    choose(nb, "Give it a vote")
+    choose(nb, "Add to voters")
     nb.wait_text(".gk-sentences li", "the voters are a b c d e f now")
 
 

@@ -50,7 +50,7 @@ def test_it_marks_what_it_lacks_and_shows_the_last_messages_after_an_hour(notebo
     nb.locator(f"{NOTE}:empty").wait_for(state="attached")
     for _ in range(5):
         nb.click_on("[aria-label='Show more time']")
-    nb.wait_text(NOTE, "those in the shade are left out")
+    nb.wait_text(NOTE, "not shown in the shaded area")
     nb.run_cell(1)
     nb.wait_text(NOTE, r"none was sent after 2\.00 s")
     wait_for_messages(nb)

@@ -62,7 +62,7 @@ def test_after_a_reload_one_can_look_back_to_the_beginning_once_the_kernel_has_t
     nb.wait_text(LEADER, "term [0-9]+")
     keep_busy(nb, 2)
     nb.locator(".gk-timeline").press("Home")
-    nb.wait_text(".gk-badge", "no answer from the kernel yet, older events load later")
+    nb.wait_text(".gk-badge", "no response from the kernel yet, older events load later")
     let_go(nb)
     wait_attribute(nb, ".gk", "data-now", "0.000000")
     assert nb.text(LEADER) == "No leader yet"

@@ -137,10 +137,10 @@ def test_the_lecture_with_two_leaders_by_clicks(notebook, haste):
     nb.locator(".gk:fullscreen").wait_for()
     at(value(nb, LEADER, "data-leader"), "Write a command here")
     hear("is committed")
-    at("d", "Read here, weakly")
+    at("d", "Weak read")
     hear("answered 1 at once. That was stale: . would have answered 2")
     nb.screenshot("lecture-weak", ".gk")
-    at("d", "Read here")
+    at("d", "Strong read")
     hear("Am I still your leader", "d counts the answers", "so the read waits. d would answer 1, but . already has 2")
     nb.screenshot("lecture-waits", ".gk")
 

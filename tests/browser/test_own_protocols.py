@@ -6,7 +6,7 @@ from tests.browser.dashboards import value, wait_attribute
 
 pytestmark = pytest.mark.browser
 
-MENU = ["Kill", "Freeze", "Isolate", "Pick, to split off", "Other actions…"]
+MENU = ["Kill", "Freeze", "Isolate", "Select for partition", "Other actions…"]
 
 HEARTBEAT = """
 from groupkit import Cluster, Node

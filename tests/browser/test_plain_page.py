@@ -107,11 +107,11 @@ def test_a_dashboard_has_no_words_of_raft(page):
     assert page.locator("[data-peer=y]").get_attribute("aria-label").startswith("y: down. ")
     page.locator("[data-peer=x]").press("m")
     assert page.locator(".gk-menu button").all_inner_texts() == [
-        "Kill", "Freeze", "Isolate", "Pick, to split off", "Other actions…",
+        "Kill", "Freeze", "Isolate", "Select for partition", "Other actions…",
     ]  # fmt: skip
     page.get_by_text("Other actions…").click()
     assert page.locator(".gk-menu button").all_inner_texts() == [
-        "Slow its clock to half the speed", "Slow its disk to 1 s a write", "Let its disk sync 30 s late",
+        "Slow clock (half speed)", "Slow disk (1 s per write)", "Unsynced disk (syncs 30 s late)",
     ]  # fmt: skip
     page.keyboard.press("Escape")
     page.locator("[data-message='7']").press("Enter")

@@ -103,7 +103,7 @@ def test_after_a_click_in_a_picture_the_keys_of_the_notebook_go_to_the_selected_
     state("paused")
     assert value(nb, peer, "data-role") == "down"
     nb.locator(peer).click(button="right")
-    nb.click("Pick, to split off")
+    nb.click("Select for partition")
     nb.page.keyboard.press("Escape")  # or the next keys would pick, too
     nb.page.keyboard.press("Space")
     state("live")

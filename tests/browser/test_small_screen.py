@@ -30,12 +30,12 @@ def test_a_lesson_on_a_laptop(notebook):
     nb.page.wait_for_function(IN_VIEW, arg=".gk-side .gk-logs")
     nb.locator("[data-peer=d]").click(button="right")
     nb.click("Other actions")
-    nb.click("Slow its clock")
+    nb.click("Slow clock")
     nb.run_cell(1)
     nb.page.locator(".widget-label", has_text="mine").wait_for()
     nb.page.wait_for_function(IN_VIEW, arg=".gk-side .gk-timeline")
     nb.locator("[data-peer=d]").click(button="right")
-    nb.click("Let its clock run at normal speed")
+    nb.click("Restore clock speed")
 
     nb.click("Pause")
     for peer in "bcd":  # d leads: a write in its log would never be given up

@@ -50,7 +50,7 @@ def test_text_between_dollar_signs_becomes_no_formula(notebook):
 
 def test_the_feed_keeps_whole_commands_equal_lines_and_its_filter(notebook):
     nb = led_dashboard(notebook, "cluster.freeze('a')\ncluster.add_peer()", build=WRITES)
-    nb.locator("[aria-label='Which peer']").select_option("a")
+    nb.locator("[aria-label='Filter by peer']").select_option("a")
     nb.run_cell(1)
     nb.wait_text(".gk-what", "a was frozen")
     writes = [f"a receives ={{'x': {n}}} from a client" for n in (1, 3, 2, 1)]

@@ -119,7 +119,7 @@ def test_without_javascript_it_shows_the_commit_plot(minute: Timeline) -> None:
     assert still.still(minute) in before_scripts
     drawn = ET.fromstring(still.still(minute))
     words = " ".join(drawn.itertext())
-    assert "committed index" in words and re.search("[a-e] leads term 2", words) and "split a b | c d e" in words
+    assert "commit index" in words and re.search("[a-e] leads term 2", words) and "split a b | c d e" in words
     assert {"stroke-leader1", "stroke-leader2"} <= {e.get("class") for e in drawn.iter()}, "the line of the commits"
     assert "d down" in words and [e for e in drawn.iter() if e.get("class") == "fill-band"]
 

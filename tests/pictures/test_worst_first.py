@@ -135,7 +135,7 @@ def test_a_client_that_gets_its_errors_at_once_is_not_stuck(takes, word):
         fail(call(story.at(10 + number / 2), number, client=1).at(story.t + takes), number)
     call(story.at(15), 10, client=1).at(15.01)
     assert lines(story.timeline)[0].startswith(f"A client is {word} for 5.0 s, since 10 s")
-    assert [sign.text for sign in client_signs(story.timeline)] == ["client at b: calls fail"], (
+    assert [sign.text for sign in client_signs(story.timeline)] == ["client at b: failing"], (
         "the band has the one number"
     )
     assert lines(story.at(16).timeline)[0].startswith("A client is stuck"), "its newest call has no answer"
@@ -143,9 +143,11 @@ def test_a_client_that_gets_its_errors_at_once_is_not_stuck(takes, word):
 
 def test_the_call_of_a_cell_is_stuck_only_until_its_error():
     story = call(led().at(10), 1).at(13)
-    assert health_of(story.timeline).rests[-1] == "a call is stuck"
+    assert health_of(story.timeline).rests[-1] == "a request is stuck"
     timeline = fail(story, 1).at(13.5).timeline
-    assert health_of(timeline).level == "well" and lines(timeline)[0].startswith("A call was stuck for 3.0 s at 10 s")
+    assert health_of(timeline).level == "well" and lines(timeline)[0].startswith(
+        "A request was stuck for 3.0 s at 10 s"
+    )
 
 
 def test_a_wait_that_began_in_an_outage_has_the_number_of_its_band():

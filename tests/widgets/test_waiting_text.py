@@ -21,5 +21,5 @@ def test_a_front_end_that_hides_its_kernel_does_not_call_it_dead():
     at_first, (busy, idle, missing, hidden) = json.loads(printed)
 
     assert all("is busy" in text for text in [*at_first, busy])
-    assert "does not answer" in idle and "does not answer" in missing
+    assert "is not responding" in idle and "is not responding" in missing
     assert "when the running cell ends" in hidden

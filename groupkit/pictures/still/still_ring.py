@@ -75,7 +75,7 @@ def ring_elements(timeline: Recording, health: Health, clients: Sequence[ClientS
         if inside:
             elements.append(svg.element(_name(name, peer, spots[name] - 0.45j * radius * has_value, radius, leads)))
     if has_values and count <= MOST_WITH_VALUES:
-        elements.append(svg.element(Label("counters" if counters else "#: committed index", 60, 50, "quiet")))
+        elements.append(svg.element(Label("counters" if counters else "#: commit index", 60, 50, "quiet")))
     for row, sign in enumerate(sorted(clients, key=lambda sign: -sign.waited)[:MOST_CLIENTS]):
         elements.append(svg.element(Label(sign.text, 12, HEIGHT - 14 - LINE * row, "quiet", "left", 10.5)))
     return elements
@@ -161,7 +161,7 @@ def _facts(name: str, peers: dict[str, PeerState], health: Health) -> Iterator[t
     if name in health.signs:
         yield health.signs[name], "amber_text"
     if name in health.removed:
-        yield "no voter", "quiet"
+        yield "non-voter", "quiet"
     elif peer.role != "down":
         if peer.role not in (*QUIET_ROLES, "leader", ""):  # A user-defined role, which has no symbol.
             yield short_name(peer.role), "ink"

@@ -45,7 +45,7 @@ class Band:
     stall: StartAndEnd | None = None
 
     # Only for waits.
-    noun: str = ""  # "client" or "call".
+    noun: str = ""  # "client" or "request".
     word: str = ""  # "stuck" or "failing".
     is_failing: bool = False  # Requests fail immediately, rather than hanging.
     grade: Grade = "marked"

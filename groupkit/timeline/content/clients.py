@@ -63,7 +63,7 @@ class ClientSign(NamedTuple):
         """The label, such as ``client at b: waits 1.2 s``. If requests are failing, it does not show a duration."""
         who = f"{self.name} at {self.peer}"
         if self.fails:
-            return f"{who}: calls fail"
+            return f"{who}: failing"
         if not self.waited:
             return who
         return f"{who}: {'wait' if self.clients > 1 else 'waits'} {duration_text(self.waited)}"
@@ -152,7 +152,7 @@ class Clients:
                 at_peers.setdefault(peer, {})[number] = since
         signs = []
         for peer, clients in sorted(at_peers.items()):
-            name = f"{len(clients)} clients" if len(clients) > 1 else "call" if 0 in clients else "client"
+            name = f"{len(clients)} clients" if len(clients) > 1 else "request" if 0 in clients else "client"
             failures = [
                 began for number in clients if number and (began := self.states[number].fails_since) is not None
             ]

@@ -159,8 +159,6 @@ def role_texts(role: Role) -> list[str]:
         return [*full, *texts]
     if role.kind == "believes":
         return [*full, *texts, "cut off"]
-    if role.kind == "candidate":
-        return ["cut off, gets too few votes", *full, "cut off"]
     return [*full, "cut off"]
 
 
@@ -179,7 +177,7 @@ def _activity_texts(role: Role) -> list[str]:
         case "waits":
             return [title or "no leader"] if leader is None else [f"waits for peer {leader}", f"waits for {leader}"]
         case "candidate":
-            return ["stands for election", "candidate"]
+            return ["candidate"]
         case "absent":
             return ["not a member"]
         case "unknown":

@@ -39,9 +39,9 @@ def in_words(run: Recording, start: float, end: float) -> str:
     left_out = len(content.bars()) - len(content.original) - len(timed)
     if content.commits is not None:
         group = content.commits.group
-        sentences.append(f"The committed index goes from {group.values[0]} to {group.values[-1]}")
+        sentences.append(f"The commit index goes from {group.values[0]} to {group.values[-1]}")
         for time, peer, before, after, lost in content.commits.falls[:MOST_SENTENCES]:
-            fall = f"{peer} falls back from index {before}" if peer else "the committed index falls back"
+            fall = f"{peer} falls back from index {before}" if peer else "the commit index falls back"
             if lost:
                 fall = f"{lost_labels(lost)[0]}, {fall}"
             timed.append((time, f"At {_time(time)} s: {fall} to {after}"))

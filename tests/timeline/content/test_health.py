@@ -155,7 +155,7 @@ def test_a_peer_is_no_fault_while_it_is_removed_from_the_voters(fault):
         story.at(time).row("voters", "a", tuple(voters), ()).row("changed", "a", tuple(voters), ()).at(time + 1)
         page = Page(whole_run(story.timeline))
         assert page.health["level"] == level
-        assert ([one["text"] for one in page.words["d"]] == ["no voter"]) == (level == "well")
+        assert ([one["text"] for one in page.words["d"]] == ["non-voter"]) == (level == "well")
     assert [(bar.start, bar.end) for bar in content_of(story.timeline, 0, 5).faults] == [(1, 2), (4, 5)]
 
 

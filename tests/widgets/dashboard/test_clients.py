@@ -64,7 +64,7 @@ def test_a_sign_has_no_old_news_and_goes_with_its_client():
         await cluster.clock.advance(10)
         client = cluster.client(timeout=1.0)
         await cluster.clock.advance(2.3)
-        assert signs_now(cluster) == ["client at b: calls fail"]
+        assert signs_now(cluster) == ["client at b: failing"]
         await cluster.clock.advance(5.05)
         assert signs_now(cluster) == ["client at c"]
         client.stop()
@@ -83,7 +83,7 @@ def test_clients_at_one_peer_share_a_sign_and_a_cell_has_one_only_while_it_waits
         cluster.freeze(leader)
         cluster[leader].group.execute(Counter.Increment(1))
         await cluster.clock.advance(0.5)
-        assert signs_now(cluster) == [f"call at {leader}: waits 500 ms"]
+        assert signs_now(cluster) == [f"request at {leader}: waits 500 ms"]
         cluster.client(peer=leader, timeout=9)
         await cluster.clock.advance(0.7)
         picture = "".join(ElementTree.fromstring(still.picture(cluster, ("topology",))).itertext())

@@ -159,8 +159,8 @@ def test_peers_with_the_same_story_share_a_row():
             assert "4 peers" in still_texts(cluster, "leadership")
             assert f"network split: {', '.join(others[:4])} cut off from the other 10" in texts_of(page.leadership)
             assert {"4 were", "other 10", "cut off from the majority"} <= set(texts_of(page.leadership))
-            assert "cut off, gets too few votes" not in texts_of(page.leadership)
-            assert "cut off, gets too few votes" in texts_of(page_of(cluster, is_zoomed=True).leadership)
+            assert "cut off, candidate" not in texts_of(page.leadership)
+            assert "cut off, candidate" in texts_of(page_of(cluster, is_zoomed=True).leadership)
 
     run(main, seed=1)
 

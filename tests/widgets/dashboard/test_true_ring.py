@@ -100,7 +100,7 @@ async def test_a_peer_has_its_counter_or_its_index_and_is_amber_if_it_stays_behi
     assert live["below"][-1] == (
         "counter: 10 in the other peers" if size > 9
         else "in each peer: its counter (10 after 2 commits)" if machine is Counter
-        else "#: committed index"
+        else "#: commit index"
     )  # fmt: skip
     assert any("=" in line["text"] for line in live["beside"][late]) == (machine is KeyValue)  # nothing is said twice
     assert texts_of(Page({**whole_run(cluster.timeline), "paused": True}).inside) == expected("#1", "#2")
@@ -186,7 +186,7 @@ async def test_a_lane_keeps_its_place_and_the_count_is_that_of_the_shown_time(se
             page.take({**writer.delta(cluster), "chart": [0, cluster.clock.now, 460, 220, False, shown]})
             names = {lane["name"] for lane in page.lanes}
             now = {shape["text"]: shape["y"] for shape in page.shapes if shape.get("text") in names}
-            assert places.items() <= now.items() or {"Client stuck", "Calls fail"} & places.keys() - now.keys()
+            assert places.items() <= now.items() or {"Client stuck", "Client failing"} & places.keys() - now.keys()
             places = now
             assert page.plot[1]["text"] == str(counts[shown])
 

@@ -1,4 +1,4 @@
-"""Implements *Read here* in a peer's menu: chooses the query, and stores the result to display next to that peer."""
+"""Implements the reads in a peer's menu: chooses the query, and stores the result to display next to that peer."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _answers: WeakKeyDictionary[Network, dict[str, _Answer]] = WeakKeyDictionary()  
 
 
 def query_to_click(network: Network) -> object:
-    """Returns the query that *Read here* submits. For a ``KeyValue``, it reads the most recently written key."""
+    """Returns the query that a peer's menu submits. For a ``KeyValue``, it reads the most recently written key."""
     name = network.recorder.meta["machine"]
     if not has_example_query(network):
         raise TypeError(f"the dashboard has no example query for {name}: call group.query(query)")
@@ -64,6 +64,6 @@ def show_answer(network: Network, peer: str, query: object, read: Future[Any]) -
 
 
 def answer_labels(network: Network) -> dict[str, str]:
-    """Returns the recent outcomes of *Read here*, keyed by peer, such as ``{"a": "answered 3"}``."""
+    """Returns the recent outcomes of reads from the menu, keyed by peer, such as ``{"a": "answered 3"}``."""
     answers = _answers.get(network, {})
     return {peer: answer.label for peer, answer in answers.items() if network.clock.now < answer.time + SHOWN_SECONDS}

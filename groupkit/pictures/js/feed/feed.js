@@ -19,8 +19,8 @@ const WITH_REASON = new Set(["vote", "election", "defeated", "unseated", "rivals
 export class FeedPanel {
   constructor(store, requestDraw) {
     Object.assign(this, { store, requestDraw });
-    this.peer = h("select", { "aria-label": "Which peer", onchange: () => this.filter() }, h("option", { value: "" }, "all peers"));
-    this.kind = h("select", { "aria-label": "What kind", onchange: () => this.filter() }, h("option", { value: "all" }));
+    this.peer = h("select", { "aria-label": "Filter by peer", onchange: () => this.filter() }, h("option", { value: "" }, "all peers"));
+    this.kind = h("select", { "aria-label": "Filter by kind", onchange: () => this.filter() }, h("option", { value: "all" }));
     this.list = h("ol", { class: "gk-sentences", "aria-live": "polite", tabindex: "0",
       "aria-label": "Events; up and down go through them, right shows the reason, Enter shows that time" });
     this.element = h("div", { class: "gk-feed-panel" },

@@ -224,7 +224,6 @@ export function roleTexts(role) {
   const full = texts.slice(0, 2).map((text) => `cut off, ${text}`);
   if (role.kind === "leads") return [...full, ...texts];
   if (role.kind === "believes") return [...full, ...texts, "cut off"];
-  if (role.kind === "candidate") return ["cut off, gets too few votes", ...full, "cut off"];
   return [...full, "cut off"];
 }
 
@@ -245,7 +244,7 @@ function activityTexts({ kind, leader, term, title }) {
     case "waits":
       return leader === null ? [title || "no leader"] : [`waits for peer ${leader}`, `waits for ${leader}`];
     case "candidate":
-      return ["stands for election", "candidate"];
+      return ["candidate"];
     case "absent":
       return ["not a member"];
     case "unknown":

@@ -76,8 +76,8 @@ export class SpaceTimePanel extends CanvasPanel {
     if (messages.length <= MOST_NAMED) for (const message of messages) this.drawKind(context, theme, message);
     if (store.viewTime !== null) strokeLines(context, theme.accent, 2, [0, this.height - 20].map((y) => [axis.x(store.viewTime), y]));
     context.restore();
-    const crowded = messages.length > MOST_ARROWS && store.rate > 0.1 ? "slow down to see single ones" : "";
-    setText(this.note, isSilent ? `none was sent after ${formatTime(last.sent)}` : leftOut.length ? "those in the shade are left out" : crowded);
+    const crowded = messages.length > MOST_ARROWS && store.rate > 0.1 ? "slow down to see each one" : "";
+    setText(this.note, isSilent ? `none was sent after ${formatTime(last.sent)}` : leftOut.length ? "not shown in the shaded area" : crowded);
     setAttribute(this.box, "aria-label", `Messages over time: ${plural(messages.length, "message")}. Plus and minus zoom`);
   }
 

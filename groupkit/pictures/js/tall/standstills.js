@@ -77,9 +77,9 @@ export function standstillLabel(view, plot, { wait, start, end, index }) {
  * @type {(view: TallView, wait: Band) => string[][]}
  */
 function standstillTexts({ content: { leaders } }, wait) {
-  const clause = wait.is_failing ? "calls still fail" : `the ${wait.noun} is stuck`;
+  const clause = `the ${wait.noun} is ${wait.word}`;
   const sentence = leaders ? `the leader is ready, but ${clause}` : clause;
-  const words = wait.is_failing ? ["calls", "fail"] : [`${wait.noun}`, `${wait.word}`];
+  const words = [`${wait.noun}`, `${wait.word}`];
   const short = words.join(" ");
   const withReason = [
     [sentence, "on the smaller side of the split"],
