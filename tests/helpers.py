@@ -14,7 +14,24 @@ INC = Counter.Increment
 
 
 def virtual(test: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..., None]:
-    """Run an ``async def test_...`` on a loop of its own, in virtual time; what its loop complains of fails it."""
+    """Turn an ``async def`` test into an ordinary test that runs on a new event loop, in virtual time.
+
+    Put ``@virtual`` directly above the function, below any pytest markers. Fixtures and parameters work as usual::
+
+        @pytest.mark.parametrize("peers", [3, 5])
+        @virtual
+        async def test_a_killed_leader_is_replaced(peers):
+            cluster, leader = await led(peers)
+            cluster.kill(leader)
+            assert await cluster.when().leader_elected() != leader
+
+    The test runs inside ``groupkit.run(..., seed=1)``. A cluster without its own ``seed=`` is therefore repeatable,
+    and its clock advances as fast as possible while the test awaits it. Use ``cluster.clock.advance`` to let time pass,
+    because ``asyncio.sleep`` in the test itself still waits for the wall clock.
+
+    The test fails if it is still awaiting something after 120 seconds of wall-clock time. It also fails if anything
+    reaches the loop's exception handler, such as an error in a callback.
+    """
 
     @functools.wraps(test)
     def run(*args: Any, **kwargs: Any) -> None:
@@ -22,7 +39,7 @@ def virtual(test: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..., Non
 
         async def main() -> None:
             asyncio.get_running_loop().set_exception_handler(lambda loop, reported: complaints.append(reported))
-            async with asyncio.timeout(120):  # of wall time: a test that hangs fails
+            async with asyncio.timeout(120):  # wall-clock seconds
                 await test(*args, **kwargs)
 
         groupkit.run(main, seed=1)
