@@ -1,5 +1,6 @@
-# For conda:  conda env create -f environment.yml && conda activate groupkit && groupkit lessons && jupyter lab my-lessons
-# The same packages as in pyproject.toml, the extras `dask` and `lab` included; a test compares the two.
+# To install groupkit with conda and open the lessons:
+#   conda env create -f environment.yml && conda activate groupkit && groupkit lessons && jupyter lab my-lessons
+# These are the dependencies in pyproject.toml, including the extras `dask` and `lab`. A test checks that they match.
 name: groupkit
 channels:
   - conda-forge
@@ -15,7 +16,7 @@ dependencies:
   - jupyterlab >=4.2
   - matplotlib-base >=3.9
   - nest-asyncio >=1.6
-  - nest-asyncio2 >=1.7
+  - nest-asyncio2 >=1.7.3
   - pandas >=2.2.1
   - psutil >=5.9
   - rich >=13.7
