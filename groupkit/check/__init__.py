@@ -9,20 +9,29 @@ results are correct. In this example, a read returns None although a write has a
 >>> print(check.linearizable([write, stale], check.RegisterModel()))
 Not linearizable: 2 operations, RegisterModel...
 
-To read the source, start with ``checker.py``. Apart from a few helpers in ``internal/``, this package depends only on
-groupkit's ``history/`` package, which defines ``Operation``.
+Use ``linearizable`` to check a history, and ``read_history`` to load one from a CSV file, a DataFrame or a Jepsen log.
+``plot_history`` draws a history. To check a running cluster, a storm or a search, add ``Linearizable(model)`` to its
+invariants.
 
-- ``checker.py``: the function ``linearizable`` and the invariant ``Linearizable``
-- ``models.py``: the ``Model`` protocol and the built-in models
-- ``search/``: the algorithm that searches for a valid order of the operations
-- ``failing_prefix.py``: finds the shortest prefix that is not linearizable, and an initial value that would explain it
-- ``witness.py``: checks a growing history incrementally
-- ``result.py``, ``picture.py``, ``bar_label.py``: the result as text, as HTML and as a plot, and ``plot_history``
-- ``doubts.py``: warnings about histories that pass the check but prove little
-- ``formats/``: ``read_history``, which reads Jepsen histories and tables
-- ``monitor.py``: the memory limit and progress reports
-- ``__main__.py``: the ``groupkit check`` command
+The built-in models are ``RegisterModel``, ``KeyValueModel`` and ``CounterModel``. To write your own, see ``Model``.
 """
+
+# Apart from a few helpers in ``internal/``, this package depends only on ``history/``, which defines ``Operation``.
+#
+#   checker.py         the function ``linearizable`` and the invariant ``Linearizable``. Start here.
+#   models.py          the ``Model`` protocol and the built-in models
+#   search/            the algorithm that searches for a valid order of the operations
+#   failing_prefix.py  finds the shortest prefix that is not linearizable, and the outputs that would be correct
+#   witness.py         checks a growing history incrementally
+#   result.py          ``LinearizabilityResult`` and its HTML
+#   report.py          the printed report
+#   explanation.py     the text of the attribute ``explanation``
+#   picture.py         the plot of a result, and ``plot_history``
+#   bar_label.py       the label of a bar in that plot
+#   doubts.py          warnings about histories that pass the check but prove little
+#   formats/           ``read_history``, which reads Jepsen histories and tables
+#   monitor.py         the memory limit and progress reports
+#   __main__.py        the ``groupkit check`` command
 
 from groupkit.check.checker import Linearizable, linearizable
 from groupkit.check.doubts import HistoryWarning, ModelWarning

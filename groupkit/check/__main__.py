@@ -16,8 +16,7 @@ from groupkit.check.formats.cells import value_of
 from groupkit.check.formats.reading import ParsedHistory, model_for
 from groupkit.check.formats.text import MAX_BYTES
 from groupkit.check.monitor import MAX_MEMORY, MemoryBound
-from groupkit.check.result import start_hint
-from groupkit.history.short_text import short_repr
+from groupkit.check.report import report
 
 MODELS: dict[str, type[RegisterModel | KeyValueModel | CounterModel]] = {
     "register": RegisterModel,
@@ -113,25 +112,21 @@ def _check(options: argparse.Namespace) -> int:
         progress=ProgressPrinter(summary),
         max_memory=options.max_memory,
     )
+    verdict = report(result, budget_option="--budget or --seconds", initial_option=_initial_option)
     if all(operation.ret is None for operation in history.operations):
         status, verdict = NOT_KNOWN, "Not known whether linearizable: no call has a result, so nothing was checked."
     elif result.unknown:
-        status, verdict = NOT_KNOWN, str(result).replace("budget=", "--budget or --seconds")
+        status = NOT_KNOWN
     else:
-        status, verdict = LINEARIZABLE if result.linearizable else NOT_LINEARIZABLE, str(result)
-    # ``other_start`` holds at most one value: an initial value that would explain the failure. The verdict suggests it
-    # as Python code, such as RegisterModel(3), but a command-line user needs --initial=3 instead.
-    for value in result.other_start:
-        in_python = start_hint(result, f"{result.model}({short_repr(value)})")
-        verdict = verdict.replace(in_python, start_hint(result, f"--initial={_as_argument(value)}"))
+        status = LINEARIZABLE if result.linearizable else NOT_LINEARIZABLE
     _print(f"{verdict}\n{summary}", sys.stdout)
     return status
 
 
-def _as_argument(value: object) -> str:
-    """Formats a value so that it can be pasted into a shell as the argument of ``--initial``."""
+def _initial_option(value: object) -> str:
+    """Returns the option that sets this initial value, in a form that can be pasted into a shell."""
     is_word = isinstance(value, str) and value.isidentifier() and value_of(value) == value
-    return shlex.quote(str(value) if is_word else repr(value))
+    return "--initial=" + shlex.quote(str(value) if is_word else repr(value))
 
 
 def _model_name(history: ParsedHistory, options: argparse.Namespace) -> str:

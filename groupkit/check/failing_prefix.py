@@ -11,16 +11,16 @@ the failed part to find the first one that no order explains. Another part may f
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 from typing import Any
 
 from groupkit.check.models import READS, CounterModel, KeyValueModel, Model, RegisterModel
-from groupkit.check.result import Failure
+from groupkit.check.result import Expected, Failure
 from groupkit.check.search.backtracking import STATES_SHOWN, OrderSearch
 from groupkit.check.search.budget import Budget, take_turns
 from groupkit.check.search.cached_model import CachedModel
 from groupkit.check.search.subhistory import Subhistory, TimedOperation, split
-from groupkit.history.values import native
+from groupkit.history.values import frozen, native, same
 
 STEPS_FOR_STATES = 20_000  # the budget for finding the states to report, and for testing another initial value
 
@@ -102,6 +102,30 @@ def earliest_failure(
             return failure, tuple(search.part.key for search in prefix_searches if search.outcome is None)
         failure = shortest_failure(failed_sooner, budget)
         suspects = [search for search, tried in zip(suspects, prefix_searches) if tried.outcome is None]
+
+
+def expected_outputs(failure: Failure, model: Model) -> Expected:
+    """Returns outputs that the failed operation could correctly have returned.
+
+    A model only accepts or rejects an output, so the correct ones can be derived only for the built-in models.
+    """
+    if type(model) not in (RegisterModel, KeyValueModel, CounterModel) or not failure.shortest:
+        return Expected()
+    failed = failure.failed
+    if failed.input[0] == "cas":
+        return Expected((not failed.output,), is_complete=True)
+    # Any other output that a built-in model checks must equal the state after the operation.
+    outputs: dict[Hashable, Any] = {}
+    for state in failure.states:
+        _, after = model.step(state, failed.input, None)
+        is_correct, _ = model.step(state, failed.input, after)
+        if is_correct:  # it is not if text is appended to a number
+            is_missing_key = isinstance(model, KeyValueModel) and same(after, "")
+            outputs[frozen(after)] = None if is_missing_key else after
+    # ``states`` assumes that the failed operation comes last. It could also precede an operation that it overlaps.
+    others = [one for one in failure.prefix if one is not failed]
+    must_come_last = all(one.ret is None or one.ret < failed.call for one in others)
+    return Expected(tuple(outputs.values()), is_complete=failure.all_states and must_come_last)
 
 
 def other_start(failure: Failure, model: Model) -> tuple[Any, ...]:

@@ -1,4 +1,4 @@
-"""``LinearizabilityResult``: the verdict of a linearizability check, and its explanation as text and HTML."""
+"""``LinearizabilityResult``: the verdict of a linearizability check, and its display as HTML."""
 
 from __future__ import annotations
 
@@ -7,17 +7,18 @@ from html import escape
 from typing import TYPE_CHECKING, Any
 
 from groupkit.check.doubts import doubt, warn_user
+from groupkit.check.explanation import explanation, headline, last_operations
 from groupkit.check.models import Operation
 from groupkit.check.picture import WIDTH, Drawing, lay_out, plot, svg
 from groupkit.check.picture import Bar as Bar  # old pickles may refer to it in this module
-from groupkit.history.short_text import short_repr, short_text, time_text
+from groupkit.check.report import notes, report, request_rows, seen_and_expected, table_title
 from groupkit.internal.bases import GroupkitError
 from groupkit.internal.formulas import without_formulas
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
-LINES_SHOWN, BARS_SHOWN = 12, 30  # how many operations to show in the text and in the HTML output
+BARS_SHOWN = 30  # how many operations the HTML output shows
 
 
 class Undecided(RuntimeError, GroupkitError):
@@ -50,13 +51,21 @@ class Failure:
     shortest: bool
 
 
+@dataclass(frozen=True)
+class Expected:
+    """Outputs of the failed operation that would make the failing prefix linearizable."""
+
+    outputs: tuple[Any, ...] = ()  # empty if none is known
+    is_complete: bool = False  # whether it is known that there are no others
+
+
 @dataclass(frozen=True, eq=False, repr=False)
 class LinearizabilityResult:
     """The verdict of ``linearizable``, with an explanation.
 
     The result is true if the history is linearizable, and false if it is not, so you can write ``assert result``. If
     the verdict is unknown, for example because the budget ran out, ``bool(result)`` raises ``Undecided``. Print the
-    result to see the explanation.
+    result to see which response is wrong, and the requests that led to it.
 
     If the model has keys, the history is split into one *part* per key, and each part is checked separately. Otherwise,
     the whole history is a single part. In addition to its properties, the result has these attributes:
@@ -89,6 +98,7 @@ class LinearizabilityResult:
     incomplete: str = ""  # a message, if the beginning of the history is missing
     unread: bool = False  # whether the history has writes, but no response shows their effect
     other_start: tuple[Any, ...] = ()  # at most one initial value with which ``prefix`` would be linearizable
+    _expected: Expected = Expected()
     _unlisted = ("incomplete", "other_start", "unread")  # used for the explanation, and hidden from ``dir()``
 
     def __dir__(self) -> list[str]:
@@ -96,7 +106,7 @@ class LinearizabilityResult:
 
     def __bool__(self) -> bool:
         if self.linearizable is None:
-            raise Undecided(str(self))
+            raise Undecided(self.explanation)
         if text := self.doubt:
             warn_user(text)
         return self.linearizable
@@ -157,14 +167,7 @@ class LinearizabilityResult:
     @property
     def explanation(self) -> str:
         """A text with the verdict, the reasons for it, and the last operations of the failing prefix."""
-        lines = [_headline(self), *_reasons(self)]
-        shown = _tail(self, LINES_SHOWN)
-        if shown:
-            whole = len(self.prefix)
-            part = "" if len(shown) == whole else f" (the last {len(shown)} of {whole:,} calls)"
-            lines.append(f"The {'shortest ' if self.shortest else ''}failing prefix{part}:")
-            lines += [f"  {'>' if operation is self.failed else ' '} {operation}" for operation in shown]
-        return "\n".join(lines)
+        return explanation(self)
 
     def plot(self, ax: Axes | None = None, *, limit: int = 60) -> Axes:
         """Draws each operation as a bar from its call to its return, with one row per client.
@@ -191,125 +194,48 @@ class LinearizabilityResult:
         return _html(self)
 
     def __str__(self) -> str:
-        return self.explanation
+        return report(self)
 
     def __repr__(self) -> str:
-        return f"<{type(self).__name__}: {self.explanation}>"
-
-
-def _headline(result: LinearizabilityResult) -> str:
-    """Returns one sentence with the verdict and what was checked."""
-    in_parts = f" in {_count(result.parts, 'part')}" if result.keyed else ""
-    checked = f"{_count(len(result.history), 'operation')}{in_parts}, {result.model}"
-    if result.incomplete:
-        return f"Not known whether linearizable ({checked}). {result.incomplete}"
-    if result.linearizable is None and result.memory:
-        return f"Not known whether linearizable ({checked}){_undecided_keys(result)}: the search {result.memory}."
-    if result.linearizable is None:
-        return (
-            f"Not known whether linearizable ({checked}): the budget ran out after {_count(result.steps, 'step')}"
-            f"{_undecided_keys(result)}. Give a larger budget=, or none to search until it is certain."
-        )
-    if result.linearizable:
-        return f"Linearizable: {checked}."
-    where = f" at key {short_repr(result.key)}" if result.keyed else ""
-    return f"Not linearizable{where}: {checked}."
-
-
-def _reasons(result: LinearizabilityResult) -> list[str]:
-    """Returns the sentences that explain a failure, or that say why a linearizable history proves little."""
-    failure = result.failure
-    if failure is None:
-        return [result.doubt] if result.history and result.doubt else []
-    lines = [f"{failure.failed} fits no order of the calls made until it returned."]
-    if failure.shortest:
-        order = "; ".join(operation.summary() for operation in result.order[-LINES_SHOWN:])
-        before = "... " if len(result.order) > LINES_SHOWN else ""
-        example = f", for example in this order: {before}{order}" if order else ""
-        lines.append(f"Without the answer to this call everything fits{example}.")
-    else:
-        lines.append("A shorter prefix may fail, too; the search for it took too long.")
-    if failure.states:
-        states = "; ".join(short_repr(state) for state in failure.states)
-        every = "every order" if failure.all_states else "some order"
-        leads = "leads to the state" if len(failure.states) == 1 else "leads to one of these states:"
-        lines.append(f"By then {every} of the others {leads} {states}.")
-    if result.undecided:
-        lines.append(f"Not everything was searched up to that time{_undecided_keys(result)}.")
-    for value in map(short_repr, result.other_start):
-        lines.append(start_hint(result, f"{result.model}({value})"))
-    return lines
-
-
-def start_hint(result: LinearizabilityResult, way: str) -> str:
-    """Returns a hint for a failure that a different initial value would explain.
-
-    ``way`` is the code or the command-line option that sets this value.
-    """
-    (value,) = result.other_start
-    text = f"If the value was {short_repr(value)} before the history began, check with {way}."
-    if result.parts > 1:
-        text += " That sets every key; for different values, begin the history with a put for each."
-    return text
-
-
-def _tail(result: LinearizabilityResult, limit: int) -> tuple[Operation, ...]:
-    """Returns the last ``limit`` operations of the failing prefix, making sure that the failed one is among them."""
-    shown = result.prefix[-limit:]
-    if result.failed is None or any(operation is result.failed for operation in shown):
-        return shown
-    return (result.failed, *shown[1:])
-
-
-def _undecided_keys(result: LinearizabilityResult) -> str:
-    if not result.keyed:
-        return ""
-    keys = ", ".join(short_repr(key) for key in result.undecided[:5]) + (", ..." if len(result.undecided) > 5 else "")
-    return f": {len(result.undecided):,} of {_count(result.parts, 'part')} undecided ({keys})"
-
-
-def _count(number: int, noun: str) -> str:
-    return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"
+        return f"<{type(self).__name__}: {self}>"
 
 
 def _html(result: LinearizabilityResult) -> str:
     """Returns the result as static HTML, with text, an SVG plot and a table. All values are escaped."""
     drawn = drawing(result, BARS_SHOWN)
     mark = {True: "✓", False: "✗", None: "?"}[result.linearizable]
-    parts = [f"<p><b>{mark} {escape(_headline(result))}</b></p>"]
-    parts += [f"<p>{escape(reason)}</p>" for reason in _reasons(result)]
-    if drawn.bars:
-        parts.append(svg(drawn))
-        notes = ["dashed: not returned"]
-        if any(bar.effect is not None for bar in drawn.bars):
-            notes.append("▲ where a call takes effect in the order found")
-        if drawn.left_out:
-            notes.append(f"{drawn.left_out:,} more calls are not drawn")
-        parts.append(f"<p><small>{'; '.join(notes)}</small></p>")
-    if result.prefix:
-        parts.append(_table(result))
+    parts = [f"<p><b>{mark} {escape(headline(result))}</b></p>"]
+    remarks = [f"<p>{escape(note)}</p>" for note in notes(result)]
+    if result.failure is None:
+        parts += [*remarks, _figure(drawn)]
+    else:
+        parts += [f"<p>{escape(seen_and_expected(result))}</p>", _figure(drawn), _table(result), *remarks]
     return f'<div class="groupkit-linearizable" style="max-width:{WIDTH}px">{"".join(parts)}</div>'
 
 
+def _figure(drawn: Drawing) -> str:
+    if not drawn.bars:
+        return ""
+    legend = ["dashed: pending"]
+    if any(bar.effect is not None for bar in drawn.bars):
+        legend.append("▲ where a request takes effect in the order found")
+    if drawn.left_out:
+        legend.append(f"{drawn.left_out:,} more requests are not drawn")
+    return f"{svg(drawn)}<p><small>{'; '.join(legend)}</small></p>"
+
+
 def _table(result: LinearizabilityResult) -> str:
-    rows = []
-    for operation in _tail(result, BARS_SHOWN):
-        failed = operation is result.failed
-        cells = [
-            ("✗ " if failed else "") + short_text(operation.client),
-            time_text(operation.call),
-            "never" if operation.ret is None else time_text(operation.ret),
-            short_repr(operation.input),
-            "" if operation.ret is None else short_repr(operation.output),
-        ]
-        tag = "th" if failed else "td"
-        row = "".join(f'<{tag} style="text-align:left">{escape(cell)}</{tag}>' for cell in cells)
-        rows.append(f"<tr>{row}</tr>")
-    heads = "".join(
-        f'<th style="text-align:left">{head}</th>' for head in ("client", "called", "returned", "input", "output")
-    )
-    summary = '<summary style="display:list-item">The failing prefix</summary>'  # nbclassic would hide the triangle
-    return f"<details>{summary}<table><tr>{heads}</tr>{''.join(rows)}</table></details>"
+    rows = request_rows(result)
+    style, lines = 'style="text-align:left"', []
+    for row in rows:
+        if isinstance(row, str):
+            cells = f'<td colspan="{len(rows[0])}" {style}>{row}</td>'
+        else:
+            marker, *texts = row
+            tag = "th" if marker or row is rows[0] else "td"
+            cells = "".join(f"<{tag} {style}>{escape(text)}</{tag}>" for text in ["✗" if marker else "", *texts])
+        lines.append(f"<tr>{cells}</tr>")
+    return f'<p>{table_title(result)}:</p><table style="margin-left:0">{"".join(lines)}</table>'
 
 
 def drawing(result: LinearizabilityResult, limit: int) -> Drawing:
@@ -317,5 +243,5 @@ def drawing(result: LinearizabilityResult, limit: int) -> Drawing:
     if isinstance(limit, bool) or not isinstance(limit, int) or limit < 1:
         raise ValueError(f"limit must be an integer of at least 1, not {limit!r}")
     whole = result.prefix or tuple(sorted(result.history, key=lambda operation: operation.call))
-    shown = _tail(result, limit) if result.prefix else whole[:limit]
-    return lay_out(_headline(result), shown, result.order, result.failed, len(whole) - len(shown))
+    shown = last_operations(result, limit) if result.prefix else whole[:limit]
+    return lay_out(headline(result), shown, result.order, result.failed, len(whole) - len(shown))

@@ -64,7 +64,7 @@ CASES = [
         2,
         "line 3: '1.1' and '1.10' could be the same number or two different strings",
     ),
-    (table("put x '1.1'>ok", "put x '1.10'>ok", "get x>1.1"), 1, "-> '1.1'"),
+    (table("put x '1.1'>ok", "put x '1.10'>ok", "get x>1.1"), 1, "returned '1.1'"),
     (table("put 1.1 a>ok", "get 1.10>a"), 2, "the same number or two different strings"),
     (table("put x 1000>ok", 'get x>"1,000"'), 2, "may or may not be the same number"),
     (table("put x 1200.5>ok", 'get x>"1 200,5"'), 2, "may or may not be the same number"),

@@ -180,7 +180,7 @@ def test_a_history_that_begins_with_a_value_gets_the_option(calls, option, tmp_p
     table(tmp_path, *rows)
     assert main([str(tmp_path / "h.csv")]) == 1
     printed = capsys.readouterr().out
-    assert f"check with {option}." in printed if option else "--initial" not in printed
+    assert f"check with {option}." in printed.replace("\n", " ") if option else "--initial" not in printed
     assert not option or main([str(tmp_path / "h.csv"), *shlex.split(option)]) == 0
 
 

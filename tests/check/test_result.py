@@ -23,7 +23,7 @@ STALE = [
 
 
 def test_words_of_a_failure() -> None:
-    assert str(linearizable(STALE, RegisterModel)) == (
+    assert linearizable(STALE, RegisterModel).explanation == (
         "Not linearizable: 5 operations, RegisterModel.\n"
         "b: read -> None (called 2.0, returned 3.5) fits no order of the calls made until it returned.\n"
         "Without the answer to this call everything fits, for example in this order: write 1.\n"
@@ -38,7 +38,7 @@ def test_words_of_a_failure() -> None:
 
 def test_words_name_the_key() -> None:
     history = [Operation("a", 0, 1, ("put", "x", "1")), Operation("b", 2, 3, ("get", "x"), "")]
-    text = str(linearizable(history, KeyValueModel))
+    text = linearizable(history, KeyValueModel).explanation
     assert text.startswith("Not linearizable at key 'x': 2 operations in 1 part, KeyValueModel.\n")
     assert "By then every order of the others leads to the state '1'." in text
 
@@ -53,11 +53,11 @@ def test_words_of_a_success() -> None:
 def test_long_failures_are_shortened() -> None:
     history = with_stale_read(busy("register", 1_200, 10), 0.9)
     result = linearizable(history, RegisterModel)
-    text = str(result)
+    text = result.explanation
     assert len(result.prefix) > 1_000
     assert f"(the last 12 of {len(result.prefix):,} calls)" in text
     assert f"  > {result.failed}" in text
-    assert len(text) < 3_000
+    assert len(text) < 3_000 and len(str(result).splitlines()) < 25
     assert len(result._repr_html_()) < 30_000
 
 
@@ -107,7 +107,7 @@ def parsed(result: LinearizabilityResult) -> Strict:
 def test_html_shows_verdict_picture_and_table() -> None:
     page = parsed(linearizable(STALE, RegisterModel))
     assert "✗ Not linearizable" in page.text
-    assert "fits no order of the calls made until it returned" in page.text
+    assert "Request 3 (read) returned None; expected 1, 5 or 2." in page.text
     assert page.tags.count("rect") == 4
     assert page.tags.count("tr") == 5
     assert ("aria-label", "Not linearizable: 5 operations, RegisterModel.") in page.attributes
@@ -174,7 +174,7 @@ def test_plot_of_a_long_history_says_what_it_leaves_out(figures: Any) -> None:
     result = linearizable(history, RegisterModel)
     axes = result.plot(limit=20)
     assert len(axes.patches) == 20
-    assert f"{len(result.prefix) - 20:,} more calls are not drawn" in axes.get_title()
+    assert f"{len(result.prefix) - 20:,} more requests are not drawn" in axes.get_title()
     with pytest.raises(ValueError, match="limit must be an integer of at least 1, not 0"):
         result.plot(limit=0)
 

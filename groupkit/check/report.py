@@ -1,0 +1,189 @@
+"""The printed report of a linearizability check: the verdict, what was seen and expected, and a table of requests.
+
+Storms and ``explore`` include parts of this report in their own. The parameter ``show`` formats each of the user's
+values before it is laid out, so that a storm can mask passwords.
+
+Requests are numbered from 1 by their position in the failing prefix.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from groupkit.check.doubts import name_of_call
+from groupkit.check.explanation import LINES_SHOWN, counted, headline, start_hint, undecided_keys
+from groupkit.history.operation import Operation
+from groupkit.history.short_text import short_repr, short_text
+from groupkit.internal.report_layout import join_sections, paragraph, table
+
+if TYPE_CHECKING:
+    from groupkit.check.result import LinearizabilityResult
+
+Show = Callable[[Any], str]
+MAX_VALUES_LISTED: Final = 4  # how many expected results or states a sentence lists
+USUAL_DECIMALS: Final = 3
+MAX_DECIMALS: Final = 9
+
+
+def report(result: LinearizabilityResult, *, budget_option: str = "budget=", initial_option: Show | None = None) -> str:
+    """Returns the whole report.
+
+    Its advice refers to Python arguments. The command line passes its own options instead: ``budget_option`` is the
+    name of the search limit, and ``initial_option(value)`` is the option that sets the initial value.
+    """
+    verdict = headline(result, budget_option)
+    remarks = [line for note in notes(result, initial_option) for line in paragraph(note)]
+    if result.failure is None:
+        return "\n".join([*paragraph(verdict), *remarks])
+    return join_sections(
+        [verdict, *paragraph(seen_and_expected(result))],
+        [f"{table_title(result)}:", *request_table(result)],
+        remarks,
+    )
+
+
+def seen_and_expected(result: LinearizabilityResult, show: Show = short_repr, *, subject: str = "") -> str:
+    """Says what the failed request returned, and what it should have returned. ``result`` must be a failure.
+
+    A user's model can only accept or reject a result, so its state is reported in place of an expected result.
+    ``subject`` replaces the words "Request 5".
+    """
+    failure = result.failure
+    assert failure is not None
+    subject = subject or f"Request {failed_number(result)}"
+    seen = f"{subject} ({request_text(failure.failed, show)}) returned {show(failure.failed.output)}"
+    if not failure.shortest:
+        return f"{seen}. This response or an earlier one is wrong."
+    if expected := expected_text(result, show):
+        return f"{seen}; expected {expected}."
+    text = f"{seen}, which {result.model} does not allow in any order of the requests."
+    if failure.states:
+        verb = "must" if failure.all_states and len(failure.states) <= MAX_VALUES_LISTED else "can"
+        text += f" After the other requests, its state {verb} be {_alternatives(failure.states, show)}."
+    return text
+
+
+def expected_text(result: LinearizabilityResult, show: Show = short_repr) -> str:
+    """Returns the results that would have been correct, such as "1 or 2", or "" if they are not known."""
+    outputs, is_complete = result._expected.outputs, result._expected.is_complete
+    if not outputs:
+        return ""
+    lists_all = is_complete and len(outputs) <= MAX_VALUES_LISTED
+    return ("" if lists_all else "e.g. ") + _alternatives(outputs, show)
+
+
+def notes(result: LinearizabilityResult, initial_option: Show | None = None) -> list[str]:
+    """Returns the sentences that follow the evidence, or that say why a linearizable history proves little."""
+    if result.failure is None:
+        return [result.doubt] if result.history and result.doubt else []
+    sentences = []
+    if not result.shortest:
+        sentences.append("A shorter prefix may fail, too; the search for it took too long.")
+    elif result.order:
+        sentences.append(f"Without the marked response, a valid order is: {_order_text(result)}.")
+    if result.undecided:
+        sentences.append(f"Not everything was searched up to that time{undecided_keys(result)}.")
+    for value in result.other_start:
+        option = initial_option(value) if initial_option else f"{result.model}({short_repr(value)})"
+        sentences.append(start_hint(result, option))
+    return sentences
+
+
+def table_title(result: LinearizabilityResult) -> str:
+    """Says which requests the table shows."""
+    return f"Requests{' for this key' if result.parts > 1 else ''} up to that response"
+
+
+def request_table(
+    result: LinearizabilityResult,
+    show: Show = short_repr,
+    limit: int = LINES_SHOWN,
+    peer_of: Callable[[Operation], str] | None = None,
+) -> list[str]:
+    """Returns the lines of a table of up to ``limit`` requests, in which ">" marks the one that failed.
+
+    If you pass ``peer_of``, the table also shows which peer received each request.
+    """
+    rows = request_rows(result, show, limit, peer_of)
+    aligned = iter(table([row for row in rows if isinstance(row, list)], right={1, 4, 5}, wrap=False))
+    return [next(aligned) if isinstance(row, list) else f"     {row}" for row in rows]
+
+
+def request_rows(
+    result: LinearizabilityResult,
+    show: Show = short_repr,
+    limit: int = LINES_SHOWN,
+    peer_of: Callable[[Operation], str] | None = None,
+) -> list[list[str] | str]:
+    """Returns the header and the rows of ``request_table`` as lists of cells. A string marks omitted requests."""
+    failed, expected = failed_number(result), expected_text(result, show)
+    numbers = list(range(1, len(result.prefix) + 1)[-limit:])
+    numbers[0] = min(numbers[0], failed)  # a slow request can fail long after it started
+    operations = [result.prefix[number - 1] for number in numbers]
+    times = _time_texts(operations)
+    has_clients = len({str(operation.client) for operation in operations}) > 1
+
+    origin = ["client" if has_clients else "", "peer" if peer_of else ""]
+    rows: list[list[str] | str] = [["", "#", *origin, "start", "end", "request", "result", ""]]
+    for previous, number, operation in zip([0, *numbers], numbers, operations):
+        if omitted := number - previous - 1:
+            rows.append(f"... {counted(omitted, 'request')} omitted")
+        rows.append(
+            [
+                ">" if number == failed else "",
+                str(number),
+                short_text(operation.client) if has_clients else "",
+                peer_of(operation) if peer_of else "",
+                times[operation.call],
+                "-" if operation.ret is None else times[operation.ret],
+                request_text(operation, show),
+                "(pending)" if operation.ret is None else show(operation.output),
+                f"expected {expected}" if expected and number == failed else "",
+            ]
+        )
+    return rows
+
+
+def request_text(operation: Operation, show: Show = short_repr) -> str:
+    """Returns a request without its result, such as "put 'x', 1"."""
+    if name := name_of_call(operation.input):
+        return f"{short_text(name)} {', '.join(map(show, operation.input[1:]))}".rstrip()
+    return show(operation.input)
+
+
+def failed_number(result: LinearizabilityResult) -> int:
+    """Returns the number of the request that failed."""
+    return max(number for number, operation in enumerate(result.prefix, 1) if operation is result.failed)
+
+
+def _alternatives(values: Sequence[Any], show: Show) -> str:
+    *others, last = map(show, values[:MAX_VALUES_LISTED])
+    return f"{', '.join(others)} or {last}" if others else last
+
+
+def _order_text(result: LinearizabilityResult) -> str:
+    """Returns the end of ``result.order`` as request numbers."""
+    numbers: dict[int, list[int]] = defaultdict(list)  # a history may contain the same object more than once
+    for number, operation in enumerate(result.prefix, 1):
+        numbers[id(operation)].append(number)
+    # The order contains the failed request only as a copy without its response.
+    order = [numbers[id(one)].pop(0) if id(one) in numbers else failed_number(result) for one in result.order]
+    return ("..., " if len(order) > LINES_SHOWN else "") + ", ".join(map(str, order[-LINES_SHOWN:]))
+
+
+def _time_texts(operations: Sequence[Operation]) -> dict[float, str]:
+    """Formats the times of these operations with the same number of decimals.
+
+    Different times must look different, because requests that seem to touch would count as concurrent.
+    """
+    times = {time for operation in operations for time in (operation.call, operation.ret) if time is not None}
+    if all(time == int(time) for time in times):
+        return {time: str(int(time)) for time in times}
+    for decimals in range(1, MAX_DECIMALS + 1):
+        texts = {time: f"{float(time):.{decimals}f}" for time in times}
+        is_exact = all(float(text) == time for time, text in texts.items())
+        if is_exact or (decimals >= USUAL_DECIMALS and len(set(texts.values())) == len(times)):
+            return texts
+    return {time: str(time) for time in times}

@@ -1,0 +1,113 @@
+"""The printed report of the linearizability checker."""
+
+import random
+import re
+from dataclasses import replace
+
+import pytest
+
+from groupkit.check import CounterModel, KeyValueModel, Operation, RegisterModel, Undecided, linearizable
+from groupkit.check.report import request_table, seen_and_expected
+from tests.check.histories import busy, by_permutation
+from tests.seeds import seeds
+
+LOST_WRITE = [
+    Operation("ann", 6.345, 6.686718, ("write", 1), "ok"),
+    Operation("bob", 6.358, 6.378, ("read",), 1),
+    Operation("bob", 6.464, 6.484, ("write", 9), "ok"),
+    Operation("eve", 6.5, None, ("cas", 4, 3)),
+    Operation("ann", 6.765, 6.785, ("read",), 1),
+]
+
+
+def test_a_failure_shows_the_verdict_then_the_expected_result_then_the_requests():
+    assert str(linearizable(LOST_WRITE, RegisterModel)).splitlines() == [
+        "Not linearizable: 5 operations, RegisterModel.",
+        "Request 5 (read) returned 1; expected 9.",
+        "",
+        "Requests up to that response:",
+        "     #  client  start    end  request   result",
+        "     1  ann     6.345  6.687  write 1   'ok'",
+        "     2  bob     6.358  6.378  read      1",
+        "     3  bob     6.464  6.484  write 9   'ok'",
+        "     4  eve     6.500      -  cas 4, 3  (pending)",
+        "  >  5  ann     6.765  6.785  read      1          expected 9",
+        "",
+        "Without the marked response, a valid order is: 1, 2, 3.",
+    ]
+
+
+def test_a_users_model_gets_its_state_instead_of_a_guessed_result():
+    class Doubling(RegisterModel):
+        def step(self, state, input, output):
+            return (True, input[1]) if input[0] == "write" else (output == 2 * (state or 0), state)
+
+    text = seen_and_expected(linearizable([LOST_WRITE[2], LOST_WRITE[4]], Doubling))
+    assert text.endswith("its state must be 9.") and "expected" not in text
+
+
+BOOLEANS, NUMBERS, TEXTS = [True, False], list(range(6)), [None, "x", "y"]
+WORKLOADS = {  # each request, with all results that it can have
+    RegisterModel: {("read",): [None, 1, 2], ("write", 1): [None], ("write", 2): [None], ("cas", 1, 2): BOOLEANS},
+    CounterModel: {("value",): NUMBERS, ("inc", 1): NUMBERS, ("reset",): NUMBERS},
+    KeyValueModel: {("get", 0): TEXTS, ("put", 0, "x"): [None], ("put", 0, "y"): [None], ("delete", 0): [None]},
+}
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("seed", seeds(1))
+@pytest.mark.parametrize("model", WORKLOADS)
+def test_expected_results_agree_with_trying_every_result_in_every_order(model, seed):
+    draw, workload, completeness = random.Random(seed), WORKLOADS[model], set()
+    for _ in range(400):
+        history = []
+        for request in draw.choices(list(workload), k=5):
+            start = draw.randrange(8)
+            end = None if draw.random() < 0.2 else start + draw.randrange(4)
+            history.append(Operation("a", start, end, request, draw.choice(workload[request][:3])))
+        result = linearizable(history, model)
+        if (failed := result.failed) is None:
+            continue
+        others = [one for one in result.prefix if one is not failed]
+        candidates = [replace(failed, output=output) for output in workload[failed.input]]
+        correct = {one.output for one in candidates if by_permutation([*others, one], model())}
+        outputs, is_complete = result._expected.outputs, result._expected.is_complete
+        assert set(outputs) == correct if is_complete else set(outputs) <= correct, result
+        if outputs and set(outputs) != correct:
+            assert "expected e.g. " in str(result)
+        completeness.add(is_complete)
+    assert completeness == {True, False}
+
+
+def test_omissions_before_and_after_a_slow_request_are_marked():
+    writes = [Operation("a", 2 * n, 2 * n + 1, ("write", n)) for n in range(30)]
+    lines = request_table(linearizable([*writes, Operation("b", 5, 99, ("read",), -1)], RegisterModel))
+    assert lines[1].strip() == "... 3 requests omitted" and lines[3].strip() == "... 16 requests omitted"
+    assert lines[2].split()[:2] == [">", "4"] and len(lines[4:]) == 11
+
+
+@pytest.mark.parametrize(("origin", "gap"), [(1.0, 1e-5), (1.0, 1e-13), (1_700_000_000_000_000_000, 1)])
+def test_rounding_does_not_make_consecutive_requests_look_concurrent(origin, gap):
+    history = [Operation("a", 0, origin, ("write", 1)), Operation("a", origin + gap, 2 * origin, ("read",), 2)]
+    _, write, read = (line.lstrip(" >").split() for line in request_table(linearizable(history, RegisterModel)))
+    assert write[2] != read[1]
+
+
+@pytest.mark.parametrize("model", [RegisterModel, type("Own", (RegisterModel,), {})])
+def test_every_value_can_be_masked(model):
+    result = linearizable([Operation("a", 0, 1, ("write", "pin1")), Operation("a", 2, 3, ("read",), "pin2")], model)
+    text = "\n".join([seen_and_expected(result, lambda _: "***"), *request_table(result, lambda _: "***")])
+    assert "***" in text and "pin" not in text
+
+
+def test_undecided_has_the_unwrapped_explanation_as_its_message():
+    result = linearizable(busy("register", 50, 5), RegisterModel, budget=5)
+    assert max(map(len, str(result).splitlines())) <= 80 < len(result.explanation)
+    with pytest.raises(Undecided, match=f"^{re.escape(result.explanation)}$"):
+        bool(result)
+
+
+def test_a_result_from_an_older_pickle_shows_the_state_that_it_stored():
+    result = linearizable(LOST_WRITE, RegisterModel)
+    del vars(result)["_expected"]
+    assert "state must be 9." in seen_and_expected(result) and "write 9" in str(result)
