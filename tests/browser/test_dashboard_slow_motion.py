@@ -76,9 +76,8 @@ def test_the_ending_of_a_write_stays_in_view_after_its_leader_was_killed(noteboo
 
 def lecture_cell():
     """The cell of the manual's lecture."""
-    manual = (Path(__file__).parents[2] / "docs" / "dashboard.md").read_text(encoding="utf-8")
-    cell = re.search(r"A lecture with two leaders.*?```python\n(.*?)```", manual, re.DOTALL)[1]
-    return f"from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n{cell}"
+    manual = (Path(__file__).parents[2] / "docs" / "lectures.md").read_text(encoding="utf-8")
+    return re.search(r"A lecture with two leaders.*?```python\n(.*?)```", manual, re.DOTALL)[1]
 
 
 def draw_loop_around(nb, names):

@@ -30,7 +30,7 @@ PAGES = [
     for name in ("apps", "disks", "guide", "histories", "machines", "members", "what-if", "when", "widgets")
 ]
 PAGES += ["finding-mistakes.md", "logs.md", "own-exercises.md", "protocols.md", "real-systems.md", "stepper.md"]
-PAGES += ["dashboard.md", "faults.md", "plots.md", "quickstart.md"]
+PAGES += ["dashboard.md", "faults.md", "lectures.md", "plots.md", "quickstart.md"]
 TEXTS = {page.name: page.read_text(encoding="utf-8") for page in (ROOT / "docs").glob("*.md")}
 TASKS = re.findall(r"^## (.+)$", TEXTS["tasks.md"], re.MULTILINE)
 
