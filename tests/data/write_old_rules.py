@@ -315,6 +315,20 @@ async def pipelined_fork():
     return cluster
 
 
+# -- Raft up to 0.16.0
+
+
+async def read_before_first_heartbeat():
+    cluster = await led_by_a(5, quorum="bonded")
+    await cluster["a"].group.execute(ADD)
+    await cluster.clock.sleep(1)
+    cluster.timeout_now("b")
+    await cluster["b"].group.when().is_leader()
+    await lose(cluster, 0.01, lambda message: message.dst == "c")
+    await cluster["b"].group.query(VALUE, "strong")
+    return cluster
+
+
 SHARED = [busy_lone_leader, late_refusal, reads_on_a_slow_disk, thaw_during_a_write, failed_transfer]
 SCRIPTS = {
     "0.10.0": [
@@ -323,6 +337,7 @@ SCRIPTS = {
         node_gets_a_key_twice, node_leads_under_another_name, node_logs_a_request, node_is_flooded, *SHARED,
     ],
     "0.11.0": [*SHARED, far_behind, slow_follower, bonded_far_behind, pipelined_fork],
+    "0.16.0": [read_before_first_heartbeat],
 }  # fmt: skip
 
 

@@ -1,0 +1,31 @@
+"""Under bonded quorum, a follower judges a new leader by its whole log, and not by the part in one message."""
+
+from random import Random
+
+import pytest
+
+from groupkit import Cluster, Counter
+from tests.helpers import virtual
+from tests.seeds import seeds
+
+
+@pytest.mark.parametrize("seed", seeds(4))
+@virtual
+async def test_a_leader_is_not_contested_if_its_first_message_to_a_follower_confirms_a_read(seed):
+    draw = Random(seed)
+    cluster = Cluster(5, machine=Counter, quorum="bonded", latency=0.05, seed=seed)
+    old_leader = await cluster.when().leader_elected()
+    await cluster[old_leader].group.execute_many([Counter.Increment(1)] * draw.randint(1, 5))
+    await cluster.when().converged()
+
+    leader, follower = draw.sample([name for name in "abcde" if name != old_leader], 2)
+    cluster.timeout_now(leader)
+    await cluster[leader].group.when().is_leader()
+    term = cluster[leader].group.term()
+    for message in cluster.in_flight():
+        if message.dst == follower:
+            cluster.drop_message(message)
+    await cluster[leader].group.query(Counter.Value(), "strong")
+    await cluster.clock.advance(1)
+
+    assert (cluster.leader(), cluster[follower].group.term()) == (leader, term)
