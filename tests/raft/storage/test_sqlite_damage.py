@@ -7,6 +7,7 @@ import sqlite3
 import subprocess
 import sys
 from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -164,3 +165,13 @@ def test_given_a_file_in_use_then_it_is_refused_here_and_in_other_processes(writ
     assert again.read()[:2] == (9, "c")
     again.close()
     again.close()
+
+
+@pytest.mark.parametrize("page_size", [512, 4096, 32768, 65536])
+def test_a_file_opens_after_sqlite_maintenance_unless_it_is_truncated(page_size, written):
+    with closing(sqlite3.connect(written)) as database:
+        database.executescript(f"ANALYZE; PRAGMA page_size = {page_size}; VACUUM")
+    SqliteLog(written).close()
+
+    written.write_bytes(written.read_bytes()[:-100])
+    assert_refused(written, "cut off in the middle of a page")
