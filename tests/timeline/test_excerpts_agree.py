@@ -246,7 +246,7 @@ def test_every_field_of_an_outage_is_checked_in_a_file():
 @pytest.mark.parametrize(
     ("key", "value", "problem"),
     [
-        ("window", [], "is not a table"),
+        ("outage", [], "is not a table"),
         ("window", {"start": 7, "end": 12, "run_end": 3}, "in order"),
         ("window", {"start": 7, "end": 12, "run_end": 16, "outages": 3, "waits": []}, "3 is not a list"),
         ("outage", {"start": 9, "end": 8}, "starts before it ends"),

@@ -23,7 +23,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from groupkit.sim.places import Latencies
 from groupkit.timeline.analysis.faults import Fault, FaultHistory, Faults, added_peers
-from groupkit.timeline.recording import WINDOW, Recording
+from groupkit.timeline.excerpt_keys import window_key
+from groupkit.timeline.recording import Recording
 from groupkit.timeline.schema import KIND
 
 if TYPE_CHECKING:
@@ -35,7 +36,7 @@ OWN_REASONS_OF_WAITS: Final = ("peer_down", "peer_frozen", "peer_cut_off", "unkn
 
 def stored_window(run: Recording) -> Mapping[str, Any] | None:
     """Returns ``meta["window"]`` if ``run`` is an excerpt for which that data is valid, and otherwise None."""
-    window: Mapping[str, Any] | None = run.meta.get(WINDOW)
+    window: Mapping[str, Any] | None = run.meta.get(window_key(run.meta))
     if window is None or (window["start"], window["end"]) != (run.start, run.end):
         return None
     return window
