@@ -72,7 +72,7 @@ def _write_heading(plan: ForkPlan, recorder: Recorder, other_code: str) -> None:
 
 
 def _note_limits_of_change(plan: ForkPlan, recorder: Recorder) -> None:
-    """Add a note to the origin if ``without`` or ``seed`` changes less than the user may expect."""
+    """Add a note to the origin if ``without`` or ``seed`` changes less or more than the user may expect."""
     left_out = plan.left_out
     if left_out.unmatched:
         text = f"No fault is left out, since without= has no row. The verbs of this run are {left_out.unmatched}."
@@ -81,6 +81,10 @@ def _note_limits_of_change(plan: ForkPlan, recorder: Recorder) -> None:
         add_origin(recorder, "Timers that were set by then stay as they are.")
     if left_out.effects:  # for example, the crash of a peer whose handler raised an exception
         add_origin(recorder, f"No call has caused {left_out.effects}, so that may come again.")
+    for time, count in left_out.joint_heals.items():
+        add_origin(
+            recorder, f"All {count} heals at {time:.4g} s are left out, because together they end one random fault."
+        )
 
 
 def _note_limits_of_calls(plan: ForkPlan, recorder: Recorder) -> None:

@@ -21,7 +21,7 @@ Here, a *place* is an index into a list of calls or faults. Times that differ by
 from __future__ import annotations
 
 import math
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
@@ -55,6 +55,9 @@ class Omissions:
     text: str = ""  # a description of the omitted faults
     effects: str = ""  # a description of the selected faults that no call caused, and that may therefore recur
     unmatched: str = ""  # if ``without`` was an empty DataFrame, the verbs of the run's faults, for a hint
+    # A random fault can end with several heals, which can only be omitted together. If the user selected only some of
+    # them, this maps their time to their total number.
+    joint_heals: dict[float, int] = field(default_factory=dict)
 
     @property
     def omits_faults(self) -> bool:
@@ -111,9 +114,16 @@ def given_faults(timeline: Timeline, calls: Sequence[Call], rows: Any) -> Omissi
     omissions.places.update(_without_effect(given, recorded, calls, timeline.end))
     omissions.first = omissions.differs_from = min((fault.start for fault in left_out), default=math.inf)
     omissions.text, omissions.effects = _listed(left_out), _listed(effects)
+    omissions.joint_heals = _partly_selected_heals(recorded, omissions.random_times)
     if not selected and not isinstance(rows, list):
         omissions.unmatched = ", ".join(map(repr, sorted({fault.verb for fault in recorded} - {"stall"})))
     return omissions
+
+
+def _partly_selected_heals(recorded: list[Fault], random_times: list[float]) -> dict[float, int]:
+    """Returns ``Omissions.joint_heals``. ``random_times`` has one item for each selected row of a random fault."""
+    heals = Counter(fault.start for fault in recorded if fault.verb == "heal")
+    return {time: heals[time] for time, selected in Counter(random_times).items() if selected < heals[time]}
 
 
 def _faults_in(timeline: Timeline, recorded: list[Fault], rows: Any) -> list[Fault]:
