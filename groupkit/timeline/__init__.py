@@ -4,10 +4,12 @@ A run is recorded as *rows*: one tuple ``(time, kind, peer, *details)`` for each
 lists the fields of each kind of row. Then read ``timeline.py``, which defines the public ``Timeline`` class.
 
 - ``recording.py``: the base class of ``Timeline``, which provides the peers, start and end of a run.
+- ``excerpt_keys.py``: the keys under which an excerpt stores its own data in ``meta``.
 - ``frames.py``, ``wide_frame.py``, ``status_frame.py``, ``frame_classes.py``: the pandas DataFrames.
 - ``sentences.py``, ``short_texts.py``: the sentences that describe rows, and short labels for commands and values.
 - ``violation.py``: ``Violation``, which describes a violated safety property.
 - ``compare.py``: the digest (hash) of a run, and the first difference between two runs.
+- ``error_messages.py``: lets a replay accept a recorded error whose message has changed.
 - ``files.py``, ``file_lines.py``, ``value_checks.py``, ``old_versions.py``: saving and loading.
 - ``windows.py``: validates and clips the time window passed to ``Timeline.between``.
 - ``wrong_calls.py``: the errors for an unknown attribute of ``Timeline``, and for a file name such as "run.gif".

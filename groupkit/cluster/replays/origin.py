@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from groupkit.plain import Reason
     from groupkit.runtime.reactions import Reactions
     from groupkit.sim.recorder import Recorder
+    from groupkit.timeline.error_messages import RewordedError
 
 HEADING: Final = "A fork at "
 # Matches the last part of a heading if the fork changed Raft's rules or configuration. In "A fork at 6 s, with seed 2,
@@ -50,6 +51,15 @@ def add_origin(recorder: Recorder, sentence: str, *, log: bool = False) -> None:
         recorder.meta["origin"] = [*sentences, sentence]
         if log and not printing.silenced():
             _log.warning("in the fork: %s", sentence)
+
+
+def note_reworded_errors(recorder: Recorder, reworded: list[RewordedError]) -> None:
+    """Add the recorded and the current message of each reworded error to this run's origin."""
+    distinct = list(dict.fromkeys(reworded))
+    for recorded, current in distinct[:MOST_NAMED]:
+        add_origin(recorder, f'The message of an error has changed from "{recorded}" to "{current}".')
+    if len(distinct) > MOST_NAMED:
+        add_origin(recorder, f"In all, {len(distinct)} error messages have changed.")
 
 
 def headings(recording: Recorder, *, settings: bool = True) -> list[str]:

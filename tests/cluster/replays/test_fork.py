@@ -391,7 +391,7 @@ async def test_each_fork_compares_its_past_and_none_keeps_itself_alive(monkeypat
     from groupkit.cluster.replays import fork as module
 
     recording, compared = await played(script(1), 1), []
-    monkeypatch.setattr(module, "_compare_quickly", lambda *arguments: compared.append(arguments[-1]))
+    monkeypatch.setattr(module, "_compare_quickly", lambda *arguments: compared.append(arguments[-1]) or [])
     forgotten = [weakref.ref(fork(recording, at, seed=seed)) for at in (20, 10) for seed in range(3)]
     gc.collect()
     assert compared == pytest.approx([20] * 3 + [10] * 3) and not any(ref() for ref in forgotten)
