@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import make_dataclass
 from pathlib import Path
 from typing import Any
 
@@ -10,9 +11,10 @@ import pytest
 
 from groupkit import Cluster, Counter, KeyValue, Register, run
 from groupkit.plain import Names, Voters
+from groupkit.plain.encoding import decode, encode
 from groupkit.timeline.schema import NODE_ROWS, ROWS
 from groupkit.timeline.sentences import REASONS, first_few, reason_text, sentence
-from groupkit.timeline.short_texts import command_text
+from groupkit.timeline.short_texts import command_text, text_and_voters
 
 REASON = "its log (term 1, index 3) is behind mine (term 1, index 5)"
 CODE = ("log_behind", 1, 3, 1, 5)
@@ -72,8 +74,8 @@ PLACE = {"election": 5, "vote": 7, "unseated": 4, "rivals": 5, "bond": 5, "comma
         (("fault", "a", "kill", ()), "a was killed"),
         (("fault", "a", "restart", ("wipe",)), "a was restarted with an empty disk"),
         (("fault", "a", "cut", ("b", "one way")), "the link from a to b was cut"),
-        (("fault", "a", "cut", ("b",)), "the links of a and b were cut"),
-        (("fault", "a", "heal", ("b",)), "the links of a and b were healed"),
+        (("fault", "a", "cut", ("b",)), "the link between a and b was cut"),
+        (("fault", "a", "heal", ("b",)), "the link between a and b was healed"),
         (("fault", None, "heal", ()), "all links were healed"),
         (("fault", None, "partition", (("a", "b"), ("c",))), "the network was split: a b | c"),
         (("fault", "a", "isolate", ()), "a was cut from everybody"),
@@ -187,3 +189,26 @@ def test_the_end_of_a_random_cut_during_a_partition() -> None:
 
 def test_signs_inside_a_value_stay() -> None:
     assert command_text(KeyValue.Put("k", "5+-1")) == "k=5+-1"
+
+
+@pytest.mark.parametrize("stored", [lambda command: command, lambda command: decode(encode(command))])
+def test_only_groupkits_own_voters_are_labelled_as_a_membership_change(stored):
+    users_command = make_dataclass("Voters", ["count"], frozen=True)(3)
+    assert text_and_voters(stored(users_command)) == ("Voters(count=3)", None)
+    assert text_and_voters(stored(Voters(Names("a"), Names("ab")))) == ("voters ab", [["a", "b"]])
+
+
+def test_a_leader_that_refuses_a_vote_does_not_hear_from_itself():
+    async def main():
+        cluster = Cluster(3, seed=7)
+        assert await cluster.when().leader_elected() == "a"
+        cluster.cut("a", "c", one_way=True)
+        await cluster.clock.advance(4)
+        return cluster.timeline
+
+    timeline = run(main)
+    refusals = timeline.votes().query("reason == 'leader_alive'")
+    assert dict(zip(refusals.voter, refusals.why)) == {"a": "it is the leader", "b": "it hears from leader a"}
+    assert "a would not vote for c: it is the leader" in timeline.events().text.tolist()
+    replies = timeline.messages(details=True).query("src == 'a' and reason == 'leader_alive'")
+    assert set(replies.why) == {"it is the leader"}
