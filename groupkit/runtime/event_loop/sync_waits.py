@@ -151,9 +151,10 @@ def run_sync(awaitable: Awaitable[T]) -> T:
 
     Notes
     -----
-    You may apply ``nest_asyncio`` or its successor ``nest_asyncio2`` yourself, before or after you import groupkit. On
-    Python 3.14, ``nest_asyncio`` breaks ``asyncio.current_task`` and ``asyncio.all_tasks``, so groupkit replaces these
-    two functions. ``nest_asyncio2`` does not have this problem.
+    You do not need to call ``nest_asyncio.apply()`` first. If you do, ipykernel 7 can lose a cell that you start while
+    ``run_sync`` is waiting, so that the cell never runs. On Python 3.14, ``nest_asyncio`` also breaks
+    ``asyncio.current_task`` and ``asyncio.all_tasks``, so groupkit replaces these two functions. Its successor,
+    ``nest_asyncio2``, has neither problem from version 1.7.3. You may apply it before or after you import groupkit.
 
     In a script, prefer ``run_sync`` to ``loop.run_until_complete``. With the latter, Ctrl-C can kill an app's task.
 
