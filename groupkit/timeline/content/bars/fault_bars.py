@@ -246,11 +246,15 @@ def _of_links(state: RunState) -> Iterator[tuple[Trouble, Member]]:
     return ((trouble, link) for trouble, pairs in changed.items() for link in _links(pairs))
 
 
-def _setting_trouble(setting: str, amount: Any) -> Trouble:
+def setting_value_text(setting: str, amount: Any) -> str:
+    """Formats the value of a link setting, as in "10–15 ms" or "60 %"."""
     if setting == "latency":
-        value = f"{'–'.join(dict.fromkeys(f'{1000 * seconds:g}' for seconds in amount))} ms"
-    else:
-        value = f"{100 * amount:.3g} %"
+        return f"{'–'.join(dict.fromkeys(f'{1000 * seconds:g}' for seconds in amount))} ms"
+    return f"{100 * amount:.3g} %"
+
+
+def _setting_trouble(setting: str, amount: Any) -> Trouble:
+    value = setting_value_text(setting, amount)
     noun = "packet loss" if setting == "loss" else setting
     return Trouble(setting, f"{value} {noun}", value)
 

@@ -11,6 +11,7 @@
 - ``staleness.py`` determines whether the result of a read is stale.
 - For a repair, ``comeback.py`` describes the cause, ``log_gap.py`` finds the differences between the logs, and
   ``repair_steps.py`` tracks the progress.
+- ``opening.py`` describes the faults with which a replay begins.
 - ``facts.py`` answers questions about the current state of the group.
 - ``words.py`` defines ``Sentence``, and formats lists of peers and entries.
 """

@@ -21,6 +21,11 @@ MIN_GAP = 1e-9  # In virtual seconds. An event that is due immediately would oth
 NEARLY_PAUSED_SECONDS = 4 * MAX_CAPTION_SECONDS
 
 
+def reading_seconds(caption: str) -> float:
+    """Returns the wall-clock time that the viewer gets to read a caption."""
+    return min(len(caption.split()), MAX_WORDS) / WORDS_PER_SECOND
+
+
 class ReadingTimer:
     """Measures for how many wall-clock seconds the current caption has been shown."""
 
@@ -38,7 +43,7 @@ class ReadingTimer:
         """Sets the current caption. The timer restarts if the text has changed."""
         if text != self._text:
             self._text = text
-            self._seconds_needed = min(len(text.split()), MAX_WORDS) / WORDS_PER_SECOND
+            self._seconds_needed = reading_seconds(text)
             self._seconds_shown = 0.0
 
     def count(self, seconds: float) -> None:

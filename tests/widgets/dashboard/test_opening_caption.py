@@ -1,0 +1,51 @@
+"""The first caption of a replay describes the whole fault, and stays long enough to be read."""
+
+import asyncio
+
+import pytest
+
+from groupkit_widgets.dashboard.episodes import episode_at
+from tests.fake_time import in_wall_time
+from tests.widgets.dashboard.audience import WORDS_PER_SECOND
+from tests.widgets.dashboard.test_explanation import Viewer, paused_cluster
+
+FAULTS = {
+    "b was killed": [("kill", "b")],
+    "b, c and d were killed": [("kill", "d", "b", "c")],
+    "a and b were frozen, and c was killed": [("freeze", "a"), ("kill", "c"), ("freeze", "b")],
+    "a was killed, and b was frozen (plus 1 other change)": [("kill", "a"), ("freeze", "b"), ("isolate", "c")],
+    "packet loss on all links became 60 %": [("set_loss", 0.6)],
+    "latency on all links of c became 200 ms": [("set_latency", 0.2, "c")],
+    "the links a–b and c–d were cut": [("cut", "a", "b"), ("cut", "d", "c")],
+    "4 links were cut": [("cut", *pair) for pair in ("ab", "bc", "cd", "de")],
+    "the disks of a and b became slow": [("slow_disk", "a", 1), ("slow_disk", "b", 2)],
+}
+
+
+@pytest.mark.parametrize("text", FAULTS)
+def test_the_cause_includes_every_fault_of_its_instant(text):
+    async def main(_):
+        cluster = await paused_cluster(seconds=3)
+        cluster.drift("e", 1.01)  # An earlier fault is not a part of the cause.
+        await cluster.clock.advance(1)
+        for method, *arguments in FAULTS[text]:
+            getattr(cluster, method)(*arguments)
+        await cluster.clock.advance(1)
+
+        assert episode_at(cluster.timeline, 4.1).cause.text == text
+
+    in_wall_time(main)
+
+
+def test_the_opening_caption_stays_until_it_has_been_read():
+    async def main(_):
+        cluster = await paused_cluster()
+        cluster.partition({cluster.leader()})
+        await cluster.clock.advance(5)
+
+        replay = Viewer(cluster).explain(11)
+        opening = replay.caption(replay.cluster)
+        await asyncio.sleep(len(opening.split()) / WORDS_PER_SECOND - 0.1)
+        assert "the network was split" in opening and replay.caption(replay.cluster) == opening
+
+    in_wall_time(main)
