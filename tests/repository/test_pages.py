@@ -50,7 +50,7 @@ def test_the_examples_of_a_page_run_one_after_another(page: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("page", ["exercises.md", "explore.md", "storms.md"])
+@pytest.mark.parametrize("page", ["exercises.md", "explain.md", "explore.md", "storms.md"])
 def test_the_examples_of_a_page_with_long_searches(page: str) -> None:
     run_examples(page, 0, len(TEXTS[page]))
 
