@@ -76,6 +76,27 @@ def sweep(
         If an argument is invalid, which is checked before the first run, or if the first run returns something other
         than a valid dict of results.
 
+    See Also
+    --------
+    rerun : Repeat one run of a sweep, to look at it in detail.
+    storm : Search many runs with random faults for a bug.
+
+    Examples
+    --------
+    Measure how long the first election takes, with ten seeds for each cluster size:
+
+    >>> from groupkit import Cluster, sweep
+    >>> async def election(seed, peers):
+    ...     cluster = Cluster(peers, seed=seed)
+    ...     await cluster.when().leader_elected()
+    ...     return {"seconds": cluster.clock.now}
+    >>> runs = sweep(election, {"peers": [3, 5]}, 10, progress=False)
+    >>> runs.groupby("peers")[["seconds"]].median().round(2)
+           seconds
+    peers
+    3         2.19
+    5         2.18
+
     Notes
     -----
     If you interrupt a sweep, it returns the runs that have finished, sets ``frame.attrs["interrupted"]`` and issues a
@@ -96,14 +117,6 @@ def sweep(
     ``error``. Dask spends up to 30 s trying to fetch results from a lost worker. To shorten this, lower its
     ``distributed.comm.timeouts.connect`` setting. A ``LocalCluster`` gives up on a worker that has been gone for 15 s.
     To allow longer, set ``distributed.deploy.lost-worker-timeout`` before you create the cluster.
-
-    Examples
-    --------
-    >>> async def election(seed, peers):
-    ...     return {"leader": await Cluster(peers).when().leader_elected()}
-    >>> runs = sweep(election, {"peers": [3, 5]}, 10, progress=False)
-    >>> len(runs), list(runs)
-    (20, ['peers', 'seed', 'leader', 'error'])
     """
     plan = checked_plan(scenario, over, seeds)
     if executor not in (None, "processes") and not isinstance(executor, Executor):
