@@ -3,6 +3,7 @@
 An *invariant* is a function that checks the nodes during a run. ``RAFT_SAFETY`` is a tuple of three of them:
 ``one_leader_a_term``, ``committed_entries_equal`` and ``leader_has_committed_entries``.
 
+    >>> from groupkit import Cluster, textbook
     >>> from groupkit.invariants import RAFT_SAFETY
     >>> cluster = Cluster(5, node=textbook.Raft, invariants=RAFT_SAFETY)
 

@@ -20,6 +20,7 @@ class Counter(StateMachine):
     Its commands are ``Increment(n=1)``, ``Decrement(n=1)`` and ``Reset()``, and the result of each is the new value.
     Its query is ``Value()``.
 
+    >>> from groupkit import Cluster, Counter
     >>> group = Cluster(3, machine=Counter)["a"].group
     >>> (await group.execute(Counter.Increment(3))).result
     3
@@ -85,9 +86,9 @@ class Register(StateMachine):
     Its commands are ``Write(value)`` and ``CompareAndSet(old, new)``. The result of ``CompareAndSet`` is whether it set
     the value. Its query is ``Read()``.
 
+    >>> from groupkit import Cluster, Register
     >>> group = Cluster(3, machine=Register)["a"].group
-    >>> await group.execute(Register.Write("old"))
-    Index(1)
+    >>> index = await group.execute(Register.Write("old"))
     >>> (await group.execute(Register.CompareAndSet("old", "new"))).result
     True
     """
@@ -143,9 +144,9 @@ class KeyValue(StateMachine):
     ``Append`` uses ``+`` to add ``value`` to the end of the current value. If the key is missing, it acts like ``Put``.
     If the two values cannot be added, such as a number and a string, the current value is left unchanged.
 
+    >>> from groupkit import Cluster, KeyValue
     >>> group = Cluster(3, machine=KeyValue)["a"].group
-    >>> await group.execute(KeyValue.Put("ann", 5))
-    Index(1)
+    >>> index = await group.execute(KeyValue.Put("ann", 5))
     >>> (await group.query(KeyValue.Get("ann"))).result
     5
     """

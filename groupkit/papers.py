@@ -3,6 +3,7 @@
 A *scenario* is an async function that you pass to ``sweep``. This example repeats the leader-crash experiment in Figure
 16 of the extended Raft paper, and compares the results with the published ones:
 
+    >>> from groupkit import papers, sweep
     >>> frame = sweep(papers.crash, papers.ranges(), 2, progress=False)  # use 1000 seeds for reliable results
     >>> papers.beside(frame)
     published ... measured ...

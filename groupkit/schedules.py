@@ -3,9 +3,13 @@
 Each *schedule* is named after a rule in ``Rules``, and is the shortest known run that goes wrong when that rule is
 switched off. With the rule on, the same steps do no harm:
 
+    >>> from groupkit import schedules
     >>> played = await schedules.own_term_commit.play()  # the rule is off
     >>> played.harm
     'Leader Completeness violated at ...: e leads in term 4 without the committed entry 1'
+
+With the rule on, the same schedule does no harm:
+
     >>> bool(await schedules.own_term_commit.play(rule=True))
     True
 

@@ -4,6 +4,7 @@ A *history* is a list of ``Operation`` objects, each with the time of its call a
 if every operation appears to have taken effect at a single instant between these two times. A *model* defines which
 results are correct. In this example, a read returns None although a write has already completed:
 
+>>> from groupkit import check
 >>> write = check.Operation("a", 0.0, 1.0, ("write", 1))
 >>> stale = check.Operation("b", 2.0, 3.0, ("read",), None)  # starts after the write has returned
 >>> print(check.linearizable([write, stale], check.RegisterModel()))

@@ -2,6 +2,7 @@
 
 Display an exercise, such as ``exercises.vote``, to read its task. Then write a class, and pass it to ``check``:
 
+    >>> from groupkit import exercises
     >>> class Mine(exercises.vote.Start):  # a Raft without this method; exercises.vote shows the task
     ...     def grants_vote(self, candidate, term, last_index, last_term):
     ...         return term == self.term and self.vote in (None, candidate)

@@ -44,6 +44,7 @@ class Adapter(Node):
     Examples
     --------
     >>> import time
+    >>> from groupkit import Adapter, Cluster
     >>> class Alarm(Adapter):
     ...     def on_start(self): self.after(2, lambda: print(time.monotonic()))
     >>> await Cluster(1, node=Alarm).clock.advance(3)

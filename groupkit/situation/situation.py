@@ -126,6 +126,7 @@ class Situation(GivenLogs):
 
     Examples
     --------
+    >>> from groupkit import Situation
     >>> given = Situation(["1 2 4", "1 2", "1 2", "1", "1 3"], leader="a")
     >>> given.overwrite(index=2, term=2)
     yes: The entry of term 2 at index 2 can vanish from all logs.

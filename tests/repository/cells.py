@@ -9,8 +9,8 @@ from inspect import CO_COROUTINE
 from io import StringIO
 
 
-async def run_cell(code: str, file: str, names: dict[str, object]) -> str:
-    """Run a cell. Returns what stands below it: what it prints, and the value of its last line."""
+async def run_cell(code: str, file: str, names: dict[str, object], without_text: type | tuple[type, ...] = ()) -> str:
+    """Run a cell. Returns what it prints, and the value of its last line unless that has the type ``without_text``."""
     tree = ast.parse(code, file)
     last = tree.body.pop() if isinstance(tree.body[-1], ast.Expr) else None
     value: object = None
@@ -22,7 +22,7 @@ async def run_cell(code: str, file: str, names: dict[str, object]) -> str:
                 value = eval(compiled, names)
                 if compiled.co_flags & CO_COROUTINE:
                     value = await value  # type: ignore[misc]
-    hidden = value is None or code.rstrip().endswith(";")
+    hidden = value is None or isinstance(value, without_text) or code.rstrip().endswith(";")
     return printed.getvalue() + ("" if hidden else repr(value))
 
 

@@ -1,4 +1,4 @@
-"""Every public name has a docstring, and an example that runs."""
+"""Every public name has a docstring and an example. ``test_examples.py`` runs the examples."""
 
 import doctest
 import importlib
@@ -8,7 +8,6 @@ import pytest
 
 import groupkit
 import groupkit_widgets
-from tests.repository.cells import check_text, run_cell
 
 pytestmark = pytest.mark.further
 
@@ -44,24 +43,6 @@ def test_names_without_an_example_are_shown_elsewhere():
     without = {name for name in groupkit.__all__ if not examples(name) and not is_error(name)}
     assert without <= set(SHOWN_AT)
     assert all(examples(name) for name in SHOWN_AT.values())
-
-
-@pytest.mark.parametrize("name", [name for name in groupkit.__all__ if examples(name)])
-def test_the_example_of_a_docstring_runs(name, tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)  # some write files
-    found = examples(name)
-    assert sum(len((example.source + example.want).splitlines()) for example in found) <= 6
-    names = {name: getattr(groupkit, name) for name in groupkit.__all__}
-
-    async def main():
-        for example in found:
-            check_text(await run_cell(example.source, f"the docstring of {name}", names), example.want)
-
-    if any("await" in example.source for example in found):
-        groupkit.run(main)
-    else:
-        with pytest.raises(StopIteration):  # without an event loop, as in a script
-            main().send(None)
 
 
 def undocumented(module) -> list[str]:

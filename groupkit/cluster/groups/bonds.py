@@ -93,6 +93,7 @@ class Bonds(Handle):
 
     Examples
     --------
+    >>> from groupkit import Cluster
     >>> group = Cluster(3)["a"].group
     >>> await group.when().online()
     >>> [bond.peer_id() for bond in group.bonds()]

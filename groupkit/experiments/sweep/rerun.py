@@ -58,6 +58,7 @@ def rerun(
 
     Examples
     --------
+    >>> from groupkit import Cluster, rerun, sweep
     >>> async def election(seed, peers):
     ...     return {"leader": await Cluster(peers).when().leader_elected()}
     >>> runs = sweep(election, {"peers": [3]}, 10, progress=False)

@@ -56,6 +56,7 @@ class VirtualTime:
 
     Examples
     --------
+    >>> from groupkit import Cluster, VirtualTime
     >>> cluster = Cluster(3, app_time=VirtualTime(time=1000))
     >>> await cluster.clock.advance(60)
     >>> import time

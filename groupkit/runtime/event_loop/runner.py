@@ -54,6 +54,7 @@ def run(main: Callable[..., Coroutine[Any, Any, T]], *arguments: Any, seed: int 
 
     Examples
     --------
+    >>> from groupkit import Cluster, run
     >>> async def main(peers):
     ...     return await Cluster(peers).when().leader_elected()
     >>> run(main, 3, seed=7)

@@ -160,6 +160,7 @@ def run_sync(awaitable: Awaitable[T]) -> T:
 
     Examples
     --------
+    >>> from groupkit import Cluster, run_sync
     >>> run_sync(Cluster(3, seed=7).when().leader_elected())
     PeerId('a')
     """

@@ -157,10 +157,14 @@ class Stepping:
     --------
     Let ``a`` start an election in a Raft whose peers may vote twice in a term, and then ask for a hint:
 
+    >>> from groupkit import Rules, Stepping
     >>> play = Stepping(timers=2, rules=Rules().without("one_vote_a_term", "pre_vote"))
     >>> play.take("the election timeout runs out at a")
     >>> play.nodes["a"].role
     'candidate'
+
+    Then ask for a hint:
+
     >>> play.hint()
     The nearest violation is 5 steps away.
     """
