@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 Show = Callable[[Any], str]
 MAX_VALUES_LISTED: Final = 4  # how many expected results or states a sentence lists
 USUAL_DECIMALS: Final = 3
-MAX_DECIMALS: Final = 9
+MAX_DECIMALS: Final = 6  # a cluster separates simultaneous events by a nanosecond, which would only be noise
 
 
 def report(result: LinearizabilityResult, *, budget_option: str = "budget=", initial_option: Show | None = None) -> str:
@@ -85,10 +85,15 @@ def notes(result: LinearizabilityResult, initial_option: Show | None = None) -> 
         sentences.append(f"Without the marked response, a valid order is: {_order_text(result)}.")
     if result.undecided:
         sentences.append(f"Not everything was searched up to that time{undecided_keys(result)}.")
-    for value in result.other_start:
-        option = initial_option(value) if initial_option else f"{result.model}({short_repr(value)})"
-        sentences.append(start_hint(result, option))
-    return sentences
+    return [*sentences, *initial_value_hints(result, initial_option)]
+
+
+def initial_value_hints(result: LinearizabilityResult, initial_option: Show | None = None) -> list[str]:
+    """Returns a hint if a different initial value of the model would explain the failure."""
+    return [
+        start_hint(result, initial_option(value) if initial_option else f"{result.model}({short_repr(value)})")
+        for value in result.other_start
+    ]
 
 
 def table_title(result: LinearizabilityResult) -> str:
@@ -176,14 +181,15 @@ def _order_text(result: LinearizabilityResult) -> str:
 def _time_texts(operations: Sequence[Operation]) -> dict[float, str]:
     """Formats the times of these operations with the same number of decimals.
 
-    Different times must look different, because requests that seem to touch would count as concurrent.
+    Decimals are added to tell close times apart, because requests that seem to touch would count as concurrent.
     """
     times = {time for operation in operations for time in (operation.call, operation.ret) if time is not None}
     if all(time == int(time) for time in times):
         return {time: str(int(time)) for time in times}
+    distinct = {round(time, MAX_DECIMALS) for time in times}
     for decimals in range(1, MAX_DECIMALS + 1):
         texts = {time: f"{float(time):.{decimals}f}" for time in times}
         is_exact = all(float(text) == time for time, text in texts.items())
-        if is_exact or (decimals >= USUAL_DECIMALS and len(set(texts.values())) == len(times)):
-            return texts
-    return {time: str(time) for time in times}
+        if is_exact or (decimals >= USUAL_DECIMALS and len(set(texts.values())) == len(distinct)):
+            break
+    return texts
