@@ -8,6 +8,7 @@ lists the fields of each kind of row. Then read ``timeline.py``, which defines t
 - ``frames.py``, ``wide_frame.py``, ``status_frame.py``, ``frame_classes.py``: the pandas DataFrames.
 - ``sentences.py``, ``short_texts.py``: the sentences that describe rows, and short labels for commands and values.
 - ``violation.py``: ``Violation``, which describes a violated safety property.
+- ``violation_report.py``: what a notebook displays for a violation.
 - ``compare.py``: the digest (hash) of a run, and the first difference between two runs.
 - ``error_messages.py``: lets a replay accept a recorded error whose message has changed.
 - ``files.py``, ``file_lines.py``, ``value_checks.py``, ``old_versions.py``: saving and loading.

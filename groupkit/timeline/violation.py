@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from dataclasses import dataclass, field, fields
-from html import escape
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from groupkit.internal.colours import ALARM
 from groupkit.internal.formulas import without_formulas
 from groupkit.sim.disks import AFTER_LOST_WRITES
 from groupkit.sim.recorder import CLOSER_LOOK, BrokenProperty, Recorder, Row
@@ -23,6 +21,7 @@ from groupkit.timeline.sentences import (
     reason_text,
     sentence,
 )
+from groupkit.timeline.violation_report import as_html
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -119,6 +118,11 @@ class Violation(BrokenProperty):
 
         Each event has the attributes ``time`` (in virtual seconds), ``kind``, ``peer`` and ``text``.
         """
+        causes = rows_leading_to(self, self._earlier_rows())
+        return tuple([Event(float(row[TIME]), row[KIND], row[PEER], sentence(row)) for row in causes])
+
+    def _earlier_rows(self) -> list[Row]:
+        """Returns the rows of all recorded events before the violation."""
         rows = self._run().recorder.rows
         position = self._position(rows)
         earlier = event_rows(rows[:position])
@@ -127,8 +131,7 @@ class Violation(BrokenProperty):
             match row:
                 case (self.time, "log", peer, _, _, _, _) if peer in self.peers:
                     earlier.append(row)
-        causes = rows_leading_to(self, earlier)
-        return tuple([Event(float(row[TIME]), row[KIND], row[PEER], sentence(row)) for row in causes])
+        return earlier
 
     @property
     def timeline(self) -> Timeline:
@@ -202,20 +205,7 @@ class Violation(BrokenProperty):
 
     @without_formulas
     def _repr_html_(self) -> str:
-        head = (
-            f'<strong style="{ALARM}">{escape(self.property)} violated</strong> at {self.time:.3f} s'
-            f"{escape(self._where())}<div>{escape(self.text)}</div>"
-        )
-        if self.recorder is None:
-            unknown = "This run was not recorded (record=False): the events that led to it are not known."
-            return f"<div>{head}<div>{unknown}</div></div>"
-        style = 'style="text-align:left;white-space:nowrap;font-variant-numeric:tabular-nums"'
-        rows = "".join(
-            f'<tr><td {style}>{event.time:.3f} s</td><td style="text-align:left">{escape(event.text)}</td></tr>'
-            for event in self.events
-        )
-        dropped = "" if rows else "<div>The recorder has dropped the events that led to it.</div>"
-        return f"<div>{head}<table>{rows}</table>{dropped}</div>"
+        return as_html(self)
 
 
 def violations(recorder: Recorder) -> list[Violation]:
