@@ -1,0 +1,15 @@
+"""Works out where the time of an outage went, for ``Timeline.downtime`` and ``Timeline.explain``.
+
+This package finds facts, and ``timeline/postmortem/`` turns them into sentences. Start with ``phases.py``.
+
+- ``phases.py``: divides an outage into phases, such as the election timeout and the election.
+- ``rounds.py``: the attempts to become the leader, and why each of them failed.
+- ``votes.py``: what became of each vote request.
+- ``heartbeats.py``: how long a leader without a majority kept sending heartbeats.
+- ``timeouts.py``: which election timer the group was waiting for, and what delayed it.
+- ``mechanisms.py``: the slow disks, slow links, packet loss and clock drift that affected a phase.
+- ``impact.py``: what clients experienced.
+- ``evidence.py``: looks up the states, votes, messages and timers of an interval, without rereading the whole run.
+- ``connectivity.py``: which voters could communicate at a point in time.
+- ``fault_spans.py``: the size, start and end of each fault.
+"""

@@ -1,0 +1,127 @@
+"""Provides each fault as a ``FaultSpan``, which has the same fields for all kinds of fault.
+
+A ``Fault`` (``analysis/faults.py``) has no end if it only changes a setting, such as the packet loss. It also does not
+say when each link of an isolation or partition was healed. An explanation needs both.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from groupkit.sim.verbs import Pair, both_ways
+from groupkit.sim.world import SAME
+from groupkit.timeline.analysis.faults import MOMENTARY, Fault, FaultHistory, Faults
+from groupkit.timeline.schema import KIND, TIME
+from groupkit.timeline.verbs import CUTTING
+
+if TYPE_CHECKING:
+    from groupkit.sim.recorder import Row
+
+
+@dataclass(slots=True, eq=False)
+class FaultSpan:
+    """One fault. ``end`` is infinite while it lasts, and equals ``start`` for a momentary fault."""
+
+    number: int  # its row in ``Timeline.faults()``
+    kind: str  # its verb, such as "kill", or the link setting that it changed, such as "loss"
+    peer: str  # "" for a fault of the whole network
+    size: tuple[Any, ...]  # its arguments, such as (0.8,) for packet loss or (lowest, highest) for latency
+    start: float
+    end: float = math.inf
+    pairs: set[Pair] = field(default_factory=set)  # the link directions that it applies to, if only to some
+    healed_at: dict[Pair, float] = field(default_factory=dict)  # the directions that were healed before ``end``
+
+    def pairs_at(self, time: float) -> set[Pair]:
+        """Returns those of its ``pairs`` that had not been healed separately by ``time``."""
+        return {pair for pair in self.pairs if self.healed_at.get(pair, math.inf) > time}
+
+    def lies_between(self, peer: str, others: Collection[str], time: float) -> bool:
+        """Whether the fault applied to a link between ``peer`` and one of the ``others`` at ``time``."""
+        if self.pairs:
+            return not self.pairs_at(time).isdisjoint(both_ways(peer, others))
+        return bool(others) and self.kind in ("latency", "drop")
+
+
+class FaultSpans:
+    """A reader of "fault" and "stall" rows. Pass each "fault" row to ``faults`` first."""
+
+    def __init__(self, faults: Faults) -> None:
+        self._faults = faults
+        self._history = FaultHistory(faults)
+        self._spans: dict[int | None, FaultSpan] = {}  # by the number of the fault
+
+    def take(self, row: Row) -> None:
+        """Applies the next row."""
+        before = self._history.lasting
+        self._history.take(row)
+        new = self._faults.newest
+        if row[KIND] == "stall" or new is None:
+            return
+
+        self._spans[new.number] = _span_of(new)
+        remaining = {fault.number for fault in self._history.lasting}
+        for fault in before:
+            span = self._spans[fault.number]
+            is_overwritten = span.kind == "latency" and new.verb == "set_latency"
+            if fault.number not in remaining or is_overwritten:
+                span.end = min(span.end, row[TIME])
+                span.healed_at = {pair: time for pair, time in span.healed_at.items() if time < span.end}
+            elif span.kind in CUTTING:
+                span.pairs |= fault.pairs  # A peer that is added during a partition joins one side.
+                for pair in span.pairs - fault.pairs:
+                    span.healed_at.setdefault(pair, row[TIME])
+
+    def touching(self, start: float, end: float) -> list[FaultSpan]:
+        """Returns the faults that overlap the interval, even if only at its first or last instant, in order."""
+        first, last = self._history.mark_at(start - SAME), self._history.mark_at(end + SAME)
+        spans = [self._spans[fault.number] for fault in self._history.between(first, last)]
+        return [span for span in spans if span.end >= start - SAME]
+
+    def during(self, start: float, end: float) -> list[FaultSpan]:
+        """Like ``touching``, but omits earlier faults that ended at ``start``, and those that began only at ``end``."""
+        return [
+            span
+            for span in self.touching(start, end)
+            if abs(span.start - start) <= SAME or (span.start < end - SAME and span.end > start + SAME)
+        ]
+
+    def at(self, time: float) -> list[FaultSpan]:
+        """Returns the faults that were in effect just after ``time``."""
+        return [span for span in self.touching(time, time) if span.end > time + SAME]
+
+    def of_peer(self, peer: str, kind: str, time: float) -> FaultSpan | None:
+        """Returns the fault of this kind that ``peer`` had just after ``time``, if any."""
+        return next((span for span in self.at(time) if (span.peer, span.kind) == (peer, kind)), None)
+
+    def was_replaced(self, old: FaultSpan) -> bool:
+        """Whether a fault ended without a repair: it got a new size, or its peer was killed while frozen."""
+        for new in self.touching(old.end, old.end):
+            if new.number > old.number and new.start == old.end:
+                if (old.kind, new.kind, new.peer) == ("freeze", "kill", old.peer):
+                    return True
+                if new.kind == old.kind and (not new.peer or (new.peer, new.pairs) == (old.peer, old.pairs)):
+                    return True
+        return False
+
+    def cutting(self, peer: str, other: str, time: float) -> FaultSpan | None:
+        """Returns the oldest fault that cut the link between two peers just after ``time``, if any."""
+        cuts = (span for span in self.at(time) if span.kind in CUTTING or (span.kind, span.size) == ("loss", (1,)))
+        return next((span for span in cuts if span.lies_between(peer, [other], time)), None)
+
+
+def _span_of(fault: Fault) -> FaultSpan:
+    span = FaultSpan(fault.number or 0, fault.verb, fault.peer or "", fault.args, fault.start, pairs=set(fault.pairs))
+    if fault.verb == "link":
+        destination, span.kind, value = fault.args
+        span.size = tuple(value) if span.kind == "latency" else (value,)
+        span.pairs = {(span.peer, destination)}
+    elif fault.verb == "set_latency":
+        span.kind = "latency"
+    elif fault.verb == "cut":
+        span.size = ()  # Its arguments only identify the link.
+    elif fault.verb in MOMENTARY:
+        span.end = span.start
+    return span

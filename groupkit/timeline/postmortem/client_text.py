@@ -1,0 +1,141 @@
+"""Describes what clients experienced. The waits, failures and lost writes are those that a plot's headline uses."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING, Final
+
+from groupkit.sim.world import SAME
+from groupkit.timeline.analysis.derived_rows import losses_of
+from groupkit.timeline.analysis.downtime import impact, mechanisms
+from groupkit.timeline.analysis.outages import Outage, attempts_of, client_outages_since, outages_since
+from groupkit.timeline.content.bars.reverts import largest_of, loss_sentence
+from groupkit.timeline.content.bars.run_bars import run_bars_of
+from groupkit.timeline.content.findings.window import duration_of
+from groupkit.timeline.content.times import duration_text
+from groupkit.timeline.postmortem import fault_text, mechanism_text
+from groupkit.timeline.postmortem.words import code, time_text, with_names_marked
+from groupkit.timeline.sentences import counted, lost_text
+
+if TYPE_CHECKING:
+    from groupkit.timeline.analysis.attempts import Failure
+    from groupkit.timeline.analysis.downtime.evidence import Evidence
+    from groupkit.timeline.analysis.downtime.fault_spans import FaultSpan
+
+OUTCOMES: Final = {
+    "timed out": "timed out, and may have been applied",
+    "unknown": "ended without a result, and may have been applied",
+    "offline": "could not be submitted",
+    "lost": "{were} overwritten by a later leader",
+    "refused": "{were} refused",
+    "unanswered": "got no answer",
+}
+PEER_STATES: Final = {"kill": "down", "freeze": "frozen", "isolate": "isolated"}
+
+
+def client_name(wait: Outage) -> str:
+    """Returns a name such as "client 1", even for requests that did not come from ``cluster.client()``."""
+    return wait.client or f"a caller at {code(wait.peer)}"
+
+
+def failed_requests(evidence: Evidence, failures: Iterable[Failure]) -> Iterator[str]:
+    """Counts unsuccessful requests by their outcome."""
+    counts = Counter(
+        "timed out" if (one.outcome, one.reason) == ("unknown", "no_answer") else one.outcome for one in failures
+    )
+    for outcome, template in OUTCOMES.items():
+        if count := counts[outcome]:
+            noun = "read" if outcome == "unanswered" else "write"
+            subject = counted(count, noun if evidence.is_raft else "request", ",")
+            yield f"{subject} {template.format(were='was' if count == 1 else 'were')}"
+
+
+def during_outage(evidence: Evidence, outage: Outage) -> Iterator[str]:
+    """Describes the longest wait of any client, and the unsuccessful requests that overlapped the outage."""
+    waits = [wait for wait in client_outages_since(evidence.run, outage.start, outage.end) if wait.end > outage.start]
+    if waits:
+        yield from _longest_wait(evidence, outage, max(waits, key=duration_of), len(waits))
+    yield from failed_requests(evidence, attempts_of(evidence.run).failures_of(outage.start, outage.end))
+
+
+def _longest_wait(evidence: Evidence, outage: Outage, wait: Outage, count: int) -> Iterator[str]:
+    verb = "had no success for" if wait.has_failed else "waited"
+    bound = "at least " if wait.open or wait.is_partial else ""
+    clause = f"{client_name(wait)} {verb} {bound}{duration_text(duration_of(wait))}"
+    if count > 1:
+        clause += f" (the longest of {count} waits)"
+
+    outages, margin = outages_since(evidence.run, wait.start, wait.end), evidence.timeout / 2
+    if len(outages) > 1:
+        yield f"{clause}, across {len(outages)} outages"
+    elif not outage.open and wait.end - outage.end > margin:
+        yield f"{clause}, including {duration_text(wait.end - outage.end)} after the outage"
+        yield from wait_cause(evidence, wait, since=outage.end)
+    elif outage.start - wait.start > margin:
+        yield f"{clause}, from {time_text(wait.start)}"
+    else:
+        yield clause
+
+
+def wait_cause(evidence: Evidence, wait: Outage, since: float) -> Iterator[str]:
+    """Says where a client was waiting from ``since`` on, and what was wrong there."""
+    stay = impact.longest_stay(wait, since)
+    if stay is None:
+        yield "it tried several peers in turn"
+        return
+    clause = f"it was using {code(stay.peer)}"
+    if stay.end < wait.end:
+        clause = f"until {time_text(stay.end)}, {clause}"
+    if stay.start - since > evidence.timeout / 2:
+        clause = f"from {time_text(stay.start)}{' ' if stay.end < wait.end else ', '}{clause}"
+
+    if obstacle := impact.obstacle_during(evidence, stay):
+        yield f"{clause}, which was {_state(evidence, obstacle, stay)}"
+        return
+    yield clause
+    leader = evidence.leader_at(stay.start)
+    found = mechanisms.of_contact(
+        evidence, leader.leader if leader else stay.peer, evidence.peers, stay.start, stay.end
+    )
+    yield from mechanism_text.describe(evidence, found)
+    if since == wait.start and wait.reason != "unknown":
+        yield with_names_marked(wait.brief, evidence.peers)
+    elif since == wait.start and not found.faults:
+        yield "the recording does not show a definite cause"
+
+
+def _state(evidence: Evidence, fault: FaultSpan, stay: impact.Stay) -> str:
+    if fault.peer == stay.peer and fault.kind in PEER_STATES and not fault.healed_at:
+        state = PEER_STATES[fault.kind]
+    else:
+        state = f"separated from the leader by {fault_text.cut_name(fault, evidence.peers)}"
+    if fault.healed_at:
+        return f"{state} for some of that time"
+    if fault.start > stay.start:
+        state += f" from {time_text(fault.start)}"
+    return f"{state} until {time_text(fault.end)}" if fault.end < stay.end else state
+
+
+def lost_writes(evidence: Evidence, start: float, end: float) -> str:
+    """Reports the writes that were acknowledged by ``end``, and lost between ``start`` and the next outage."""
+    run = evidence.run
+    if not losses_of(run.recorder):  # This is much faster than finding the bars.
+        return ""
+    losses = []
+    for loss in run_bars_of(run.recorder).reverts.bars:
+        overlaps = loss.start <= end and loss.newest.time >= start - SAME
+        if overlaps and not any(outage.start > end for outage in outages_since(run, end, loss.time)):
+            losses.append(loss)
+    if not losses:
+        return ""
+    count, largest = sum(loss.count for loss in losses), largest_of(losses)
+    first, last = min(loss.time for loss in losses), max(loss.newest.time for loss in losses)
+    when = (
+        f"at {time_text(first)}"
+        if time_text(first) == time_text(last)
+        else f"from {time_text(first)} to {time_text(last)}"
+    )
+    why = with_names_marked(loss_sentence(losses, None, largest.arrow).why, evidence.peers)
+    share = f". For {largest.count:,} of them" if len(losses) > 1 else ""
+    return f"{lost_text(count)} lost {when}{share}: {why}"

@@ -1,0 +1,80 @@
+"""Describes the wait for an election timer."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from groupkit.sim.world import SAME
+from groupkit.timeline.analysis.downtime import timeouts
+from groupkit.timeline.analysis.downtime.mechanisms import Mechanisms, drift_of
+from groupkit.timeline.analysis.elections import WITHOUT_PRE_VOTE
+from groupkit.timeline.postmortem import mechanism_text
+from groupkit.timeline.postmortem.words import code, names, size_text, time_text
+from groupkit.timeline.sentences import reason_code
+
+if TYPE_CHECKING:
+    from groupkit.timeline.analysis.downtime.evidence import Evidence, Timer
+    from groupkit.timeline.analysis.downtime.phases import Analysis, Phase
+
+NOTABLE_OFFSET_IN_TIMEOUTS: Final = 0.25  # A timer's start is mentioned if it is this far from the start of the phase.
+RESETS: Final[dict[timeouts.Reset | None, str]] = {
+    "restart": "{peer} restarted at {time}",
+    "step_down": "{peer} stepped down at {time}",
+    "attempt": "{peer}'s failed attempt at {time}",
+    "vote": "{peer} voted at {time}",
+    "leader": "a message from the old leader at {time}",
+    None: "{time}",
+}
+
+
+def setting(evidence: Evidence) -> str:
+    """Returns the range of the election timeout, such as " (2–2.5 s)", or "" if it is not recorded."""
+    return f" ({size_text(*evidence.timeouts)})" if evidence.timeouts else ""
+
+
+def wait(analysis: Analysis, phase: Phase) -> Iterator[str]:
+    """Says whose timer the group was waiting for."""
+    evidence = analysis.evidence
+    following, timer = timeouts.next_round(analysis, phase), timeouts.awaited_timer(analysis, phase)
+    if not evidence.is_raft:
+        who = code(following.candidate) if following else "a peer that could reach a majority"
+        yield f"the group waited for {who} to become a candidate"
+    elif following and reason_code(following.election.reason) not in WITHOUT_PRE_VOTE:
+        since = _running_since(analysis, phase, timer) if timer else ""
+        yield f"the group waited for {code(following.candidate)}'s election timer{setting(evidence)}{since}"
+    else:
+        yield f"a majority was connected, and waited for an election timer{setting(evidence)}"
+        if following:
+            yield f"at {time_text(phase.end)}, {code(following.candidate)} was told to start an election"
+        elif timer and timer.due > phase.end:
+            yield f"the next one, {code(timer.peer)}'s, was not due until {time_text(timer.due)}"
+
+
+def _running_since(analysis: Analysis, phase: Phase, timer: Timer) -> str:
+    if abs(timer.start - phase.start) <= NOTABLE_OFFSET_IN_TIMEOUTS * analysis.evidence.timeout:
+        return ""
+    event = RESETS[timeouts.reset_cause(analysis, timer)].format(peer=code(timer.peer), time=time_text(timer.start))
+    return f", which had been running since {event}"
+
+
+def delays(analysis: Analysis, phase: Phase) -> Iterator[str]:
+    """Describes the clocks, settings, freezes and disks that changed when a timer took effect."""
+    evidence = analysis.evidence
+    if timer := timeouts.awaited_timer(analysis, phase):
+        drift = drift_of(evidence, timer)
+        yield from mechanism_text.describe(evidence, Mechanisms(drift))
+        length = timer.due - timer.start
+        if (
+            not drift and length > max(evidence.timeouts, default=length) + SAME
+        ):  # For example, it is reluctant to lead.
+            yield f"{code(timer.peer)}'s timer had been set to {time_text(length)}"
+
+    all_held = timeouts.held_timers(analysis, phase)
+    for kind, state in ("freeze", "frozen"), ("slow_disk", "blocked by a slow disk"):
+        held = [one for one in all_held if one.fault.kind == kind]
+        if len(held) == 1:
+            peer = code(held[0].timer.peer)
+            yield f"{peer}'s timer was due at {time_text(held[0].timer.due)}, but {peer} was {state}"
+        elif held:
+            yield f"the timers of {names([one.timer.peer for one in held])} were due while those peers were {state}"

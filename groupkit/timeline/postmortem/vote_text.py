@@ -1,0 +1,167 @@
+"""Describes elections: who won, which votes a candidate did not get, and why."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+from groupkit.timeline.analysis.downtime.mechanisms import round_trips
+from groupkit.timeline.analysis.downtime.votes import Vote
+from groupkit.timeline.content.times import duration_text
+from groupkit.timeline.postmortem import fault_text
+from groupkit.timeline.postmortem.mechanism_text import rule_off
+from groupkit.timeline.postmortem.words import code, names, size_text, time_text, were
+from groupkit.timeline.sentences import counted
+
+if TYPE_CHECKING:
+    from groupkit.timeline.analysis.downtime.connectivity import View
+    from groupkit.timeline.analysis.downtime.evidence import Evidence
+    from groupkit.timeline.analysis.downtime.phases import Analysis
+    from groupkit.timeline.analysis.downtime.rounds import Round
+    from groupkit.timeline.analysis.leaderships import LeaderSpan
+
+MAX_LISTED: Final = 3  # With more rivals or short-lived leaders than this, they are only counted.
+MISSING_VOTES: Final = {  # The keys are the outcomes of a ``Vote``, and the special cases in ``_case_of``.
+    "split_vote": "{who} had voted for {detail}",
+    "other_candidates": "{who} had voted for other candidates",
+    "candidate": "{who} had voted for {themselves}",
+    "stale_log": "{who} refused because {peer}'s log was behind",
+    "stale_term": "{who} had already reached that term or a later one",
+    "leader_alive": "{who} refused, having recently heard from the leader {detail}",
+    "leader": "{who} still considered {themselves} the leader",
+    "catching_up": "{who} abstained while catching up",
+    "down": "{who} {were} down",
+    "left": "{who} {were} not in the group",
+    "frozen": "{who} {were} frozen",
+    "isolated": "{who} {were} isolated",
+    "cut_off": "{who} {were} separated from {peer} by {detail}",
+    "unreachable": "{who} had no connection to {peer}",
+    "lost": "the request or the response was lost for {who}",
+    "late": "no response from {who} arrived in time",
+    "pending": "no response from {who} had arrived yet",
+    "unknown": "the recording does not show whether {peer} heard from {who}",
+}
+
+
+def missing_votes(evidence: Evidence, peer: str, votes: Mapping[str, Vote]) -> str:
+    """Says why ``peer`` did not get each of the votes that were not granted."""
+    rivals = [vote.rival for vote in votes.values() if vote.outcome == "split_vote"]
+    groups = defaultdict(list)
+    for voter, vote in votes.items():
+        if vote.outcome != "granted":
+            groups[_case_of(evidence, peer, voter, vote, rivals)].append(voter)
+
+    clauses = []
+    for case, detail in sorted(groups, key=lambda key: list(MISSING_VOTES).index(key[0])):
+        voters = groups[case, detail]
+        words = {"who": names(voters), "were": were(voters), "themselves": "themselves" if voters[1:] else "itself"}
+        clauses.append(MISSING_VOTES[case].format(peer=code(peer), detail=detail, **words))
+    return "; ".join(clauses)
+
+
+def _case_of(evidence: Evidence, peer: str, voter: str, vote: Vote, rivals: Sequence[str]) -> tuple[str, str]:
+    """Returns a key of ``MISSING_VOTES``, and the detail that its clause needs."""
+    match vote.outcome:
+        case "split_vote" if len(set(rivals)) > MAX_LISTED:
+            return "other_candidates", ""
+        case "split_vote" if vote.rival == voter and rivals.count(voter) == 1:
+            return "candidate", ""
+        case "leader_alive" if vote.rival == voter:
+            return "leader", ""
+        case "unreachable" if cut := evidence.faults.cutting(peer, voter, vote.time):
+            if (cut.kind, cut.peer) == ("isolate", voter) and cut.pairs_at(vote.time) == cut.pairs:
+                return "isolated", ""
+            return "cut_off", fault_text.cut_name(cut, evidence.peers)
+    return vote.outcome, code(vote.rival)
+
+
+def missing_voters(evidence: Evidence, view: View, peer: str) -> str:
+    """Says why ``peer`` could not reach some of its voters."""
+    return missing_votes(evidence, peer, {voter: Vote(why, view.time) for voter, why in view.absences(peer).items()})
+
+
+def failure(evidence: Evidence, one: Round) -> str:
+    """Accounts for a failed round."""
+    election, tally, peer = one.election, one.tally, code(one.candidate)
+    if not evidence.is_raft:
+        return f"{peer} became a candidate at {time_text(election.start)}, but did not win"
+    where = (
+        f"in a pre-vote at {time_text(election.start)}" if election.pre else f"in the election for term {election.term}"
+    )
+    if one.result == "candidate_stopped":
+        return f"{where}, {peer} was stopped before it could count the votes"
+    if tally.has_majority_of("granted"):
+        if ahead := tally.voters("stale_term"):
+            return f"{where}, {peer} gave up because {names(ahead)} {were(ahead)} in a later term"
+        return f"{where}, a majority supported {peer}, but the attempt ended before {peer} had counted the votes"
+
+    count, voters = tally.electorate.quorum(tally.voters("granted"))
+    result = "did not win" if tally.voters("unknown") else f"got {count} of the {voters // 2 + 1} votes it needed"
+    return f"{where}, {peer} {result}: {missing_votes(evidence, one.candidate, tally.votes)}"
+
+
+def failure_count(rounds: Sequence[Round]) -> str:
+    """Counts failed rounds. Each candidate's attempt counts once, even if several competed for the same term."""
+    pre_votes = sum(one.election.pre for one in rounds)
+    clause = f"{len(rounds):,} attempts by {names([one.candidate for one in rounds])} failed"
+    if pre_votes == len(rounds):
+        return f"{clause} in the pre-vote"
+    return f"{clause}, {pre_votes:,} of them in the pre-vote" if pre_votes else clause
+
+
+def split_causes(analysis: Analysis, one: Round) -> Iterator[str]:
+    """Says why several peers were candidates in the same term."""
+    evidence, term = analysis.evidence, one.election.term
+    rivals = [other for other in analysis.rounds if other.election.term == term and not other.election.pre]
+    if len(rivals) > 1 and rivals[0].start > analysis.outage.start:
+        gap = rivals[-1].start - rivals[0].start
+        when = f"within {duration_text(gap)} of each other" if gap >= 0.001 else "simultaneously"
+        yield f"{names([other.candidate for other in rivals])} had become candidates {when}"
+
+    timer = evidence.timer(one.candidate, before=one.start)
+    if timer and any(span.kind == "align_timers" for span in evidence.faults.touching(timer.start, timer.start)):
+        yield f"the election timers had been aligned at {time_text(timer.start)}"
+    if rule := rule_off(evidence, "timers_randomised", "the election timeout had no random jitter"):
+        yield rule
+    elif evidence.timeouts:
+        jitter = max(evidence.timeouts) - min(evidence.timeouts)
+        shortest, _ = round_trips(evidence, one.candidate, one.tally.voters("split_vote"), one.start)
+        if jitter < shortest:
+            yield f"the random jitter of the election timeout was only {size_text(jitter)}, less than a round trip"
+
+
+def frozen_voters(analysis: Analysis, one: Round) -> Iterator[str]:
+    """Says if a round could not succeed until a voter thawed, and why the other voters were not enough."""
+    for tally in filter(None, (one.pre_vote, one.tally)):
+        granted = tally.voters("granted")
+        others = granted - {one.candidate}
+        thawed = {voter for voter in others if analysis.views.before(tally.votes[voter].time).roles[voter] == "frozen"}
+        if thawed and not tally.electorate.is_majority(granted - thawed):
+            until = time_text(max(tally.votes[voter].time for voter in thawed))
+            yield f"{code(one.candidate)} had to wait until {until} for {names(thawed)}, which {were(thawed)} frozen"
+            if missing := missing_votes(analysis.evidence, one.candidate, tally.votes):
+                yield f"when it asked for votes at {time_text(tally.election.start)}, {missing}"
+
+
+def victory(one: Round) -> str:
+    """Says who won, and with how many votes if that is known."""
+    term, tally = one.election.term, one.tally
+    clause = f"{code(one.candidate)} won {f'term {term}' if term else 'the election'}"
+    quorum = tally.electorate.quorum(tally.voters("granted"))
+    if not quorum.is_majority or tally.voters("unknown") or len(tally.electorate.sets) > 1:
+        return clause
+    return f"{clause} with {quorum.connected} of {counted(quorum.voters, 'vote')}"
+
+
+def brief_leaders(spans: Sequence[LeaderSpan]) -> Iterator[str]:
+    """Describes the leaders that were elected during an outage without ending it."""
+    if len(spans) > MAX_LISTED:
+        longest = duration_text(max(span.end - span.start for span in spans))
+        who = names([span.leader for span in spans])
+        yield f"{who} won {len(spans)} terms and led for up to {longest}, but did not keep in contact with a majority"
+        return
+    for span in spans:
+        won = f"won term {span.term}" if span.term else "became the leader"
+        led = "" if span.open else f" and led for {duration_text(span.end - span.start)}"
+        yield f"{code(span.leader)} {won} at {time_text(span.start)}{led}, but did not keep in contact with a majority"
