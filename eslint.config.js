@@ -17,7 +17,7 @@ const FLOORS = [
   ["base"],
   ["run"],
   ["parts"],
-  ["chart", "ring", "logs", "feed", "spacetime"],
+  ["card", "chart", "ring", "logs", "feed", "spacetime"],
   ["tall"],
   ["frame"],
   ["replay"],

@@ -62,6 +62,9 @@ def test_it_ends_at_now_zooms_on_request_and_returns_with_each_act(notebook):
     chart.scroll_into_view_if_needed()
     box = chart.bounding_box()
     mouse.click(x_of(box, 101 / 600), box["y"] + numbers(nb, "lane")[0] + 5)  # on the first band
+    nb.wait_text(".gk-card-cause", "^The leader . was killed")
+    wait_shown(nb, 100, 103)
+    nb.click_on("[data-do=zoom-card]")
     wait_close_up(nb, 100)
     chart.press("Escape")
     wait_window(nb, 0, 600)

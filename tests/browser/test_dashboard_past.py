@@ -97,7 +97,7 @@ def test_a_click_in_the_past_changes_nothing_and_offers_the_way_out(notebook):
     assert nb.locator(".gk-controls button:visible").all_inner_texts() == [
         "Play",
         "Back to now",
-        "Explain",
+        "Watch",
         "Try another future",
         "⋯",
     ]

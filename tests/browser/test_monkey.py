@@ -57,7 +57,7 @@ ANSWERED = f"() => {PANEL}.sessionContext.session.kernel.requestKernelInfo().the
 # A label -> the request, as its values in a row. All other labels ask for nothing.
 ALWAYS = {
     r"Try another future|Without this.*": "fork .*",
-    "Explain": "explain start .*",
+    "Watch": "explain start .*",
     "Back to the original": "original",
     "Back to the fork": "kept_fork",
     "Close the fork": "close_fork",
@@ -115,6 +115,13 @@ def actions_sent(page):
     return "\n".join(found)
 
 
+def wait_for_card(root):
+    """Waits until the kernel has sent the card, if one has been opened."""
+    root.page.evaluate(DRAWN)
+    if root.get_attribute("data-card") == "true":
+        root.page.evaluate(ANSWERED)
+
+
 def any_of(luck, root, css):
     return luck.choice(root.locator(f"{css} >> visible=true").all())
 
@@ -131,8 +138,10 @@ def act(luck, root, used):
                 return label, match.expand(request)
         return label, ""
     if kind == "key":
-        key = luck.choice(KEYS)
+        key, can_watch = luck.choice(KEYS), root.locator("[data-do=watch-card]").is_visible()
         any_of(luck, root, ".gk-ring, .gk-panels [tabindex='0']").press(key)
+        if key == " " and can_watch:
+            return key, ALWAYS["Watch"]
         return key, "" if is_past else ACTING_KEYS.get(key, "")
     if kind == "menu":
         any_of(luck, root, luck.choice([".gk-peer", ".gk-peer", ".gk-bond"])).press("m")
@@ -150,7 +159,7 @@ def act(luck, root, used):
         field.fill(text)
         field.press("Tab")
         return f"latency {text!r}", "" if text in ("", "-1") else "verb set_latency .*"
-    elif kind == "select":
+    elif kind == "select" and root.locator("select:visible").count():
         select = any_of(luck, root, "select")
         select.select_option(index=luck.randrange(select.locator("option").count()))
         return kind, "pace .*" if select.get_attribute("data-do") == "pace" else ""
@@ -174,6 +183,7 @@ def test_each_control_does_what_its_label_says_and_nothing_else(notebook, seed):
     for _ in range(120):
         what, expected = act(luck, root, used)
         done.append(what)
+        wait_for_card(root)
         sent = actions_sent(nb.page)
         assert re.fullmatch(expected, sent, re.IGNORECASE), (sent, done[-5:])
         if sent:  # the label of the next control must be the one after the kernel's answer

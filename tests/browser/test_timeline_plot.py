@@ -106,19 +106,45 @@ class Plot:
 
 
 def explain_outage(nb, plot):
-    """Clicks on the outage, and watches its replay until the election is under way."""
+    """Clicks on the outage, steps through its card, and watches its replay until the election is under way."""
     dashboard = nb.page.locator(".gk-side > .gk")
+    ring = dashboard.locator(".gk-ring")
+    ring_box = ring.bounding_box()
     plot.mouse.click(*plot.point(float(ask(nb, "float(live_plot.timeline.outages().start.iloc[0])")) + 0.5))
     expect(dashboard).to_have_attribute("data-state", "past", timeout=PATIENCE)
     expect(dashboard.locator(".gk-leader")).to_contain_text("no majority")
     chosen = float(ask(nb, "live_plot.time"))
     assert float(dashboard.get_attribute("data-now")) == chosen
 
-    nb.click("Explain")
+    card, steps = dashboard.locator(".gk-card"), dashboard.locator(".gk-card-steps > button")
+    expect(steps.first).to_have_attribute("aria-current", "step", timeout=PATIENCE)
+    expect(plot.root.locator(".gk-card")).to_be_hidden()
+    expect(dashboard.locator("div.gk-chart")).to_be_hidden()
+    explained = ask(nb, f"cluster.timeline.explain(at={chosen})")
+    assert all(text in explained for text in card.locator("strong, b").all_inner_texts())
+    assert ring.bounding_box() == ring_box
+
+    for step in steps.all()[1:]:
+        nb.page.keyboard.press("ArrowDown")
+        expect(step).to_have_attribute("aria-current", "step", timeout=PATIENCE)
+    expect(dashboard.locator(".gk-leader")).to_contain_text("leads")
+    expect(plot.root).to_have_attribute("data-now", dashboard.get_attribute("data-now"), timeout=PATIENCE)
+    steps.first.click()
+    expect(steps.first).to_have_attribute("aria-current", "step", timeout=PATIENCE)
+    chosen = float(dashboard.get_attribute("data-now"))
+
+    card.get_by_role("button", name="Watch").click()
     expect(dashboard.locator(".gk-badge")).to_have_text("Replay", timeout=PATIENCE)
-    expect(dashboard.locator(".gk-heading")).to_contain_text("Replay from")
-    nb.wait_text(".gk-change", "election timers? runs? down")
-    nb.wait_text(".gk-change", "vote")
+    dashboard.get_by_role("button", name="Pause").click()
+    expect(dashboard.locator("[data-do=pause]")).to_have_text("Play", timeout=PATIENCE)
+    assert ring.bounding_box() == ring_box
+    caption = dashboard.locator(".gk-change")
+    while steps.last.get_attribute("aria-current") != "step":
+        skipped = caption.inner_text()
+        dashboard.get_by_role("button", name="Next").click()
+        expect(caption).not_to_have_text(skipped, timeout=PATIENCE)
+    expect(caption).to_contain_text("vote")
+    expect(plot.root).to_have_attribute("data-now", dashboard.get_attribute("data-now"), timeout=PATIENCE)
     assert float(plot.root.get_attribute("data-now")) > chosen == float(ask(nb, "live_plot.time"))
 
     dashboard.get_by_text("Back to now").click()

@@ -48,7 +48,7 @@ async def test_a_fork_shows_its_original_and_says_if_calls_keep_their_times(load
         shown = texts(timeline)
         assert "original" in shown and "faults" not in shown and any(one.startswith(f"{leader} down") for one in shown)
         assert any("keep their old times" in text and "client()" in text for text in shown) == (load == "loop")
-        assert ("the recorded calls end" in shown) == (load == "loop")
+        assert ("the recorded requests end" in shown) == (load == "loop")
     assert "original" not in texts(original) + texts(fork(original).timeline)
 
     marks = content_of(timeline, 0, timeline.end).marks

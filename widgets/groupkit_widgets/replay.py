@@ -22,6 +22,9 @@ class Replay(SavedWidget):
     time. The replay covers the run up to the moment when the widget was created. Playback happens in the browser, and
     needs no further help from the kernel.
 
+    Click an outage in the chart to see the card of ``Timeline.explain``. The replay includes the cards of its 20
+    longest outages, and of the 20 longest waits of clients.
+
     To save the same replay as a standalone HTML page, use ``timeline.to_html(path)``.
 
     Parameters

@@ -14,6 +14,7 @@ from typing import Final
 from groupkit.internal.arguments import seconds
 from groupkit.internal.garbage import collector_paused
 from groupkit.pictures import still
+from groupkit.pictures.page.card_data import saved_cards
 from groupkit.pictures.page.json_data import whole_run
 from groupkit.timeline.content import one_line
 from groupkit.timeline.recording import Recording, rules_note
@@ -49,7 +50,8 @@ def page(timeline: Recording, at: float | None = None) -> str:
         f'<body class="gk-page">\n<h1>{title}</h1>\n'
         f'<main id="replay"{opens}>\n{_without_script(timeline)}</main>\n'
         "<footer hidden>Space: play or pause · ← →: step (with Shift: further) · ↑ ↓: speed · "
-        "Page keys: next or previous leader · Home, End · or drag the timeline</footer>\n"
+        "Page keys: next or previous leader · Home, End · or drag the timeline · "
+        "click an outage to explain it</footer>\n"
         f'<script type="text/plain" id="program">{_packed(program)}</script>\n'
         f'<script type="text/plain" id="run">{_packed(data(timeline))}</script>\n'
         f"<script>{loader}</script>\n</body>\n</html>\n"
@@ -90,5 +92,7 @@ def _without_script(timeline: Recording) -> str:
 
 def data(timeline: Recording) -> str:
     """Returns the run as ASCII-only JSON that is safe to embed in a ``<script>``, whatever names it contains."""
-    text = json.dumps(whole_run(timeline), separators=(",", ":"), allow_nan=False, check_circular=False)
+    run = whole_run(timeline)
+    run["cards"] = saved_cards(timeline, since=run["since"])
+    text = json.dumps(run, separators=(",", ":"), allow_nan=False, check_circular=False)
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")

@@ -1,4 +1,4 @@
-"""*Explain* in the kernel: which part of a run is replayed, what the replay says, and what it leaves alone."""
+"""*Watch* in the kernel: which part of a run is replayed, what the replay says, and what it leaves alone."""
 
 import asyncio
 import random
@@ -113,6 +113,69 @@ def test_a_replay_gives_the_sentences_of_the_live_run(cause, seed):
         assert began - 1 < explanation.episode.start < began and (cause == "write" or end >= effect_ends)
         assert replayed.between(began, end) == live.between(began, end) and len(live.between(began, end)) >= 3
         assert explanation.cluster.timeline.until(end).digest() == cluster.timeline.until(end).digest()
+
+    in_wall_time(main)
+
+
+@pytest.mark.further
+@pytest.mark.parametrize("cause", ["kill", "partition", "write"])
+def test_next_visits_every_caption_in_order_and_keeps_the_pause(cause):
+    async def main(_):
+        cluster = await paused_cluster()
+        CAUSES[cause](cluster)
+        await cluster.clock.advance(10)
+        viewer = Viewer(cluster)
+        watched = [caption for caption in await captions_of(viewer.explain(10.5)) if caption]
+
+        explanation, skipped = viewer.explain(10.5), []
+        viewer.click("explain", command="pause")
+        while not explanation.is_over and len(skipped) < 30:
+            skipped.append(explanation.caption(explanation.cluster))
+            viewer.click("explain", command="next")
+            assert explanation.cluster.clock.paused
+        assert skipped == watched and len(watched) >= 3
+
+    in_wall_time(main)
+
+
+@pytest.mark.parametrize("first_bad_term", [1, 2, 99], ids=["before the replay", "during it", "never"])
+def test_a_replay_shows_the_recorded_violations_without_calling_invariants(first_bad_term):
+    calls = []
+
+    def early_term(nodes):
+        calls.append(None)
+        return all(node.term < first_bad_term for node in nodes)
+
+    def violations_of(cluster):
+        return [row for row in cluster.recorder.rows if row[1] == "violation"]
+
+    async def main(_):
+        cluster = await paused_cluster(size=3, node=textbook.Raft, invariants=[early_term])
+        cluster.kill(cluster.leader())
+        await cluster.clock.advance(8)
+        assert len(cluster.violations) == (first_bad_term < 99)
+        calls.clear()
+
+        explanation = Viewer(cluster).explain(10.05)
+        assert explanation.cluster.clock.now == pytest.approx(explanation.episode.start)
+        assert len(violations_of(explanation.cluster)) == (first_bad_term == 1)
+        await captions_of(explanation)
+        assert not calls and violations_of(explanation.cluster) == violations_of(cluster)
+        explanation.close()
+
+    in_wall_time(main)
+
+
+def test_the_chart_of_a_replay_has_none_of_the_marks_of_a_fork():
+    async def main(_):
+        cluster = await paused_cluster(size=3)
+        for _ in range(20):
+            CAUSES["write"](cluster)
+            await cluster.clock.advance(0.2)
+        viewer = Viewer(cluster)
+        viewer.explain(11)
+        original, replay = (message["meta"]["fork"] for message in viewer.sent if message["k"] == "full")
+        assert replay == original
 
     in_wall_time(main)
 

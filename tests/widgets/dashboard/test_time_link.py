@@ -1,4 +1,4 @@
-"""Plots and dashboards in one browser tab, with their JavaScript in Node.js: the shared time, and *Explain*."""
+"""Plots and dashboards in one browser tab, with their JavaScript in Node.js: the shared time, and *Watch*."""
 
 import asyncio
 import itertools
@@ -194,23 +194,44 @@ def test_the_dashboard_reports_a_fault_that_happens_while_it_shows_the_past():
     in_wall_time(main)
 
 
+def test_a_fault_that_the_dashboard_missed_before_the_rewind_is_not_reported_as_new():
+    async def main(_):
+        cluster = await failover()
+        tab = Tab(plot=TimelinePlot(cluster), dashboard=Dashboard(cluster))
+        cluster.isolate("a")
+        await cluster.clock.advance(5)
+        tab.settle(hidden=["dashboard"])
+        tab.do("plot", rewind=21)
+        tab.settle(hidden=["dashboard"])
+        tab.settle()
+        assert tab.times() == [21, 21] and tab.shown["dashboard"]["note"] == ""
+
+        cluster.heal()
+        tab.settle()
+        assert tab.shown["dashboard"]["note"].startswith("Meanwhile, at 25.0 s")
+
+    in_wall_time(main)
+
+
 @pytest.mark.parametrize(
     ("ending", "times"),
-    [("scene", [6.5, 6.5]), ("cell", [6.5, None]), ("button", [None, None]), ("plot", [3, 3]), ("dashboard", [3, 3])],
+    [("scene", [9, 9]), ("cell", [9, None]), ("button", [None, None]), ("plot", [3, 3]), ("dashboard", [3, 3])],
 )
 def test_a_replay_moves_the_handle_but_not_the_trait_and_each_ending_has_its_time(shell, ending, times):
     async def main(_):
         _, plot, tab = await linked()
+        tab.do("plot", rewind=9)  # This is just after the outage, so no card opens.
+        tab.settle()
         changes = []
         plot.observe(lambda change: changes.append(change.new), "time")
-        assert tab.shown["dashboard"]["offers_explain"]
-        tab.do("dashboard", click="Explain")
+        assert tab.shown["dashboard"]["offers_watch"]
+        tab.do("dashboard", click="Watch")
         tab.settle()
         await asyncio.sleep(4)
         tab.do("dashboard", click="Pause")
         tab.settle()
         tab.settle()
-        assert tab.shown["dashboard"]["replays"] and 6 < tab.shown["plot"]["time"] != 6.5 and not changes
+        assert tab.shown["dashboard"]["replays"] and 6 < tab.shown["plot"]["time"] < 9 and not changes
 
         if ending == "scene":
             tab.do("dashboard", click="Pause")
@@ -225,29 +246,31 @@ def test_a_replay_moves_the_handle_but_not_the_trait_and_each_ending_has_its_tim
             tab.do(ending, rewind=3)
         tab.settle()
         assert not tab.shown["dashboard"]["replays"] and tab.times() == times
-        assert changes == ([] if times[0] == 6.5 else [times[0] or inf])
+        assert changes == ([] if times[0] == 9 else [times[0] or inf])
 
     in_wall_time(main)
 
 
-def test_explain_can_be_cancelled_has_nothing_to_say_or_is_not_offered():
+def test_watch_can_be_cancelled_has_nothing_to_say_or_is_not_offered():
     async def main(_):
         cluster, _, tab = await linked()
-        tab.do("dashboard", click="Explain")
-        tab.do("dashboard", click="Back to now")  # The kernel is still preparing the replay.
-        tab.settle()
-        assert not tab.shown["dashboard"]["replays"] and tab.times() == [None, None]
+        for time in (6.5, 9):
+            tab.do("plot", rewind=time)
+            tab.do("dashboard", click="Watch")
+            tab.do("dashboard", click="Back to now")  # The kernel is still preparing the card or the replay.
+            tab.settle()
+            assert not tab.shown["dashboard"]["replays"] and tab.times() == [None, None]
 
         tab.do("plot", rewind=17)
-        tab.do("dashboard", click="Explain")
+        tab.do("dashboard", click="Watch")
         tab.settle()
-        assert tab.shown["dashboard"]["note"].startswith("Nothing to explain near 17.0 s") and tab.times() == [17, 17]
+        assert tab.shown["dashboard"]["note"].startswith("Nothing to watch near 17.0 s") and tab.times() == [17, 17]
         tab.do("plot", rewind=16)
         assert tab.shown["dashboard"]["note"] == ""
 
         cluster.drop(lambda message: False)
         tab.settle()
-        assert not tab.shown["dashboard"]["offers_explain"]
+        assert not tab.shown["dashboard"]["offers_watch"]
 
     in_wall_time(main)
 

@@ -2,6 +2,15 @@
 export const MAX_OUTAGES = 100;
 export const MAX_ROLE_CHANGES = 1000;
 export const MAX_SINGLE_ROWS = 9;
+export const PHASE_COLOURS = {
+  "no_majority": "#eba7a0",
+  "reconnecting": "#acd674",
+  "old_leader": "#84a3ff",
+  "timeout": "#aeb9cb",
+  "failed_election": "#daa5eb",
+  "election": "#62cdbc",
+  "unknown": "#d4d4d4"
+};
 export const ROUNDS_TO_ZERO = 0.0005;
 export const STYLES_WITHOUT_LENGTH = [
   "down",

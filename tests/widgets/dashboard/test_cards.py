@@ -1,0 +1,207 @@
+"""The card of an outage in dashboards and plots, with their JavaScript in Node.js."""
+
+import asyncio
+from math import inf
+
+import pytest
+
+from groupkit import Cluster, Counter
+from groupkit_widgets import Dashboard, TimelinePlot
+from groupkit_widgets.dashboard import updates
+from tests.fake_time import in_wall_time
+from tests.seeds import seeds
+from tests.widgets.dashboard.test_time_link import Tab, failover, linked
+from tests.widgets.dashboard.test_time_link import shell as shell
+
+
+def act(tab, name="dashboard", **gesture):
+    """Performs a gesture, lets the kernel respond, and returns the widget's card."""
+    tab.do(name, **gesture)
+    tab.settle()
+    tab.settle()
+    return tab.shown[name]["card"]
+
+
+def watch_to_the_end(tab):
+    """Skips all captions of the replay, and returns the steps that were highlighted."""
+    highlighted = []
+    while tab.shown["dashboard"]["replays"]:
+        highlighted.append(tab.shown["dashboard"]["card"]["current"])
+        assert len(highlighted) < 200
+        act(tab, click="Next")
+    return highlighted
+
+
+async def without_majority():
+    """Returns a paused cluster that has had no majority from 20 to 50 s, and the peer that was killed last."""
+    cluster = await failover()
+    leader = cluster.leader()
+    cluster.kill(leader)
+    await cluster.clock.advance(30)
+    return cluster, leader
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(2))
+def test_each_random_outage_has_the_card_of_explain_and_each_step_can_be_shown_and_watched(seed):
+    async def main(_):
+        cluster = Cluster(3, machine=Counter, seed=seed, pace=1)
+        cluster.clock.pause()
+        cluster.random_faults(seed)
+        while len(cluster.timeline.outages()) < 3:
+            await cluster.clock.advance(10)
+        tab = Tab(dashboard=Dashboard(cluster))
+
+        for number, (_, outage) in enumerate(cluster.timeline.outages()[::-1].iterrows()):
+            card = act(tab, click="Earlier" if number else "Explain")
+            assert card["markdown"] == cluster.timeline.explain(outage).to_markdown() and card["current"] == 0
+            for index, step in enumerate(card["steps"]):
+                assert act(tab, step=index)["current"] == index
+                assert tab.shown["dashboard"]["ring_time"] == pytest.approx(step["instant"], abs=1e-6)
+
+                act(tab, click="Watch or stop")
+                highlighted = watch_to_the_end(tab)
+                assert highlighted[0] == index and highlighted == sorted(highlighted)
+                after = tab.shown["dashboard"]["card"]
+                assert after["current"] in (len(card["steps"]) - 1, after["unfinished_step"])
+        assert not card["has_earlier"]
+
+    in_wall_time(main)
+
+
+@pytest.mark.parametrize("host", ["dashboard", "plot"])
+def test_a_click_in_a_plot_opens_one_card_whose_steps_move_both_widgets(host):
+    async def main(_):
+        _, plot, tab = await linked()
+        tab.do("dashboard", in_view=host == "dashboard")
+        act(tab, "plot", rewind=7, band=["outage", 0])
+        assert [name for name, shown in tab.shown.items() if shown["card"]] == [host] and plot.time == 7
+
+        card = act(tab, host, step=1)
+        assert card["current"] == 1 and tab.times() == [plot.time] * 2 == [round(card["steps"][1]["instant"], 6)] * 2
+        act(tab, "plot", rewind=6.1)
+        assert tab.shown[host]["card"]["current"] == 0
+        act(tab, "plot", rewind=15)
+        assert tab.shown[host]["card"] is None
+
+    in_wall_time(main)
+
+
+def test_a_stuck_client_has_a_card_that_leaves_the_time_of_the_plot_alone():
+    async def main(_):
+        cluster = await failover()
+        cluster.recover()
+        follower = next(peer.id for peer in cluster if peer.id != cluster.leader())
+        cluster.client(every=0.5, peer=follower)
+        await cluster.clock.advance(4)
+        cluster.isolate(follower)
+        await cluster.clock.advance(10)
+        plot = TimelinePlot(cluster)
+
+        card = act(Tab(plot=plot), "plot", band=["stuck", -1])
+        wait = cluster.timeline.outages(clients=True).iloc[-1]
+        assert card["markdown"] == cluster.timeline.explain(wait).to_markdown() and plot.time == inf
+
+    in_wall_time(main)
+
+
+def test_a_card_outlasts_the_cell_that_blocked_the_kernel_but_not_the_next_cell(shell):
+    async def main(_):
+        _, plot, tab = await linked()
+        shell.execution_count += 1
+        tab.do("dashboard", click="Explain")
+        tab.do("dashboard", wait=2)
+        assert "The steps will follow" in tab.shown["dashboard"]["card"]["status"]
+        assert act(tab)["current"] == 0
+
+        time = plot.time
+        shell.execution_count += 1
+        assert act(tab) is None and tab.times() == [time, None]
+
+        act(tab, click="Explain")  # This time, no plot is linked.
+        shell.execution_count += 1
+        assert act(tab) is None and tab.times() == [time, None]
+
+    in_wall_time(main)
+
+
+def test_the_ring_is_hidden_until_the_events_of_an_old_outage_have_loaded(monkeypatch):
+    monkeypatch.setattr(updates, "ROWS_AT_START", 5)
+
+    async def main(_):
+        cluster = await failover()
+        cluster.client(every=0.5)
+        await cluster.clock.advance(2)
+        tab = Tab(dashboard=Dashboard(cluster))
+        tab.do("dashboard", click="Explain")
+        assert tab.shown["dashboard"]["ring_time"] > 20 and tab.shown["dashboard"]["card"]["hides_ring"]
+        card = act(tab)
+        assert not card["hides_ring"] and tab.shown["dashboard"]["ring_time"] == round(card["steps"][0]["instant"], 6)
+
+    in_wall_time(main)
+
+
+def test_the_card_of_an_outage_in_progress_is_updated_until_it_can_no_longer_change():
+    async def main(_):
+        cluster, killed = await without_majority()
+        tab = Tab(dashboard=Dashboard(cluster))
+        card = act(tab, click="Explain")
+        assert card["is_ongoing"] and card["end"] == 50
+
+        cluster.restart(killed)
+        await cluster.clock.advance(30)
+        card = act(tab, wait=1)
+        assert not card["is_ongoing"] and card["markdown"] == cluster.timeline.explain().to_markdown()
+
+        await cluster.clock.advance(5)
+        tab.settle()
+        tab.do("dashboard", wait=10)
+        assert not tab.to_kernel
+
+    in_wall_time(main)
+
+
+def test_watch_stops_in_a_long_step_and_can_continue_with_the_following_one():
+    async def main(_):
+        cluster, killed = await without_majority()
+        cluster.restart(killed)
+        await cluster.clock.advance(15)
+        tab = Tab(dashboard=Dashboard(cluster))
+        act(tab, rewind=30, click="Watch")  # Inside an outage, the button in the controls opens the card too.
+        assert set(watch_to_the_end(tab)) == {0} and act(tab)["unfinished_step"] == 0
+
+        card = act(tab, step=1, click="Watch or stop")
+        assert card["unfinished_step"] is None and card["current"] == 1
+        async with asyncio.timeout(300):
+            while tab.shown["dashboard"]["replays"]:
+                await asyncio.sleep(5)
+                card = act(tab)
+        assert card["current"] == len(card["steps"]) - 1 and card["unfinished_step"] is None
+
+    in_wall_time(main)
+
+
+def test_stop_returns_to_the_current_step_and_a_fork_closes_the_card():
+    async def main(_):
+        tab = Tab(dashboard=Dashboard(await failover()))
+        act(tab, click="Explain")
+        act(tab, step=1, click="Watch or stop")
+        tab.do("dashboard", click="Watch or stop")
+        assert tab.shown["dashboard"]["card"]["hides_ring"], "the ring still shows the replay"
+        assert act(tab)["current"] == 1 and not tab.shown["dashboard"]["replays"]
+        assert act(tab, click="Try another future") is None
+
+    in_wall_time(main)
+
+
+@pytest.mark.parametrize("obstacle", [Cluster.close, lambda cluster: cluster.drop(lambda message: False)])
+def test_a_run_that_cannot_be_forked_has_a_card_without_watch(obstacle):
+    async def main(_):
+        cluster = await failover()
+        tab = Tab(dashboard=Dashboard(cluster))
+        assert act(tab, click="Explain")["offers_watch"]
+        obstacle(cluster)
+        card = act(tab, click="Explain")
+        assert card["steps"] and not card["offers_watch"]
+
+    in_wall_time(main)

@@ -1,0 +1,71 @@
+// Fits the card of an outage, and the caption of a replay, into one view of a dashboard. See also dashboard_card.css.
+
+import { h, setData } from "../../groupkit/pictures/js/base/drawing.js";
+import { CardPanel } from "../../groupkit/pictures/js/card/card_panel.js";
+
+/** @import {ChartPanel} from "../../groupkit/pictures/js/chart/chart.js" */
+/** @import {Rewinding} from "./rewinding.js" */
+
+const MIN_VISIBLE_SHARE = 0.5; // If less of the pane is on the screen, a plot shows the card itself.
+
+export class DashboardCard extends CardPanel {
+  #hadCaptions = false; // Whether slow motion was on before the replay, so that its caption already has space.
+  #isInUse = false; // Whether the last drawing had a card or a replay.
+
+  /**
+   * @param {Rewinding} rewinding
+   * @param {ChartPanel} chart the chart that the card replaces
+   * @param {HTMLElement} root
+   */
+  constructor(rewinding, chart, root) {
+    const { openCard, player, explanation, visiblePanes } = rewinding;
+    super(openCard, { player, zoomTo: (band) => chart.zoomTo(band), onDismiss: () => explanation.leaveFor(null) });
+    this.rewinding = rewinding;
+    this.root = root;
+    chart.offerCards(openCard);
+
+    const attributes = { type: "button", "data-do": "next-caption", title: "Skip this caption (N)", hidden: true };
+    this.next = h("button", { ...attributes, onclick: () => explanation.skipCaption() }, "Next");
+
+    // The view lets this observe the pane in which the card appears.
+    this.paneObserver = new IntersectionObserver(
+      (entries) => {
+        if (entries[entries.length - 1].intersectionRatio >= MIN_VISIBLE_SHARE) visiblePanes.add(this);
+        else visiblePanes.delete(this);
+      },
+      { threshold: MIN_VISIBLE_SHARE },
+    );
+  }
+
+  /** @param {KeyboardEvent} event */
+  key(event) {
+    const { explanation } = this.rewinding;
+    if (event.key === "n" && explanation.replay) explanation.skipCaption();
+    else if (event.key === "End" && this.isOpen && !event.defaultPrevented) this.dismiss();
+    else return super.key(event);
+
+    event.preventDefault();
+    return true;
+  }
+
+  draw(isCovered = false) {
+    const { store, explanation } = this.rewinding;
+    const isReplay = explanation.replay !== null;
+    if (!isReplay) this.#hadCaptions = store.slowPhase !== null;
+    if (!this.isOpen && !isReplay && !this.#isInUse) return;
+
+    this.#isInUse = this.isOpen || isReplay;
+    this.next.hidden = !isReplay;
+    setData(this.root, {
+      card: this.isOpen,
+      "ring-behind": this.isOpen && this.rewinding.isRingBehind,
+      "lends-space": this.isOpen && isReplay && !this.#hadCaptions,
+    });
+    super.draw(isCovered);
+  }
+
+  close() {
+    this.paneObserver.disconnect();
+    this.rewinding.visiblePanes.delete(this);
+  }
+}
