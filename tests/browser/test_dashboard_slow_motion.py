@@ -137,7 +137,7 @@ def test_the_lecture_with_two_leaders_by_clicks(notebook, haste):
     at(value(nb, LEADER, "data-leader"), "Write a command here")
     hear("is committed")
     at("d", "Weak read")
-    hear("answered 1 at once. That was stale: . would have answered 2")
+    hear("answered 1 immediately. That was stale: . would have answered 2")
     nb.screenshot("lecture-weak", ".gk")
     at("d", "Strong read")
     hear("Am I still your leader", "d counts the answers", "so the read waits. d would answer 1, but . already has 2")
@@ -147,7 +147,7 @@ def test_the_lecture_with_two_leaders_by_clicks(notebook, haste):
     nb.click("Recover")
     # The time of the clicks decides whether a split vote skips term 2.
     nb.page.wait_for_function("() => said.includes('The waiting read at d returned 2')", timeout=120_000)
-    hear("The network has healed", "d saw term", "d and e dropped the uncommitted .1 of term 1", "call failed")
+    hear("The network has healed", "d saw term", "d and e dropped the uncommitted .1 of term 1", "write failed")
     assert value(nb, ".gk-logs", "data-discarded") == "d:2–2 e:2–2" and value(nb, ".gk-logs", "style") == rows
     assert not nb.locator(".gk-cause").is_visible()
     nb.screenshot("lecture-full", ".gk")

@@ -14,9 +14,8 @@ from tests.widgets.dashboard import claims_of_calls, claims_of_writes
 
 PEERS = r"((?:[a-z], )*[a-z] and [a-z]|\d+ peers|[a-z])"
 GENERAL_TRUTHS = {
-    "Whoever runs out first tries to get elected",
-    "A pre-vote is no promise, so a peer may say yes to all",
-    "New random timeouts make a second tie unlikely",
+    "The first peer to time out tries to get elected",
+    "A pre-vote is not a promise, so a peer may say yes to all",
     "A follower drops an entry only for another one",
     "A leader commits entries of earlier terms only together with one of its own term",
     "A change is an entry in the log",
@@ -27,6 +26,7 @@ OF_AN_EVENT = re.compile(
     r"|was not elected|said no|dropped the|counts$|replaced .* with|never committed|caught up|applied its whole"
     r"|still differed|answered (the read with )?\d|returned \d|That was|was behind|had not applied|failed:"
     r"|The change is committed|refused the change|gave up the handover|refused to hand over"
+    r"|were not elected|answers were lost|not yet synced|timed out again"
 )
 
 
@@ -83,7 +83,8 @@ class Truth:
 
     def __init__(self, cluster, caption):
         view = cluster.view()
-        self.cluster, self.peers, self.cut = cluster, view["peers"], view["wires"]
+        self.cluster, self.peers = cluster, view["peers"]
+        self.cut = {pair for pair, link in view["wires"].items() if link["cut"]}
         self.role = {name: peer["role"] for name, peer in self.peers.items()}
         self.up = {name for name, peer in self.peers.items() if peer["role"] != "down" and not peer["frozen"]}
         self.leaders = {name for name in self.up if self.role[name] == "leader"}
@@ -100,12 +101,15 @@ class Truth:
         self.logs = {name: [] for name in self.peers}
         self.old_logs, self.since = dict(self.logs), 0  # at the last fault or victory
         self.frozen_logs = dict(self.logs)  # the same, but before thawed peers have read their waiting messages
+        self.logs_before_crash, self.lost_writes = {}, set()  # Both describe the latest crash of each peer.
+        self.latency = 0.0  # the highest latency in the latest call of ``set_latency``
+        self.longest_election = 0.3  # in seconds; it grows with the latency
         roles = dict.fromkeys(self.peers)
         for row in cluster.recorder.rows:
             if row[1] == "state":
                 roles[row[2]] = row[3]
-            if row[1] == "fault" and row[3:] == ("restart", ("wipe",)):
-                self.logs[row[2]] = []
+            if row[1] == "fault":
+                self.take_fault(*row[2:])
             match row:
                 case (time, "fault", *_) | (time, "state", _, "leader", _, _):
                     self.old_logs, self.since = dict(self.logs), time
@@ -125,6 +129,19 @@ class Truth:
                     # A thawed peer reads its waiting messages at once, and an old leader may still append.
                     if time == self.since or (roles[peer] == "leader" and peer != self.leader):
                         self.old_logs[peer] = self.logs[peer]
+
+    def take_fault(self, peer, verb, arguments):
+        match verb, arguments:
+            case "restart", ("wipe",):
+                self.logs[peer] = []
+            case "kill", _:
+                self.logs_before_crash[peer] = self.logs[peer]
+                self.lost_writes.discard(peer)
+            case "lose_writes", _:
+                self.lost_writes.add(peer)
+            case "set_latency", (_, highest):
+                self.latency = highest
+                self.longest_election = max(self.longest_election, 7 * highest)
 
     def rows(self, kind, since=0):
         return [row[2:] for row in self.cluster.recorder.rows if row[1] == kind and row[0] >= since]
@@ -203,7 +220,12 @@ class Truth:
             ),
             "The counter was only .* last snapshot on disk": lambda: each(it, lambda one: peers[one]["base"]),
             "The disk kept the log, but not the counter, nor what is committed": (
-                lambda: each(it, lambda one: self.logs[one] == self.old_logs[one] != [] and not peers[one]["committed"])
+                lambda: each(
+                    it, lambda one: self.logs[one] == self.logs_before_crash[one] != [] and not peers[one]["committed"]
+                )
+            ),
+            "The disks? of @ lost writes that were acknowledged but not yet synced": (
+                lambda who: each(who, self.lost_writes.__contains__)
             ),
             "The old leader @ heard from no majority .* so it stepped down": (
                 lambda one: self.rows("unseated")[-1][0] == one and role[one] != "leader"
@@ -231,7 +253,9 @@ class Truth:
 
     def of_elections(self):
         peers, each, it = self.peers, self.each, self.subject
-        recently = self.cluster.clock.now - 0.3
+        config = self.cluster.recorder.meta.get("config") or {}
+        jitter = config.get("election_timeout_jitter")
+        recently = self.cluster.clock.now - self.longest_election
         rounds = {peer: (term, is_pre, why[0]) for peer, term, is_pre, why in self.rows("election", recently)}
         stood = {(peer, term) for peer, role, term, _ in self.rows("state", recently) if role == "candidate"}
         votes = [row for row in self.rows("vote", recently) if row[2:4] == rounds.get(row[1], ())[:2]]
@@ -260,7 +284,9 @@ class Truth:
             return is_refused and own < other and (*own, *other) == tuple(map(int, numbers))
 
         def has_tried(name):
-            states = [role for peer, role, _, _ in self.rows("state", self.since - 0.3) if peer == name]
+            states = [
+                role for peer, role, _, _ in self.rows("state", self.since - self.longest_election) if peer == name
+            ]
             return (name in rounds or "candidate" in [*states, self.role[name]]) and self.role[name] != "leader"
 
         def refusers(candidate, text):
@@ -274,19 +300,43 @@ class Truth:
         def answers_to(name):
             return self.flying("vote_reply", dst=name)
 
+        def on_the_way(field):
+            return {answer.payload[field] for answer in answers_to(None)}
+
+        def is_beaten(name):
+            """Whether the refusals alone rule out a majority, even if no message had been lost."""
+            return not self.suffice(name, self.reach(name) - refusers(name, None))
+
+        def have_refused(who, voters):
+            """On slow links, ``voters`` can include a peer that refused an earlier attempt and is now out of reach."""
+            return self.exactly(who, voters) or self.exactly(who, voters & self.reach(it))
+
+        def has_lost_messages(name):
+            recorder = self.cluster.recorder
+            lost = [one for one in recorder.messages if one[0] in recorder.fates and one[1] >= recently]
+            return any("vote" in sent.kind and name in ends and {*ends} <= self.up for _, _, _, *ends, sent in lost)
+
         def has_stood(name):
             return name in rounds or name in dict(stood)
 
         return {
             "@ timed out": lambda one: rounds[one][2] in ("leader_silent", "no_leader", "no_winner"),
+            r"@ timed out again, without having won in term (\d+)": lambda one, term: (
+                (one, int(term)) in stood
+                and rounds[one][1]
+                and (one, "leader", int(term), one) not in self.rows("state")
+            ),
+            r"A round trip takes up to (\S+) s, but a timer can expire after (\S+) s": lambda trip, timeout: (
+                float(trip) == 2 * self.latency and float(trip) > float(timeout) == config["election_timeout"]
+            ),
             "@ won the pre-vote": lambda one: rounds[one][2] == "pre_vote_won",
             "@ need not wait for its timer, since the leader asked it to take over": (
                 lambda one: rounds[one][2] == "handed_over"
             ),
             "You told @ to skip its timer": lambda one: (one, "timeout_now", ()) in self.rows("fault"),
             "It holds a pre-vote: .*": lambda: rounds[it][1] and it in self.up,
-            "Several timers ran out almost together": lambda: len(rounds) > 1,
-            "Each peer holds a pre-vote: .*": lambda: sum(is_pre for _, is_pre, _ in rounds.values()) > 1,
+            "Several peers timed out": lambda: len(rounds) > 1,
+            "Each holds a pre-vote: .*": lambda: sum(is_pre for _, is_pre, _ in rounds.values()) > 1,
             r"It asks for votes in term (\d+)": lambda term: stands(it, term),
             r"It asks for votes in term (\d+), although it has missed committed entries": (
                 lambda term: stands(it, term) and peers[it]["log"][1] < committed
@@ -298,13 +348,16 @@ class Truth:
             "Other peers answer @": lambda who: self.some(who, lambda one: self.flying(None, dst=one)),
             "No answer is on its way to @": lambda who: each(who, lambda one: not answers_to(one)),
             "The answers travel back": lambda: answers_to(None),
-            "With a majority, it (wins|starts the election)": lambda aim: rounds[it][1] == (aim != "wins"),
-            "(?:Each peer has one vote per term, and w|W)hoever gets a majority (wins|starts the election)": (
-                lambda aim: any(is_pre == (aim != "wins") for _, is_pre, _ in rounds.values())
+            r"It needs (?:a majority|(\d+) of (\d+) votes?) to (win|start the election)": lambda needed, of, aim: (
+                rounds[it][1] == (aim != "win") and (needed is None or self.is_majority(it, needed, of))
             ),
-            "The answers on the way are yes": lambda: any(count(one) > 1 and not refusers(one, None) for one in rounds),
-            f"The answers on the way are no{rule}": lambda why: any(
-                count(one) == 1 and refusers(one, why) for one in rounds
+            "(?:Each peer has one vote per term, and a|A) candidate needs a majority to (win|start the election)": (
+                lambda aim: any(is_pre == (aim != "win") for _, is_pre, _ in rounds.values())
+            ),
+            "The answers on the way are yes": lambda: on_the_way("granted") == {True},
+            f"The answers on the way are no{rule}": lambda why: (
+                on_the_way("granted") == {False}
+                and (why is None or {code for code, *_ in on_the_way("reason")} == {reasons[why]})
             ),
             "The others are out of its reach": lambda: self.reach(it) < set(peers),
             "Too few peers can answer @": lambda one: not self.reaches_majority(one),
@@ -323,7 +376,7 @@ class Truth:
                 )
             ),
             "@ lost because its log was outdated": (
-                lambda one: has_lost(one) and refusers(one, "behind its own") == refusers(one, None) != set()
+                lambda one: is_beaten(one) and refusers(one, "behind its own") == refusers(one, None) != set()
             ),
             r"Voters compare .*: both logs ended in term (\d+), but @ had length (\d+), and @ had length (\d+)": (
                 lambda term, one, length, voter, longer: compared(one, voter, term, length, term, longer)
@@ -333,8 +386,14 @@ class Truth:
                     term != later and compared(one, voter, term or 0, len(self.logs[one]), later, len(self.logs[voter]))
                 )
             ),
-            "@ was not elected": has_lost,
-            f"@ said no{rule}": lambda who, why: self.exactly(who, refusers(it, why)),
+            "@ (?:was|were) not elected": lambda who: each(who, lambda one: one in rounds and one not in self.leaders),
+            "Some vote requests or answers were lost": (
+                lambda: self.some(it, lambda one: has_lost_messages(one) and not is_beaten(one))
+            ),
+            "Random timeouts decide who tries next": lambda: jitter > 0,
+            "All election timeouts are equal, so the tie can repeat": lambda: jitter == 0,
+            r"Election timeouts differ by at most (\d+) ms, so the tie can repeat": lambda ms: jitter == int(ms) / 1000,
+            f"@ said no{rule}": lambda who, why: is_beaten(it) and have_refused(who, refusers(it, why)),
             "@ tried to get elected, without success so far": lambda who: each(who, has_tried),
             "@ has added an empty entry": lambda one: (
                 one in self.leaders and (peers[one]["term"], "an empty entry") in self.logs[one]
@@ -408,7 +467,7 @@ class Truth:
             rf"The leader {leader} has the same write, sent again in term (\d+)": (
                 lambda term: each(it, lambda one: is_retry(one) and missing[one][0][0] == int(term))
             ),
-            r"@ dropped the uncommitted (.+), so (the client's|\d+) calls? failed": of_each(
+            r"@ dropped the uncommitted (.+), so (the client's|\d+) writes? failed": of_each(
                 lambda one, own, calls: was_never_committed(one) and describes(own, surplus[one]) and calls == failed
             ),
             "Only (.+) counts": (lambda new: each(it, lambda one: is_level(one) and begins(new, missing[one]))),
@@ -465,7 +524,7 @@ class Truth:
             "@ replaced (.+) with (.+)": of_each(
                 lambda one, own, new: is_level(one) and describes(own, surplus[one]) and begins(new, missing[one])
             ),
-            r"The old entr\w+ \w+ never committed(?:, and (the client's|\d+) calls? failed)?": (
+            r"The old entr\w+ \w+ never committed(?:, and (the client's|\d+) writes? failed)?": (
                 lambda calls: each(it, was_never_committed) and calls == failed
             ),
             f"@ got (.+), and (?:applied its whole committed log|caught up with the leader {leader})": of_each(

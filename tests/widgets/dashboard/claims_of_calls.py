@@ -66,7 +66,7 @@ def _of_read(truth, place):
         )
 
     return {
-        f"A weak read: {at} asked no other peer, and answered {answer} at once": lambda: True,
+        f"A weak read: {at} asked no other peer, and answered {answer} immediately": lambda: True,
         f"That was up to date, but {at} could not know it": lambda: int(answer) >= int(right),
         rf"That was stale: @ would have answered {right}": lambda other: other != at and int(answer) < int(right),
         f"{at} had not applied all committed entries, so that may be stale": lambda: was_behind,

@@ -89,7 +89,7 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
     "heal": (
         RAFT,
         heal,
-        "healed. The logs differ|entry 2, of term 2|d and e answer no|from a: +8|call failed",
+        "healed. The logs differ|entry 2, of term 2|d and e answer no|from a: +8|write failed",
     ),
     "stuck write": (RAFT, stuck_write, "no majority|added +3|Only d and e|only 2 have it|heartbeats reach a, b and c"),
     "restart": (RAFT, restart, "began at 0|entry 3|ends at entry 1|d: +2 and +5|reached 8"),
@@ -103,7 +103,7 @@ STORIES = {  # the options, the act, and a part of each sentence from the first 
     "nothing written": (
         RAFT,
         lambda cluster: heal(cluster, new=()),
-        "nothing|checks|go on with +3|empty|agree|call failed",
+        "nothing|checks|go on with +3|empty|agree|write failed",
     ),
     "two leaders": (
         TWO_LEADERS,
@@ -400,7 +400,7 @@ def test_the_page_gets_the_names_the_command_of_an_entry_and_the_failed_call():
         assert page.words["e"][-1]["text"] == "log differs"
 
         await asyncio.sleep(60)
-        assert Page(Topology(cluster)._writer.full(cluster)).words["d"] == [{"text": "d: call failed", "look": "bold"}]
+        assert Page(Topology(cluster)._writer.full(cluster)).words["d"] == [{"text": "d: write failed", "look": "bold"}]
         cluster.kill("e")
         assert slow_motion_of(cluster).sentence() is None
 

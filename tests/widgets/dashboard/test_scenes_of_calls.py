@@ -168,8 +168,8 @@ async def longer_log_of_older_term(cluster):
 
 STORIES = {  # the options, the act, and a part of each sentence from the first one on. At first d leads, and has +1.
     "strong at the leader": (RAFT, reading("d"), "been replaced|still your leader|3 of 5|d answered 1. That was up"),
-    "weak": (RAFT, reading("a", "weak"), "answered 1 at once. That was up to date, but a could not know it"),
-    "weak and stale": (TWO_LEADERS, reading("d", "weak", depose), "answered 1 at once. That was stale"),
+    "weak": (RAFT, reading("a", "weak"), "answered 1 immediately. That was up to date, but a could not know it"),
+    "weak and stale": (TWO_LEADERS, reading("d", "weak", depose), "answered 1 immediately. That was stale"),
     "strong at a follower": (RAFT, reading("a"), "be behind|a asks d|heartbeats|counts|d tells a|a answered 1"),
     "strong at a peer that lags": (
         RAFT,

@@ -15,6 +15,7 @@ from tests.widgets.dashboard.test_scenes_of_calls import UNCONFIRMED
 
 OPTIONS = [RAFT, TWO_LEADERS, SNAPSHOTS, NODE, PLAIN, UNCONFIRMED, RAFT]
 FAULTS = ["kill", "kill leader", "freeze", "partition", "one way", "recover", "recover", "recover", "timeout"]
+DEGRADATIONS = ["slow disk", "power cut", "latency", "latency of a peer", "loss", "loss at a peer"]
 CALLS = ["write", "write", "write", "write and kill", "write and isolate"]
 CALLS_OF_RAFT = ["weak", "strong", "strong", "strong", "transfer", "voter", "voters", "impatient write"]
 
@@ -22,9 +23,9 @@ CALLS_OF_RAFT = ["weak", "strong", "strong", "strong", "transfer", "voter", "vot
 class Viewer:
     """Does something to a cluster by chance. Each of its writes adds another number."""
 
-    def __init__(self, cluster, luck, is_raft):
+    def __init__(self, cluster, luck, is_raft, degrades):
         self.cluster, self.luck = cluster, luck
-        self.acts = FAULTS + CALLS + CALLS_OF_RAFT * is_raft
+        self.acts = FAULTS + CALLS + CALLS_OF_RAFT * is_raft + DEGRADATIONS * (2 if degrades else 0)
         self.number = 10
 
     async def act(self):
@@ -47,6 +48,24 @@ class Viewer:
                 cluster.partition({at, other} if len(alive) > 3 else {at})
             case "one way":
                 cluster.cut(*luck.sample([leader, other if one == leader else one], 2), one_way=True)
+            case "slow disk":
+                cluster.slow_disk(at, luck.choice([0.01, 0.3, 3]))
+            case "power cut":
+                cluster.unsynced_disk(at, 30)
+                self.number += 1
+                add(cluster, self.number, leader)
+                await cluster.clock.advance(0.5)
+                cluster.kill(at)
+                await cluster.clock.advance(0.5)
+                cluster.restart(at)
+            case "latency":
+                cluster.set_latency(luck.choice([0.2, (0.3, 0.9), 1.5]))
+            case "latency of a peer":
+                cluster.set_latency(luck.choice([0.05, 1.5]), peer=at)
+            case "loss":
+                cluster.set_loss(luck.choice([0.2, 0.6]))
+            case "loss at a peer":
+                cluster.set_loss(0.7, peer=at)
             case "recover":
                 cluster.recover()
             case "timeout" if "weak" in self.acts:
@@ -78,7 +97,7 @@ class Viewer:
         return group.change_voters(add=added, remove=removed)
 
 
-def watch_a_viewer(seed):
+def watch_a_viewer(seed, degrades=False):
     """Returns the audience, which has checked each sentence."""
     luck, options, audiences = random.Random(seed), OPTIONS[seed % len(OPTIONS)], []
 
@@ -87,7 +106,7 @@ def watch_a_viewer(seed):
         audience = Audience(luck.choice([3, 4, 4, 5, 5, 6]), seed, latency=latency, **options)
         cluster = await audience.begin()
         await write_all(cluster, *range(1, luck.randrange(4)))
-        viewer = Viewer(cluster, luck, is_raft=options is not NODE)
+        viewer = Viewer(cluster, luck, is_raft=options is not NODE, degrades=degrades)
         for _ in range(10):
             audience.interrupt()
             await viewer.act()
@@ -104,6 +123,13 @@ def watch_a_viewer(seed):
 @pytest.mark.parametrize("seed", sorted({*seeds(14), 107, 188}))
 def test_each_sentence_is_true_while_it_is_shown(seed):
     assert watch_a_viewer(seed).checked > 20
+
+
+@pytest.mark.slow
+# In seeds 8 and 63, a candidate times out during its election. In 11 and 25, a slow disk delays a step-down.
+@pytest.mark.parametrize("seed", sorted({*seeds(14), 8, 11, 25, 63}))
+def test_each_sentence_is_true_with_faulty_disks_latency_and_loss(seed):
+    assert watch_a_viewer(seed, degrades=True).checked > 5
 
 
 @pytest.mark.long

@@ -38,6 +38,10 @@ def comeback_since(facts: Facts, time: float) -> Comeback | None:
     if restarted and wiped == restarted:
         disks = by_number(wiped, "an empty disk", "empty disks")
         return Comeback(f"{named(*wiped)} restarted with {disks}.", frozenset(wiped))
+    if damaged := restarted & _peers_that_lost_writes(facts):
+        disks = f"The {by_number(damaged, 'disk', 'disks')} of {named(*damaged)}"
+        loss = f"{disks} lost writes that were acknowledged but not yet synced"
+        return Comeback(f"{named(*restarted)} restarted. {loss}.", frozenset(restarted))
     if restarted:
         return Comeback(f"{named(*restarted)} restarted.{_what_is_lost(facts, restarted)}", frozenset(restarted))
     if thawed:
@@ -45,6 +49,18 @@ def comeback_since(facts: Facts, time: float) -> Comeback | None:
     if not has_healed:
         return None
     return Comeback("A part of the network has healed." if facts.state.links.cut else "The network has healed.")
+
+
+def _peers_that_lost_writes(facts: Facts) -> set[str]:
+    """Returns the peers whose disks lost unsynced writes in their most recent crash."""
+    peers: set[str] = set()
+    for row in facts.world.history:
+        match row:
+            case (_, "fault", peer, "kill", _):
+                peers.discard(peer)
+            case (_, "fault", peer, "lose_writes", _):
+                peers.add(peer)
+    return peers
 
 
 def _what_is_lost(facts: Facts, restarted: set[str]) -> str:

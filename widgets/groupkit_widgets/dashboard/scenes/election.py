@@ -12,9 +12,11 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from groupkit.raft.messages import Vote, VoteReply
+from groupkit.sim.links import in_flight
 from groupkit.sim.recorder import Row
+from groupkit.timeline.analysis.majority import reachable
 from groupkit.timeline.analysis.timers import TIMED_OUT
-from groupkit.timeline.sentences import counted
+from groupkit.timeline.sentences import counted, reason_code
 from groupkit_widgets.dashboard.scenes.facts import Facts, is_candidate
 from groupkit_widgets.dashboard.scenes.scene import Scene
 from groupkit_widgets.dashboard.scenes.words import Sentence, by_number, majorities_of, majority_of, named
@@ -76,6 +78,8 @@ class Election(Scene):
         self._in_any_round = {first.peer}
         self._expects_rivals = False  # Whether several peers are about to win the pre-vote.
         self._is_decided = False  # Set at the end if voting has stopped and all candidates are still running.
+        self._hit_by_loss: set[str] = set()  # Set at the end: the candidates whose requests or replies were lost.
+        self._gave_up: str | None = None  # A candidate that timed out during the vote, and began another pre-vote.
         self._begin_round(first)
 
     def _begin_round(self, first: Candidacy) -> None:
@@ -97,6 +101,8 @@ class Election(Scene):
             self._begin_round(candidacy)
         elif candidacy.round == self._first.round:
             self._candidates.add(candidacy.peer)
+        elif candidacy.peer in self._candidates:
+            self._gave_up = candidacy.peer
 
     def take(self, row: Row) -> None:
         match row:
@@ -116,6 +122,8 @@ class Election(Scene):
             self._is_answered = sum(mail.dst in self._candidates for mail in flying) > len(requests)
 
     def is_over(self) -> bool:
+        if self._gave_up is not None:
+            return True
         return super().is_over() or self._has_lost_a_candidate() or self._has_voting_stopped()
 
     def _has_lost_a_candidate(self) -> bool:
@@ -143,7 +151,7 @@ class Election(Scene):
         has_rivals = len(self._candidates) > 1
         if not self._first.round.is_vote:
             if has_rivals:
-                return f"Several timers ran out almost together. Each peer holds {PRE_VOTE}"
+                return f"Several peers timed out. Each holds {PRE_VOTE}"
             return f"{who} timed out. It holds {PRE_VOTE}"
 
         if not self.facts.is_raft:
@@ -172,34 +180,44 @@ class Election(Scene):
         if has_support and not facts.reach(self._first.peer).is_majority:
             return f"Too few peers can answer {named(self._first.peer)}. The others are out of its reach."
 
-        flying = facts.on_the_way(self._first.time)
-        replies = [mail for mail in flying if isinstance(mail.content, VoteReply) or not facts.is_raft]
-        awaiting = self._candidates.intersection(mail.dst for mail in replies)
+        if not facts.is_raft:
+            if any(mail.dst in self._candidates for mail in facts.on_the_way(self._first.time)):
+                return f"Other peers answer {named(*self._candidates)}."
+            return f"No answer is on its way to {named(*self._candidates)}."
+
+        # On slow links, rounds overlap. The viewer sees the replies of all rounds, so the caption must fit them all.
+        replies = [message for message in in_flight(facts.world) if message.kind == VoteReply.kind]
+        awaiting = self._candidates.intersection(reply.dst for reply in replies)
         if not awaiting:
             return f"No answer is on its way to {named(*self._candidates)}."
-        if not facts.is_raft:
-            return f"Other peers answer {named(*self._candidates)}."
-        if not has_support:
-            return f"The answers on the way are no{self._rule_of_refusals()}."
 
-        answered = {answer.candidate for answer in self._answers}  # A rival may only just have asked.
-        is_unanimous = all(answer.is_granted for answer in self._answers)
-        if is_unanimous and len(answered) > 1 and not self._first.round.is_vote:
-            return "The answers on the way are yes. A pre-vote is no promise, so a peer may say yes to all."
+        # Replies that have arrived count too, or the caption would change when only the last one is left.
+        verdicts = {reply.payload["granted"] for reply in replies} | {answer.is_granted for answer in self._answers}
+        if verdicts == {False}:
+            reasons = {reason_code(reply.payload["reason"]) for reply in replies}
+            return f"The answers on the way are no{_shared_rule(reasons | self._refusal_reasons())}."
 
         is_vote = self._first.round.is_vote
-        aim = "wins" if is_vote else "starts the election"
-        if len(answered | awaiting) > 1:
-            whoever = "Each peer has one vote per term, and whoever" if is_vote else "Whoever"
-            return f"The answers travel back. {whoever} gets a majority {aim}."
-        return f"The answers travel to {named(*awaiting)}. With a majority, it {aim}."
+        answered = {answer.candidate for answer in self._answers}  # A rival may only just have asked.
+        if verdicts == {True} and len(answered) > 1 and not is_vote:
+            return "The answers on the way are yes. A pre-vote is not a promise, so a peer may say yes to all."
 
-    def _rule_of_refusals(self) -> str:
-        """Returns a colon and the rule if all refusals have the same reason, or else ""."""
-        match list({answer.reason for answer in self._answers if not answer.is_granted}):
-            case [reason] if reason in REFUSALS:
-                return f": {REFUSALS[reason]}"
-        return ""
+        aim = "win" if is_vote else "start the election"
+        if len(answered | awaiting) > 1:
+            candidate = "Each peer has one vote per term, and a candidate" if is_vote else "A candidate"
+            return f"The answers travel back. {candidate} needs a majority to {aim}."
+        (candidate,) = awaiting
+        return f"The answers travel to {named(candidate)}. It needs {self._needed_votes(candidate)} to {aim}."
+
+    def _needed_votes(self, candidate: str) -> str:
+        """Returns a text such as "3 of 5 votes", or "a majority" if no single count applies."""
+        if not self.facts.knows_reasons or self.facts.is_in_joint_change(candidate):
+            return "a majority"
+        voters = self.facts.reach(candidate).voters
+        return f"{voters // 2 + 1} of {counted(voters, 'vote')}"
+
+    def _refusal_reasons(self) -> set[str]:
+        return {answer.reason for answer in self._answers if not answer.is_granted}
 
     @property
     def _in_term(self) -> str:
@@ -210,13 +228,23 @@ class Election(Scene):
 
     def finish(self) -> None:
         self._is_decided = self._has_voting_stopped() and not self._has_lost_a_candidate()
+        self._hit_by_loss = set(filter(self._has_lost_messages, self._candidates))
 
     def ending(self) -> Sentence | None:
+        if self._gave_up is not None:
+            return self._about_timeout(self._gave_up)
         if not self._is_decided:
             return None
 
         tried = f"{named(*self._candidates)} tried to get elected, without success so far."
         return self._why_nobody_won() or Sentence(tried)
+
+    def _about_timeout(self, candidate: str) -> Sentence:
+        text = f"{named(candidate)} timed out again, without having won{self._in_term}."
+        round_trip, timeout = 2 * self.facts.flight, self.facts.election_timeout
+        if round_trip > timeout:
+            text += f" A round trip takes up to {round_trip:g} s, but a timer can expire after {timeout:g} s."
+        return Sentence(text)
 
     def _why_nobody_won(self) -> Sentence | None:
         facts, first = self.facts, self._first.peer
@@ -235,29 +263,72 @@ class Election(Scene):
             can_get = f"only {counted(reach.connected, 'vote')}, including its own"
             return Sentence(f"{named(first)} cannot win. It needs {majority_of(reach)}, and can get {can_get}.")
 
-        needed = reach.voters // 2 + 1
-        votes = {name: self._votes_for(name) for name in self._candidates}
-        if max(votes.values()) >= needed:
-            return None  # Enough votes were granted, but some were lost on their way.
+        return self._why_votes_were_missing(needed=reach.voters // 2 + 1)
 
+    def _why_votes_were_missing(self, needed: int) -> Sentence | None:
+        """Explains the failure of an election in which a majority was within reach."""
         who = named(*self._candidates)
-        if len(votes) > 1 and self._first.round.is_vote:
-            labels = {name: f"{name} got {counted(count, 'vote')}" for name, count in votes.items()}
+        # Refusals explain a defeat only if the candidate could not have won with the other voters.
+        unbeaten = {name for name in self._candidates if len(self._possible_supporters(name)) >= needed}
+        if unbeaten:
+            if not unbeaten & self._hit_by_loss:
+                return None
+            was = by_number(self._candidates, "was", "were")
+            return Sentence(f"{who} {was} not elected. Some vote requests or answers were lost.")
+
+        if len(self._candidates) > 1:
+            if not self._first.round.is_vote:
+                return None
+            labels = {name: f"{name} got {counted(self._votes_for(name), 'vote')}" for name in self._candidates}
             outcome = f"Split vote: {who} voted for themselves. Nobody got {needed} votes"
-            return Sentence(f"{outcome}. New random timeouts make a second tie unlikely.", labels)
+            return Sentence(f"{outcome}. {self._about_next_timeouts()}.", labels)
 
         refusals = [answer for answer in self._answers if not answer.is_granted]
-        if len(votes) > 1 or not refusals:
-            return None
-
-        if all(answer.reason == "log_behind" for answer in refusals):
+        if self._refusal_reasons() == {"log_behind"}:
             return _about_compared_logs(min(refusals))
         voters = {answer.voter for answer in refusals}
-        return Sentence(f"{who} was not elected. {named(*voters)} said no{self._rule_of_refusals()}.")
+        return Sentence(f"{who} was not elected. {named(*voters)} said no{_shared_rule(self._refusal_reasons())}.")
+
+    def _possible_supporters(self, candidate: str) -> set[str]:
+        """Returns the voters within a candidate's reach that have neither refused it nor voted for a rival."""
+        opponents = {one.voter for one in self._answers if one.candidate == candidate and not one.is_granted}
+        if self._first.round.is_vote:
+            opponents |= {one.voter for one in self._answers if one.candidate != candidate and one.is_granted}
+        return self._voters_in_reach(candidate) - opponents
+
+    def _voters_in_reach(self, candidate: str) -> set[str]:
+        return reachable(self.facts.state, candidate).intersection(self.facts.voter_sets(candidate)[0])
+
+    def _has_lost_messages(self, candidate: str) -> bool:
+        """Whether a vote request or a reply was lost between a candidate and a voter within its reach."""
+        voters = self._voters_in_reach(candidate)
+        for mail in self.facts.mail(self._first.time):
+            is_request = isinstance(mail.content, Vote) and mail.src == candidate and mail.dst in voters
+            is_reply = isinstance(mail.content, VoteReply) and mail.dst == candidate and mail.src in voters
+            if (is_request or is_reply) and self.facts.is_lost(mail):
+                return True
+        return False
+
+    def _about_next_timeouts(self) -> str:
+        """Warns if the timeouts are too similar to give one candidate a head start of a round trip."""
+        jitter = self.facts.timeout_jitter
+        if jitter == 0:
+            return "All election timeouts are equal, so the tie can repeat"
+        if jitter <= 2 * self.facts.flight:
+            return f"Election timeouts differ by at most {1000 * jitter:g} ms, so the tie can repeat"
+        return "Random timeouts decide who tries next"
 
     def _votes_for(self, candidate: str) -> int:
         others = {answer.voter for answer in self._answers if answer.candidate == candidate and answer.is_granted}
         return len(others | {candidate})
+
+
+def _shared_rule(reasons: set[str]) -> str:
+    """Returns a colon and the rule if all refusals have the same reason, or else ""."""
+    match list(reasons):
+        case [reason] if reason in REFUSALS:
+            return f": {REFUSALS[reason]}"
+    return ""
 
 
 def _about_compared_logs(refusal: _Answer) -> Sentence:

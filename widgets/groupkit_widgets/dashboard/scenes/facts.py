@@ -76,6 +76,13 @@ class Facts:
         return election_time(self.meta)
 
     @property
+    def timeout_jitter(self) -> float:
+        """The largest difference between two election timeouts of groupkit's Raft."""
+        if "timers_randomised" in rules_off(self.meta):
+            return 0.0
+        return float(self.meta["config"]["election_timeout_jitter"])
+
+    @property
     def state(self) -> RunState:
         """The peers and the links."""
         if self._row_count != self.recorder.count:  # Scenes ask for the state many times after each event.
@@ -112,6 +119,11 @@ class Facts:
         """Whether this peer believes that it leads, even if it is frozen or has no majority."""
         peer = self.peers[name]
         return shown_role(name, peer.role, peer.leader) == "leader"
+
+    def is_stepping_down(self, name: str) -> bool:
+        """Whether a leader has stepped down in memory only. The change is recorded once its slow disk has stored it."""
+        host = self.live_hosts().get(name)
+        return host is not None and self.claims_to_lead(name) and host.node.role != "leader"
 
     def leaders(self) -> list[str]:
         """Returns the running peers that believe that they lead."""
@@ -184,9 +196,13 @@ class Facts:
         """Returns the messages from ``mail(since)`` that are still in flight."""
         return [mail for mail in self.mail(since) if self._is_on_the_way(mail)]
 
-    def _is_on_the_way(self, mail: Mail) -> bool:
+    def is_lost(self, mail: Mail) -> bool:
+        """Whether a message has been dropped, either when it was sent or later."""
         fate, _ = self.recorder.fates.get(mail.number, (None, None))
-        if mail.arrival is None or fate not in (None, "duplicate"):
+        return mail.arrival is None or fate not in (None, "duplicate")
+
+    def _is_on_the_way(self, mail: Mail) -> bool:
+        if mail.arrival is None or self.is_lost(mail):
             return False
         if mail.arrival == self.now:  # The recording does not say which events at this exact time have run.
             return any(message.number == mail.number for message in self.network.in_flight())

@@ -83,7 +83,7 @@ class RaftRepair(Repair):
         return Sentence(self._step_text(), self._labels())
 
     def _labels(self) -> dict[str, str]:
-        return {peer: f"{peer}: call failed" for peer in self._failed_calls}
+        return {peer: f"{peer}: write failed" for peer in self._failed_calls}
 
     def _step_text(self) -> str:
         gap, leader = self.gap, self.leader
@@ -250,7 +250,7 @@ class RaftRepair(Repair):
         return f"{never}, and {self._calls_text()} failed."
 
     def _calls_text(self) -> str:
-        return by_number(self._failed_calls, "the client's call", f"{len(self._failed_calls)} calls")
+        return by_number(self._failed_calls, "the client's write", f"{len(self._failed_calls)} writes")
 
 
 def _logs_of(peers: Collection[str]) -> str:

@@ -76,6 +76,8 @@ class Victory(Scene):
             return None
 
         (old,) = former
+        if facts.is_stepping_down(old):
+            return None
         why = "has not heard of that, and " if facts.knows_reasons else ""
         new_leader = f"{named(self._winner)} leads term {term}"
         old_leader = f"{named(old)} {why}still acts as the leader of term {facts.term_of(old)}"
