@@ -129,6 +129,36 @@ async def test_a_coordinator_must_not_wait_for_its_timeout_after_a_no(at_no, is_
     assert await lesson.names["aborts_at_once"](lesson.solved("Coordinator", source)) == is_right
 
 
+@pytest.mark.parametrize("timer", ["pass", "self.after(1.0, self.on_start)"])
+@virtual
+async def test_a_restarted_coordinator_that_asks_again_needs_a_timeout(timer):
+    source = ASKS_AGAIN.replace('self.after(1.0, self.decide, "abort")', timer)
+    verdict = await verdict_of_lesson_16(Lesson("16_two_phase_commit"), source)
+    assert verdict.startswith("Not yet") and "timeout" in verdict
+
+
+@pytest.mark.parametrize(
+    "condition, fails",
+    [
+        ("self.request is not None", False),
+        ("self.request or decision == 'commit'", True),
+        ("self.request or decision == 'abort'", True),
+    ],
+)
+@virtual
+async def test_a_coordinator_must_not_answer_a_request_that_it_lost_in_a_crash(condition, fails):
+    lesson = Lesson("16_two_phase_commit")
+    source = f"""
+    def decide(self, decision):
+        if self.decision is None:
+            self.decision = decision
+            self.broadcast("decided", decision=decision)
+            if {condition}:
+                self.answer(self.request, decision)"""
+    error = await lesson.names["error_after_restart"](lesson.solved("Coordinator", source))
+    assert "TypeError" in str(error) if fails else error is None
+
+
 def changed(source):
     """Yields the mutants of some methods, each with its change."""
     tree = ast.parse(dedent(source))
