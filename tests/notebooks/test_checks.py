@@ -66,7 +66,7 @@ ONLY_IF_NEEDED = f"""if len(set(self.got.values())) == 1:
             return self.answer(self.request, self.result)
         {PUT}"""
 BOTH_AT_ONCE = "await group.change_voters(add=[spare], remove=[dead])"
-FAILED = '(reads["outcome"] != "answered").mean()'
+SHARE = 'rows["duration"].sum() / phases["duration"].sum()'
 LOST_IS_CLOSED = """except CommandError as error:
         if not isinstance(error, TimeoutError):
             return 'closed'"""
@@ -107,10 +107,10 @@ STYLES = [
     (4, 5, 'backlog["a"].mean()', BY_DURATION),
     (4, 6, 'commands.query("waited > 0.2")["submitted"].min()', "18"),
     (4, 6, '["waited"].mean().idxmax()', '["latency"].max().sort_values().index[-1]'),
-    (4, 4, FAILED, '1 - (reads.outcome == "answered").mean()'),
-    (4, 4, FAILED, """len(reads.query("outcome != 'answered'")) / len(reads)"""),
-    (4, 4, FAILED, 'round(reads["outcome"].isin(["offline", "timed out"]).mean(), 2)'),
-    (4, 4, FAILED, 'reads["latency"].isna().sum() / len(reads)'),
+    (4, 4, SHARE, 'phases.groupby("phase", observed=True).duration.sum()[phase] / phases.duration.sum()'),
+    (4, 4, SHARE, 'phases.query("phase == @phase").duration.sum() / sum(phases.duration)'),
+    (4, 4, SHARE, f"round({SHARE}, 2)"),
+    (4, 4, SHARE, "(rows.end - rows.start).sum() / (phases.end - phases.start).sum()"),
     (5, 0, "[False, True]}, 30", "[1, 0]}, range(100, 130)"),
     (5, 0, 'cut("d", "c")', 'cut("c", "d")'),
     (5, 0, "async with fork(run, 5, seed=seed) as other:", "for other in [fork(run, at=5.0, seed=seed)]:"),

@@ -64,15 +64,21 @@ async def test_04_who_falls_behind_and_who_can_win():
 
 
 @virtual
-async def test_04_a_customer_who_waits_sends_fewer_reads():
-    reader, _ = await bad_day()
-    reader.reads("`a` was cut off for twice as long as `d` was down, yet it has fewer failed reads")
-    run = (await reader["bad_day"](reads=1)).timeline
-    reads, faults = run.queries(), run.faults().set_index("verb")
-    assert (faults["end"] - faults["time"])[["kill", "partition"]].round().tolist() == [5, 10]
-    failed = (reads["outcome"] != "answered").groupby(reads["origin"], observed=True)
-    assert 0 < failed.sum()["a"] < failed.sum()["d"] and failed.mean()["a"] < failed.mean()["d"]
-    assert "pending" not in set(reads["outcome"]) and failed.size()["a"] < failed.size()["d"]
+async def test_04_too_little_jitter_turns_the_downtime_into_split_votes():
+    reader, solved = SlowReader(4), definitions(4)
+    usual, small = await solved["ten_crashes"](0.4), await solved["ten_crashes"](0.02)
+    share = solved["downtime_share"]
+    assert usual["outage"].nunique() == small["outage"].nunique() == 10
+
+    reader.reads("more than 90% of the downtime is spent waiting for the first timer, and no election fails")
+    assert share(usual, "timeout") > 0.9 and share(usual, "failed_election") == 0
+
+    reader.reads("failed elections take about three quarters of the downtime", 'Their `reason` is `"split_vote"`')
+    assert 0.7 < share(small, "failed_election") < 0.8
+    assert set(small.query("phase == 'failed_election'")["reason"]) == {"split_vote"}
+
+    reader.reads("about a third of the rows with the small jitter, but less than 2% of the downtime")
+    assert 0.3 < (small["phase"] == "election").mean() < 0.37 and share(small, "election") < 0.02
 
 
 @virtual
