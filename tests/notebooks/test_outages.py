@@ -2,7 +2,7 @@
 
 import pytest
 
-from groupkit import Counter
+from groupkit import Counter, Timeline
 from tests.helpers import virtual
 from tests.notebooks.definitions import definitions
 from tests.notebooks.student import says
@@ -68,3 +68,26 @@ async def test_the_question_one_power_cut_loses_a_committed_command():
     cluster.restart("c")
     await cluster.clock.advance(10)
     assert (await cluster["c"].group.query(Counter.Value())).result == 0
+
+
+@pytest.mark.parametrize(
+    "case, wrong, right",
+    [
+        ("cloudflare", {"link": {"b", "c"}}, {"link": {"a", "b"}}),
+        ("etcd", {"travel": 0.015, "silence": 1}, {"travel": 0.015, "silence": 4}),
+        ("nats", {"lost": 478, "age": ...}, {"lost": 478, "age": 120}),
+    ],
+)
+@virtual
+async def test_the_card_appears_only_after_a_right_diagnosis(case, wrong, right, monkeypatch):
+    says(15, "Once your diagnosis is right, the check plots the run and shows the card", "of the longest outage")
+    lesson, cards, plotted = definitions(15), [], []
+    lesson["display"] = cards.append
+    monkeypatch.setattr(Timeline, "plot", lambda run: plotted.append(run))
+    run = await lesson["record"](case)
+    lesson["check_cause"](run, **wrong)
+    assert not cards and not plotted
+
+    lesson["check_cause"](run, **right)
+    (card,) = cards
+    assert card.end - card.start == pytest.approx(run.outages()["duration"].max()) and plotted == [run]
