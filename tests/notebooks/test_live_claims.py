@@ -411,3 +411,22 @@ async def test_13_only_a_pause_makes_a_stale_write_and_the_fence_refuses_it(paus
         lines = await experiment("with fencing")
         assert lines["kept"] == sorted(lines["kept"]) and lines["refused"] == lines["kept"][:1]
         assert count("fenced") == refusals
+
+
+@virtual
+async def test_02_check_quorum_alone_has_fewer_but_longer_outages():
+    reader = SlowReader(2)
+    await reader.run("async def repair")
+    await reader.run("runs = {}")
+    both, check_quorum, neither = reader["runs"].values()
+    reader.reads("Only the cluster with both rules keeps its leader and has no outage")
+    assert both.outages().empty and len(both.leadership()) == 1
+
+    reader.reads("that outage lasts about a second", "has to wait for an election timer to expire")
+    (outage,) = check_quorum.outages().itertuples()
+    expiries = check_quorum.timers().query("ran_out")["due"]
+    assert round(outage.duration) == 1 and expiries[expiries > outage.start].min() > outage.end - 0.1
+
+    reader.reads("changes 11 times, yet the outages add up to only 0.14 seconds", "also elects its successor")
+    assert len(neither.leadership()) == 12 and round(neither.outages()["duration"].sum(), 2) == 0.14
+    assert set(neither.elections()["outcome"]) == {"won"} and neither.commands().empty
