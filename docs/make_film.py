@@ -1,4 +1,4 @@
-"""Make docs/explain.gif, the animation of the README: a click on an outage, and its replay by *Explain*.
+"""Make docs/explain.gif, the animation of the README: a click on an outage, its card, and *Watch*.
 
     python docs/make_film.py [file]
 
@@ -22,14 +22,14 @@ from groupkit_widgets import Dashboard, TimelinePlot
 from tests.browser.chromium import CHROMIUM_FLAGS, find_chromium
 from tests.fake_time import WallLoop
 
-WIDTH, HEIGHT = 920, 440  # pixels
+WIDTH, HEIGHT = 920, 620  # pixels
 MILLISECONDS = 200  # of each picture
 MAX_PICTURES = 300
 COLOURS = 255
 STYLE = """
 body { display: grid; grid-template-columns: 490px 420px; gap: 10px; margin: 0; overflow: hidden }
-.gk-stage { height: 300px !important }
-.gk-pane { display: none }
+.gk-stage { height: 254px !important }
+.gk-body { --gk-pane: 240px !important }
 #pointer {
   position: fixed; z-index: 9; width: 22px; height: 22px; margin: -11px; pointer-events: none;
   border: 2px solid #1b2230; border-radius: 50%; background: #f0a93b80;
@@ -47,7 +47,7 @@ MOUNT = """async (states) => {
     };
     const module = await import(URL.createObjectURL(new Blob([state._esm], { type: "text/javascript" })));
     const el = document.body.appendChild(document.createElement("div"));
-    el.style.height = "432px";
+    el.style.height = "612px";
     await module.default.render({ model, el });
   }
 }"""
@@ -92,7 +92,7 @@ class Camera:
         self.page, self.thread = page, thread
         self.kernel, self.loop = Kernel(), WallLoop()
         self.pictures: list[Image.Image] = []
-        self.pointer = (300.0, 420.0)
+        self.pointer = (300.0, 600.0)
 
         states = self.in_kernel(self.kernel.start())
         page.add_style_tag(content=states[0]["_css"] + STYLE)
@@ -117,6 +117,12 @@ class Camera:
         self.page.mouse.click(x, y)
         self.page.mouse.move(0, 0)  # Otherwise a tooltip would cover the plot.
 
+    def click_on(self, css: str) -> None:
+        """Clicks the middle of an element."""
+        box = self.page.locator(css).bounding_box()
+        assert box
+        self.click(box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
+
 
 def film(camera: Camera) -> list[Image.Image]:
     page = camera.page
@@ -125,14 +131,15 @@ def film(camera: Camera) -> list[Image.Image]:
 
     camera.record(5)
     camera.click(214, 270)  # on the outage
-    camera.record(8)
-    button = page.locator("[data-do=explain]").bounding_box()
-    assert button
-    camera.click(button["x"] + button["width"] / 2, button["y"] + button["height"] / 2)
+    camera.record(20)
+    camera.click_on(".gk-card-steps > button:last-child")
+    camera.record(12)
+    camera.click_on("[data-do=watch-card]")
     camera.record(2)
     page.evaluate("pointer.remove()")
     while page.locator(".gk[data-replay=true]").count() and len(camera.pictures) < MAX_PICTURES:
         camera.record()
+    camera.record(10)
     return camera.pictures
 
 

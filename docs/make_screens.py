@@ -18,7 +18,7 @@ from tests.browser.notebook import Notebook
 DOCS = Path(__file__).parent
 CELLS = [
     "from groupkit import Cluster, Counter\nfrom groupkit_widgets import Dashboard\n"
-    "cluster = Cluster(5, machine=Counter, seed=7)\ncluster.client(every=0.2)\nDashboard(cluster, slow_motion=True)",
+    "cluster = Cluster(5, machine=Counter, seed=7)\ncluster.client(every=0.2)\nDashboard(cluster)",
     "cluster.kill(cluster.leader())",
     "await cluster.when().leader_changed()",
     "cluster.timeline.plot(figsize=(6, 2.5));",
@@ -43,20 +43,21 @@ def click(notebook: Notebook, button: str, times: int) -> None:
 
 
 def beside_the_cells(lab: Lab, path: Path) -> None:
-    """For the README: kill, await and plot, with the dashboard in its panel. Only the cells act on the cluster."""
-    lab.page.set_viewport_size({"width": 1180, "height": 700})
+    """For the README: kill, await and plot, with the card of the outage in the dashboard's panel."""
+    lab.page.set_viewport_size({"width": 1180, "height": 740})
     notebook = lab.open(lab.write("election.ipynb", CELLS))
     notebook.command("application:toggle-left-area")
     notebook.run_cell(0)
     notebook.locator(".gk[data-leader]:not([data-leader=''])").wait_for()
-    notebook.locator(".gk-change:empty").wait_for(timeout=60_000)  # slow motion has finished with the election
     lab.page.wait_for_timeout(2500)  # the client writes
     notebook.run_cell(1, wait=False)  # or the election may be over before the next cell awaits it
     notebook.run_cell(2)
-    notebook.locator(".gk-change:empty").wait_for(timeout=60_000)
     lab.page.wait_for_timeout(2000)
     notebook.run_cell(3)
     notebook.outputs()  # waits until they are drawn
+    notebook.click("Explain")
+    notebook.locator(".gk-card [aria-current=step]").wait_for()
+    lab.page.wait_for_timeout(1000)  # the values of the peers arrive
     lab.page.mouse.move(0, 0)
     lab.page.screenshot(path=path)
 

@@ -22,7 +22,7 @@ export class CardPlayer {
   }
 
   get isOffered() {
-    return this.openCard.steps.length > 0 && this.explanation.isPossible;
+    return this.openCard.band?.look === "outage" && this.explanation.isPossible;
   }
 
   get isActive() {
@@ -52,7 +52,7 @@ export class CardPlayer {
   /** @param {number} index */
   playFrom(index) {
     const { openCard } = this;
-    if (!this.isOffered || this.isActive) return;
+    if (!this.isOffered || this.isActive || !(index in openCard.steps)) return;
 
     if (index !== openCard.current) openCard.select(index);
     this.explanation.start({ steps: openCard.steps.map(({ start, end }) => [start, end]), first_step: index });

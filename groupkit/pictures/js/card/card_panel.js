@@ -1,7 +1,8 @@
 // Draws an open card (open_card.js), and handles its buttons and keys. The dashboard, the TimelinePlot and the player of
 // a recording all use this panel.
 //
-// If the panel has a fixed height and the steps do not fit, only the current step shows its text. The rest scrolls.
+// If the panel has a fixed height and the steps do not fit, it first hides a long list of faults behind a link, and
+// then shows only the text of the current step. Whatever still does not fit scrolls.
 
 import { copyText } from "../base/clipboard.js";
 import { formatTime, h, setAttribute, setData, setText } from "../base/drawing.js";
@@ -28,11 +29,11 @@ import { faultRow, noteRow, percentAt, phaseBars, stepParts, textNodes } from ".
 
 /** @type {Record<string, number>} */
 const ARROWS = { ArrowUp: -1, ArrowLeft: -1, ArrowDown: 1, ArrowRight: 1 };
-const MAX_FAULT_ROWS = 3; // Further faults appear on request, so that they do not push the steps out of view.
+const MAX_FIXED_FAULTS = 2; // Hiding so few faults behind a link would save too little space.
 const COPY = "Copy as Markdown";
 const FEEDBACK_MILLISECONDS = 2000;
 
-/** @type {(name: string, text: string, title: string, onclick: () => void) => HTMLButtonElement} */
+/** @type {(name: string, text: string, title: string, onclick: (event: MouseEvent) => void) => HTMLButtonElement} */
 const link = (name, text, title, onclick) =>
   h("button", { type: "button", class: "gk-link", "data-do": name, title, onclick }, text);
 
@@ -40,7 +41,7 @@ export class CardPanel {
   /** @type {Card | Band | null} What the elements show. It is the band until the card has loaded. */
   #written = null;
   #seenOpenings;
-  #showsAllFaults = false;
+  #showsAllFaults = false; // The user has asked for the faults, although they push the steps out of view.
   #fittedSize = ""; // The size for which the panel has decided whether to collapse the steps.
   #revealed = ""; // Identifies the step that was last scrolled into view.
 
@@ -59,7 +60,9 @@ export class CardPanel {
     this.later = link("later-outage", "Later ›", "The next outage (Page Down)", () => this.#go("later"));
     this.pager = h("span", { class: "gk-card-links" }, this.earlier, this.later);
     this.copy = link("copy-card", COPY, "", () => this.#copyMarkdown());
-    const zoom = options.zoomTo ? link("zoom-card", "Zoom", "Show this period in the chart", () => this.#zoom()) : null;
+    const zoom = options.zoomTo
+      ? link("zoom-card", "Zoom", "Show this period in the chart", (event) => this.#zoom(event))
+      : null;
     const close = link("close-card", "Close", "Close this explanation (Escape)", () => this.dismiss());
     const tools = h("span", { class: "gk-card-links gk-card-tools" }, zoom, close);
     this.header = h("div", { class: "gk-card-header" }, this.title, this.when, this.pager, tools);
@@ -73,7 +76,7 @@ export class CardPanel {
 
     this.faults = h("div", {});
     this.moreFaults = link("more-faults", "", "", () => this.#toggleFaults());
-    this.faultBlock = h("div", { class: "gk-card-faults" }, h("div", {}, "Faults", this.moreFaults), this.faults);
+    this.faultBlock = h("div", { class: "gk-card-faults" }, "Faults", h("div", {}, this.moreFaults, this.faults));
 
     this.cause = h("div", { class: "gk-card-cause" });
     this.alarms = h("div", {});
@@ -82,12 +85,7 @@ export class CardPanel {
     this.notes = h("div", { class: "gk-card-notes" });
     const content = [this.cause, this.alarms, this.status, this.playerRow, this.faultBlock, this.steps, this.notes];
     const label = "Explanation. The arrow keys move between its steps";
-    this.body = h(
-      "div",
-      { class: "gk-card-body", tabindex: "0", role: "group", "aria-label": label },
-      ...content,
-      this.copy,
-    );
+    this.body = h("div", { class: "gk-card-body", role: "group", "aria-label": label }, ...content, this.copy);
     this.element = h("div", { class: "gk-card", tabindex: "-1", hidden: true });
   }
 
@@ -142,7 +140,10 @@ export class CardPanel {
     if (band) this.openCard.openAndRewind(band);
   }
 
-  #zoom() {
+  /** @param {MouseEvent} event */
+  #zoom(event) {
+    if (event.detail > 1) return; // This is a double click on Explain, which was in the same position.
+
     const { band, card } = this.openCard;
     this.openCard.close();
     // The outage may have ended since its card was opened.
@@ -157,7 +158,8 @@ export class CardPanel {
 
   #toggleFaults() {
     this.#showsAllFaults = !this.#showsAllFaults;
-    this.#writeFaults(this.openCard.card);
+    this.#fittedSize = "";
+    this.#collapseIfLong();
   }
 
   // -- drawing
@@ -220,17 +222,9 @@ export class CardPanel {
     this.alarms.replaceChildren(...notes.filter((note) => note.is_alarm).map(noteRow));
     this.notes.replaceChildren(...notes.filter((note) => !note.is_alarm).map(noteRow));
     this.bar.replaceChildren(...(card ? phaseBars(card, (index) => this.openCard.select(index)) : []));
-    this.#writeFaults(card);
+    this.faults.replaceChildren(...(card?.faults.map((fault) => faultRow(card, fault)) ?? []));
+    this.faultBlock.hidden = !card?.faults.length;
     this.#writeSteps();
-  }
-
-  /** @param {Card | null} card */
-  #writeFaults(card) {
-    const rows = card?.faults.map((fault) => faultRow(card, fault)) ?? [];
-    this.faults.replaceChildren(...(this.#showsAllFaults ? rows : rows.slice(0, MAX_FAULT_ROWS)));
-    this.faultBlock.hidden = !rows.length;
-    this.moreFaults.hidden = rows.length <= MAX_FAULT_ROWS;
-    setText(this.moreFaults, this.#showsAllFaults ? "fewer" : `${rows.length - MAX_FAULT_ROWS} more`);
   }
 
   // The card of an outage in progress is rewritten often. Its buttons are reused, or they would lose clicks and focus.
@@ -273,13 +267,24 @@ export class CardPanel {
   }
 
   #collapseIfLong() {
-    const { body, steps } = this;
+    const { body, steps, faults, moreFaults } = this;
     const size = [body.offsetWidth, body.offsetHeight].join();
     if (size === this.#fittedSize) return;
 
     this.#fittedSize = size;
+    const { scrollTop } = body;
+    const overflows = () => steps.offsetTop + steps.offsetHeight > body.clientHeight + 1;
     setData(steps, { collapsed: false });
-    setData(steps, { collapsed: steps.offsetTop + steps.offsetHeight > body.clientHeight + 1 });
+    faults.hidden = false;
+    moreFaults.hidden = true;
+
+    if (faults.children.length > MAX_FIXED_FAULTS && overflows()) {
+      faults.hidden = !this.#showsAllFaults;
+      moreFaults.hidden = false;
+      setText(moreFaults, faults.hidden ? `Show all ${faults.children.length}` : "Hide");
+    }
+    setData(steps, { collapsed: overflows() });
+    body.scrollTop = scrollTop;
   }
 
   // This scrolls only the card. `scrollIntoView` would scroll the notebook as well.
