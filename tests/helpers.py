@@ -66,3 +66,8 @@ async def pass_turns(n: int = 10) -> None:
     """Let the loop turn, so that tasks which can run do."""
     for _ in range(n):
         await asyncio.sleep(0)
+
+
+def unwrapped(report: object) -> str:
+    """Returns a printed report on one line, without the spaces that align its columns."""
+    return " ".join(str(report).split())

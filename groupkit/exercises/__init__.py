@@ -101,6 +101,7 @@ if some students have no grade.
 #   error_texts.py      turns an exception into feedback for the student
 #   empty_or_copied.py  finds methods that are not written yet, or are copied from ``textbook.Raft``
 #   grade.py            ``Grade`` and ``Part``: the result of a check
+#   feedback.py         lays out the feedback of a failed part
 #   builtin/            the built-in exercises, with their tasks and runs
 #   grading/            grades one submitted file
 #   classroom/          grades the submissions of a whole class, and writes the CSV tables

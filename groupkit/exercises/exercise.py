@@ -41,7 +41,8 @@ from typing import Any, Final, NamedTuple
 from groupkit.cluster.invariants import checked_invariants
 from groupkit.cluster.network import protocol_of, run_of
 from groupkit.exercises.empty_or_copied import is_empty, owner, taken
-from groupkit.exercises.error_texts import first_mistake, line_of
+from groupkit.exercises.error_texts import first_mistake, line_of, returned_text
+from groupkit.exercises.feedback import CaseFacts, Feedback
 from groupkit.exercises.grade import NOT_GRADED, Grade, Part
 from groupkit.exercises.parameters import adapted, wrong_parameters
 from groupkit.exercises.repeatable import NotRepeated, seeded, suspicion
@@ -331,6 +332,8 @@ class Exercise:
         Finding a bug overrides the other two states. The recommended reading is appended only in that case.
         """
         result = await self._check_runs(part, solution, seed, shared)
+        run_text = "" if result.missed else result.text
+        wrong_cases: list[CaseFacts | str] = []
         trial = self._trial(solution, 0)
         trial.shared = shared
         for cases in part.runs:
@@ -347,13 +350,19 @@ class Exercise:
                 if result.passed:
                     result = replace(result, missed=(*result.missed, str(error)))
                 continue
-            if case and (result.passed or result.missed):  # no run has found a bug
-                result = Part(part.name, False, case, result.cluster)
-            elif case:
-                result = replace(result, text=f"{result.text}\n{case}")
-        if result.passed or result.missed or not part.source:
+            if case is None:
+                continue
+            text = cases.describe(case)
+            wrong_cases.append(case.facts or text)
+            if result.passed or result.missed:  # no run has found a bug
+                result = Part(part.name, False, text, result.cluster)
+            else:
+                result = replace(result, text=f"{result.text}\n{text}")
+        if result.passed or result.missed:
             return result
-        return replace(result, text=f"{result.text}\nRead {part.source}.")
+        reading = f"Read {part.source}." if part.source else ""
+        text = f"{result.text}\n{reading}" if reading else result.text
+        return replace(result, text=text, _feedback=Feedback(text, tuple(wrong_cases), run_text, reading))
 
     async def _check_runs(self, part: Section, solution: tuple[Any, ...], seed: int, shared: dict[str, Any]) -> Part:
         """Executes the runs of one part, and stops at the first one that finds a bug."""
@@ -499,7 +508,7 @@ async def _mistake_in_run(trial: Trial, steps: Steps) -> str:
         result = await result if isawaitable(result) else result
         if result is not None and not result:  # for example, the result of a failed storm
             trial.check()
-            raise Mistake(f"the run returned {short_repr(result)}")
+            raise Mistake(f"the run returned {returned_text(result)}")
     except Exception as error:
         errors.append(error)
     trial.limit.watch(None)  # stops the periodic deadlock check

@@ -6,9 +6,11 @@ from dataclasses import dataclass, field, replace
 from html import escape
 from typing import TYPE_CHECKING, Any, Final
 
+from groupkit.exercises.feedback import Feedback
 from groupkit.internal.bases import GroupkitError
 from groupkit.internal.colours import ALARM
 from groupkit.internal.formulas import without_formulas
+from groupkit.internal.report_layout import paragraph
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -51,6 +53,7 @@ class Part:
     text: str
     cluster: Cluster | None = field(default=None, compare=False)
     missed: tuple[str, ...] = ()
+    _feedback: Feedback | None = field(default=None, compare=False, kw_only=True)
 
     @property
     def timeline(self) -> Timeline:
@@ -93,7 +96,11 @@ class Part:
         return f"<{self.name}: {'passed' if self.passed else 'failed'}>"
 
     def __str__(self) -> str:
-        return "\n        ".join([f"{'passed' if self.passed else 'FAILED'}  {self.name}", *self.text.splitlines()])
+        return "\n".join([f"{'passed' if self.passed else 'FAILED'}  {self.name}", *self._displayed().lines()])
+
+    def _displayed(self) -> Feedback:
+        """Returns the feedback to display. A part from an older pickle, or whose text was replaced, shows its text."""
+        return self._feedback if self._feedback and self._feedback.text == self.text else Feedback(self.text)
 
 
 @dataclass(frozen=True, repr=False)
@@ -217,7 +224,10 @@ class Grade:
         missed = [situation for part in self.parts if part.passed for situation in part.missed]
         notes = [f"Not reached: {situation}" for situation in dict.fromkeys(missed)]
         if self and self.exercise in WHOLE_PROTOCOLS:
-            notes.append("Full marks are no proof: these runs found no mistake, but other orders of events may.")
+            notes.append("These runs found no bug. That does not prove that there is none.")
+        with_bugs = [part for part in self._without_repeats() if not part.passed and part.text and not part.missed]
+        if len(with_bugs) > 1:
+            notes.append(f'One bug can fail several parts. Fix "{with_bugs[0].name}" first.')
         notes += [f"Warning: {text}" for text in self.warnings]
         if self.shared:
             notes.append(f"Not graded: {self._sharing_text}")
@@ -230,7 +240,8 @@ class Grade:
         return f"<{self._headline}{f'; failed: {failed}' if failed else ''}>"
 
     def __str__(self) -> str:
-        return "\n".join([self._headline, *map(str, self._without_repeats()), *self._notes])
+        notes = [line for note in self._notes for line in paragraph(note, hanging="  ")]
+        return "\n".join([self._headline, *map(str, self._without_repeats()), *notes])
 
     def _without_repeats(self) -> list[Part]:
         """Returns the parts, with the feedback removed from those that repeat the first part's feedback.
@@ -247,7 +258,7 @@ class Grade:
         rows = []
         for part in self._without_repeats():
             mark = "✓ passed" if part.passed else f'<strong style="{ALARM}">✗ failed</strong>'
-            text = "<br>".join(escape(part.text).splitlines())
+            text = part._displayed().html()
             rows.append(f"<tr><td {one_line}>{mark}</td><td {left}>{escape(part.name)}</td><td {left}>{text}</td></tr>")
         note = "".join([f"<div>{escape(line)}</div>" for line in self._notes])
         return f"<div><strong>{escape(self._headline)}</strong><table>{''.join(rows)}</table>{note}</div>"

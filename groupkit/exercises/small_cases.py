@@ -20,6 +20,7 @@ from copy import deepcopy
 from typing import Any, Final, NamedTuple, cast
 
 from groupkit.exercises.error_texts import line_of
+from groupkit.exercises.feedback import CASE_TITLE, CaseFacts
 from groupkit.exercises.trial import Mistake, NotReached, Trial
 from groupkit.nodes.mistakes import names_set_in_init
 from groupkit.nodes.node import Node, host_of_new_node
@@ -39,6 +40,17 @@ class Case(NamedTuple):
     unsafe: bool = False  # the solution did something forbidden, rather than omitting something required
     renamed: bool = False  # the case was found under a renaming
     missed: bool = False  # the state could not be set up, e.g. because the node refused a vote that leads to it
+    facts: CaseFacts | None = None  # the same as ``text``, for display; None if no single call is wrong
+
+    def in_state(self, sentences: str, *lines: str) -> Case:
+        """Returns this case with the node's state added: ``sentences`` to its text, and ``lines`` to its facts."""
+        facts = self.facts._replace(state=lines) if self.facts else None
+        return self._replace(text=f"{sentences}. {self.text}.", facts=facts)
+
+    def with_hint(self, hint: str) -> Case:
+        """Returns this case with a sentence appended."""
+        facts = self.facts._replace(why=f"{self.facts.why} {hint}".strip()) if self.facts else None
+        return self._replace(text=f"{self.text} {hint}".rstrip(), facts=facts)
 
 
 Search = Callable[[type[Node]], Iterator[Case]]  # yields the failing cases, smallest first
@@ -55,7 +67,7 @@ class SmallCases:
     share one search and use different topics, so that a single bug does not fail all of them.
     """
 
-    def __init__(self, search: Search, topic: str, label: str = "The smallest wrong case") -> None:
+    def __init__(self, search: Search, topic: str, label: str = CASE_TITLE) -> None:
         self.__name__ = f"{search.__name__}_{topic}"  # the other runs are functions, which have a name
         self.search = search
         self.topic = topic
@@ -64,10 +76,10 @@ class SmallCases:
     def __call__(self, trial: Trial) -> None:
         """Raises ``Mistake`` if a case fails, so that this object can be called like any other run."""
         if case := self.smallest(trial):
-            raise Mistake(case)
+            raise Mistake(self.describe(case))
 
-    def smallest(self, trial: Trial) -> str:
-        """Returns a description of the smallest failing case with this topic, or "" if there is none."""
+    def smallest(self, trial: Trial) -> Case | None:
+        """Returns the smallest failing case with this topic, or None if there is none."""
         node_class = trial.solution[0]  # a solution may have several classes, but a search tests only the first
         return self._first(self._of_topic(self._wrong_cases(trial, node_class)))
 
@@ -84,8 +96,12 @@ class SmallCases:
     def _of_topic(self, cases: list[Case]) -> list[Case]:
         return [case for case in cases if case.topic == self.topic]
 
-    def _first(self, cases: list[Case]) -> str:
-        return f"{self.label}: {cases[0].text}" if cases else ""
+    def _first(self, cases: list[Case]) -> Case | None:
+        return cases[0] if cases else None
+
+    def describe(self, case: Case) -> str:
+        """Returns the sentences for a failing case, as they appear in ``Part.text``."""
+        return f"{self.label}: {case.text}"
 
 
 class Bench:
@@ -172,4 +188,13 @@ def distinct(value: Any) -> Any:
 
 def raised(error: Exception) -> str:
     """Describes an exception in the student's code as the end of a sentence: "raised KeyError: 3 (line 7)"."""
-    return f"raised {type(error).__name__}: {error}{line_of(error)}"
+    return f"raised {_exception_text(error)}"
+
+
+def facts_of_exception(call: str, error: Exception) -> CaseFacts:
+    """Returns the facts of a case in which the student's code raised an exception."""
+    return CaseFacts(call, _exception_text(error), "no exception", result_label="raised")
+
+
+def _exception_text(error: Exception) -> str:
+    return f"{type(error).__name__}: {error}{line_of(error)}"

@@ -10,6 +10,7 @@ import nbformat
 import pytest
 
 from groupkit.exercises import __main__ as command
+from tests.helpers import unwrapped
 from tests.repository import tree
 
 SOLUTIONS = tree.ROOT / "tests" / "exercises" / "solutions"
@@ -78,7 +79,7 @@ FILES = [
 def test_a_file_that_cannot_be_graded_has_no_points(text, printed, solution, capsys, tmp_path):
     file = tmp_path / "grade.json"
     assert command.main(["raft", solution(text), "--json", str(file)]) == 2
-    assert printed in capsys.readouterr().out
+    assert unwrapped(printed) in unwrapped(capsys.readouterr().out)
     grade = json.loads(file.read_text(encoding="utf-8"))
     assert grade["score"] is None and printed in grade["error"]
 
@@ -90,7 +91,7 @@ def test_a_loop_without_end_is_stopped(solution, capsys, monkeypatch):
     endless = WRONG.replace("return term == self.term and self.vote in (None, candidate)\n", "while True: pass\n")
     assert command.main(["vote", f"{solution(endless)}:Last"]) == 1
     printed = capsys.readouterr().out
-    assert "The check was stopped after 5 s. Is there a loop in your code that never ends?" in printed
+    assert "The check was stopped after 5 s. Is there a loop in your code that never ends?" in unwrapped(printed)
     assert printed.startswith("vote: 0 of 4 parts passed")
 
 

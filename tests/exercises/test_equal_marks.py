@@ -10,6 +10,7 @@ import pytest
 
 from groupkit import exercises
 from groupkit.exercises.grading.results import as_result
+from tests.helpers import unwrapped
 
 pytestmark = pytest.mark.filterwarnings("ignore::groupkit.RepeatabilityWarning", "ignore::groupkit.NodeWarning")
 
@@ -55,5 +56,5 @@ def test_a_solution_whose_runs_differ_always_fails_with_the_way_out(draw, way_ou
 )
 def test_a_warning_that_no_run_confirms_costs_no_points_and_stands_in_the_notes(draw, note):
     grade = exercises.timeout.check(solution(draw))
-    assert grade.points() == 1 and note in str(grade)
+    assert grade.points() == 1 and note in unwrapped(grade)
     assert note in as_result(grade, "mine.py").grade["notes"][0]

@@ -6,6 +6,7 @@ import itertools
 import pytest
 
 from groupkit import Node, exercises
+from tests.helpers import unwrapped
 
 
 async def client(cluster):
@@ -132,7 +133,7 @@ class Notes(Node):
 def test_peers_that_share_a_variable_get_no_mark(node, name):
     parts = [exercises.Section("one", "the notes", [in_a_task])]
     grade = exercises.Exercise("one", "# One", "class Mine(Node): ...", parts=parts).check(node)
-    assert f"Not graded: all peers share {name}" in str(grade)
+    assert f"Not graded: all peers share {name}" in unwrapped(grade)
     with pytest.raises(exercises.NotGraded, match=name):
         grade.points()
 

@@ -11,6 +11,7 @@ from groupkit.exercises import __main__ as command
 from groupkit.exercises.grading.catalogue import look_up
 from groupkit.exercises.grading.grading_process import judge
 from tests.exercises.classroom.test_submissions import packed, table
+from tests.helpers import unwrapped
 from tests.repository import tree
 
 pytestmark = pytest.mark.further
@@ -184,7 +185,7 @@ def test_the_search_alone_finds_a_deadlock(lock, load):
 
     one = Exercise("one", "", "", parts=[Section("x", "", [my.every_order])])
     grade = one.check(load(str.replace(*MISTAKES["both wait"])).defined[0].cls)
-    assert "all_answered can no longer be reached" in str(grade)
+    assert "all_answered can no longer be reached" in unwrapped(grade)
 
 
 async def never(run):
@@ -207,7 +208,7 @@ def test_a_run_that_may_miss_its_situation_is_named():
     lenient, idle = type("Lenient", (Trial,), {"may_miss": True}), type("Idle", (Node,), {})
     parts = [Section("some", "", [Trial.check, never]), Section("all", "", [never])]
     grade = Exercise("one", "", "", lenient, parts).check(idle)
-    assert [part.passed for part in grade.parts] == [True, False] and "Not reached: a miracle" in str(grade)
+    assert [part.passed for part in grade.parts] == [True, False] and "Not reached: a miracle" in unwrapped(grade)
 
 
 @pytest.mark.parametrize(

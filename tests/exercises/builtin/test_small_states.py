@@ -11,6 +11,7 @@ from groupkit.textbook import Raft
 from tests.exercises import mistakes
 from tests.exercises.builtin.test_solutions import AlwaysAborts, only
 from tests.exercises.solutions import acceptor, commit, two_phase_commit, vote
+from tests.helpers import unwrapped
 
 pytestmark = pytest.mark.further
 
@@ -24,7 +25,7 @@ def test_a_mistake_that_no_run_shows_keeps_the_last_run_of_its_part():
 
 def test_an_acceptor_that_is_wrong_without_a_crash_gets_a_reason_in_both_parts():
     printed = str(exercises.acceptor.check(mistakes.AcceptsOnce))
-    assert "you did not accept" in printed.partition("FAILED  with crashes")[2]
+    assert "You did not accept" in printed.partition("FAILED  with crashes")[2]
 
 
 @pytest.mark.slow
@@ -161,7 +162,7 @@ def test_a_handler_that_only_calls_the_textbook_changes_no_grade(rule):
 )
 def test_a_class_that_changes_more_of_raft_is_judged_by_what_it_does(name, bases, points, words):
     grade = small_states_only(name, *bases)
-    assert grade.points(3) == points and words in str(grade)
+    assert grade.points(3) == points and words in unwrapped(grade)
 
 
 @pytest.mark.slow
@@ -220,8 +221,8 @@ def test_figure_2_of_all_sets_of_attributes_only_committed_may_be_saved_too():
 def test_full_marks_for_a_whole_protocol_are_called_no_proof():
     whole = only("two_phase_commit", "votes")
     grade = whole.check(*two_phase_commit.PAIRS[0])
-    assert "no proof" in str(grade) and "no proof" in grade._repr_html_()
-    assert "no proof" not in str(whole.check(AlwaysAborts, two_phase_commit.Worker))
+    assert "does not prove" in str(grade) and "does not prove" in grade._repr_html_()
+    assert "does not prove" not in str(whole.check(AlwaysAborts, two_phase_commit.Worker))
 
 
 @pytest.mark.parametrize("stop", [SystemExit, KeyboardInterrupt])

@@ -12,6 +12,7 @@ from groupkit.exercises.__main__ import ALL
 from groupkit.textbook import Raft
 from tests.exercises import mistakes
 from tests.exercises.solutions import append, paxos, raft, two_phase_commit
+from tests.helpers import unwrapped
 
 pytestmark = pytest.mark.further
 
@@ -74,7 +75,7 @@ def test_a_mistake_is_found(name, solution, part, words):
 def test_a_mistake_beyond_the_task_gives_a_warning_and_costs_no_points(name, solution, words):
     grade = getattr(exercises, name).check(*solution)
     (warning,) = grade.warnings
-    assert grade.points() == 1 and all(word in warning for word in words) and warning in str(grade)
+    assert grade.points() == 1 and all(word in warning for word in words) and warning in unwrapped(grade)
 
 
 @pytest.mark.slow

@@ -18,6 +18,7 @@ from groupkit.exercises.grading.grading_process import judge
 from tests.exercises.classroom.test_submissions import DISK
 from tests.exercises.grading.test_files import notebook
 from tests.exercises.solutions import append, commit, disk, paxos, raft, timeout, two_phase_commit, vote
+from tests.helpers import unwrapped
 from tests.repository import tree
 
 pytestmark = pytest.mark.further
@@ -96,7 +97,7 @@ def test_every_template_against_every_exercise(name, load):
 @pytest.mark.parametrize("name", ["timeout", "append", "commit", "disk", "raft"])
 def test_what_is_inherited_from_another_exercise_earns_nothing(name):
     grade = ALL[name].check(vote.StepByStep)
-    assert grade.score == 0 and "it is inherited from groupkit.textbook.Raft" in str(grade)
+    assert grade.score == 0 and "it is inherited from groupkit.textbook.Raft" in unwrapped(grade)
 
 
 @pytest.mark.slow

@@ -10,7 +10,8 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
 from groupkit.exercises.exercise import Exercise, Section
-from groupkit.exercises.small_cases import Bench, Case, SmallCases, raised
+from groupkit.exercises.feedback import CaseFacts
+from groupkit.exercises.small_cases import Bench, Case, SmallCases, facts_of_exception, raised
 from groupkit.nodes.node import Node
 
 
@@ -159,8 +160,26 @@ def _play(solution: type[Node], events: tuple[Event, ...]) -> tuple[str, dict[st
     return repr(vars(bench.node)), answers
 
 
-def _shortest_mistake(solution: type[Node], inputs: AcceptorInputs, crashes: bool) -> str:
-    """Describes the shortest sequence of events that the solution handles incorrectly, or returns "" if none exists."""
+def _facts(past: Past, event: Event, answers: dict[str, Any], mistake: str) -> CaseFacts:
+    """Returns the facts of a wrong reply. The expected reply is correct, but others may be too."""
+    replies = [
+        f"{kind}({', '.join(f'{name}={value!r}' for name, value in fields.items())})"
+        for kind, fields in answers.items()
+    ]
+    if event.ballot < past.promised and event.kind == "accept":
+        expected = "no 'accepted' reply"
+    elif event.kind == "accept":
+        expected = f"accepted(ballot={event.ballot})"
+    else:
+        proposal = (past.accepted, dict(past.offers).get(past.accepted)) if past.accepted else None
+        expected = f"promise(ballot={event.ballot}, accepted={proposal})"
+        expected += "" if event.ballot > past.heard else ", or no promise"
+    why = f"{mistake[0].upper()}{mistake[1:]}."
+    return CaseFacts(str(event), ", ".join(replies) or "nothing", expected, why, result_label="replied")
+
+
+def _shortest_mistake(solution: type[Node], inputs: AcceptorInputs, crashes: bool) -> Case | None:
+    """Returns the shortest sequence of events that the solution handles incorrectly, or None if none exists."""
     possible = [*inputs.messages(), Event("crash")] if crashes else inputs.messages()
     queue: list[tuple[tuple[Event, ...], Past]] = [((), Past())]
     seen = set()
@@ -174,16 +193,20 @@ def _shortest_mistake(solution: type[Node], inputs: AcceptorInputs, crashes: boo
             try:
                 state, answers = _play(solution, events)
                 mistake = _mistake(past, events, answers)
+                facts = _facts(past, event, answers, mistake) if mistake else None
             except Exception as error:
-                mistake = f"your class {raised(error)}"
-            if mistake:
+                mistake, facts = f"your class {raised(error)}", facts_of_exception(str(event), error)
+            if facts:
                 earlier = f"First {', '.join(map(str, before))}; then" if before else "At the start comes"
-                return f"{earlier} {event}: {mistake}. {inputs.hint}".rstrip()
+                history = [f"{'then' if number else 'after'} {one}" for number, one in enumerate(before)]
+                facts = facts._replace(state=tuple(history or ["a new acceptor"]))
+                case = Case("crashes" if crashes else "messages", f"{earlier} {event}: {mistake}.", facts=facts)
+                return case.with_hint(inputs.hint)
             later = past.after(event, answers)
             if len(events) < inputs.longest and (state, later) not in seen:
                 seen.add((state, later))
                 queue.append((events, later))
-    return ""
+    return None
 
 
 def sequences(solution: type[Node]) -> Iterator[Case]:
@@ -193,11 +216,11 @@ def sequences(solution: type[Node]) -> Iterator[Case]:
         if not with_crashes:  # that search also covers the sequences without crashes
             continue
         without_crashes = _shortest_mistake(solution, inputs, crashes=False)
-        if with_crashes == without_crashes:
-            with_crashes += " This needs no crash, so the same mistake fails both parts."
-        yield Case("crashes", with_crashes)
+        if without_crashes and with_crashes.text == without_crashes.text:
+            with_crashes = with_crashes.with_hint("This needs no crash, so the same mistake fails both parts.")
+        yield with_crashes
         if without_crashes:
-            yield Case("messages", without_crashes)
+            yield without_crashes
             return
 
 

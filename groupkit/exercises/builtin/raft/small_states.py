@@ -29,7 +29,8 @@ from groupkit.cluster.network import nodes_of
 from groupkit.exercises.builtin.raft.properties import names_of
 from groupkit.exercises.builtin.raft.renamings import RENAMINGS, UNCHANGED, Log, TermIndexRenaming
 from groupkit.exercises.empty_or_copied import owner
-from groupkit.exercises.small_cases import Bench, Case, NoVerdict, SmallCases, distinct, raised
+from groupkit.exercises.feedback import CaseFacts
+from groupkit.exercises.small_cases import Bench, Case, NoVerdict, SmallCases, distinct, facts_of_exception, raised
 from groupkit.exercises.trial import NotReached, Trial
 from groupkit.nodes.node import Node
 from groupkit.textbook import Raft
@@ -65,8 +66,8 @@ class Rule(SmallCases):
     For classes that do not inherit from ``Raft``, see ``_wrong_in_own_protocol``.
     """
 
-    def smallest(self, trial: Trial) -> str:
-        """Describes the smallest failing case that counts, or returns "". Called by ``Exercise.check``."""
+    def smallest(self, trial: Trial) -> Case | None:
+        """Returns the smallest failing case that counts, or None. Called by ``Exercise.check``."""
         solution = trial.solution[0]
         if issubclass(solution, Raft):
             # Restore ``apply``: the student's state machine may not accept the commands of a search, such as "x".
@@ -102,7 +103,7 @@ class Rule(SmallCases):
             return NoVerdict(
                 f"the small states were not all reached, {since}. With the textbook's methods instead, a case "
                 f"fails. A person has to judge whether the class's own methods rule it out.\n"
-                f"{self._first(wrong_with_textbook)}"
+                f"{self.describe(wrong_with_textbook[0])}"
             )
         return NotReached(
             f"a verdict on the class as a whole in the small states, {since}. These methods may be the only cause "
@@ -153,7 +154,7 @@ def _under_each_renaming(
     """Yields the failing cases for the original states, and then those for each renaming, with its hint appended."""
     for renaming in RENAMINGS:
         for case in search(solution, renaming):
-            yield case if renaming is UNCHANGED else case._replace(text=f"{case.text} {renaming.hint}", renamed=True)
+            yield case if renaming is UNCHANGED else case.with_hint(renaming.hint)._replace(renamed=True)
 
 
 def _logs(length: int, terms: int, commands: str = "x") -> Iterator[Log]:
@@ -174,6 +175,19 @@ def _list_text(entries: Log) -> str:
 
 def _log_text(log: Log) -> str:
     return f"{_list_text(log)}, a list of (term, command)" if log else "empty"
+
+
+def _log_line(log: Log) -> str:
+    return f"self.log = {_list_text(log)}" + ("  # (term, command)" if log else "")
+
+
+def _wrong_decision(call: str, decision: bool, why: str) -> CaseFacts:
+    """Returns the facts of a wrong yes-or-no decision.
+
+    The decision is written in lower case, because only its effect is observed: the method may have returned None or 1.
+    """
+    returned, expected = ("true", "false") if decision else ("false", "true")
+    return CaseFacts(call, returned, expected, f"{why}.")
 
 
 def _last_term(log: Log) -> int:
@@ -273,6 +287,7 @@ def _votes(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case]:
             )
         asked = f"grants_vote('a', {term=}, {last_index=}, {last_term=})"
         granted = missed = False
+        facts = None
         try:
             bench = _voter(solution, log, own_term, past)
             answers = bench.deliver("a", "request_vote", term=term, last_index=last_index, last_term=last_term)
@@ -280,14 +295,29 @@ def _votes(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case]:
             if must <= granted <= may:
                 continue
             outcome = f"{asked} {'granted' if granted else 'refused'} the vote. {why}"
+            facts = _wrong_decision(asked, granted, why)
         except _StateMissed as error:  # for example, the server refused the earlier vote
             topic, outcome, missed = "granted", str(error), True
         except Exception as error:
-            outcome = f"{asked} {raised(error)}"
+            outcome, facts = f"{asked} {raised(error)}", facts_of_exception(asked, error)
         state = f"Your log is {_log_text(log)}. You are in term {own_term}, and {past.text}"
         if terms_ahead > 0:
             state += f". Then a request begins term {term}"
-        yield Case(topic, f"{state}. {outcome}.", unsafe=granted, missed=missed)
+        case = Case(topic, outcome, unsafe=granted, missed=missed, facts=facts)
+        yield case.in_state(state, *_voter_lines(log, own_term, past, term))
+
+
+def _voter_lines(log: Log, own_term: int, past: Past, request_term: int) -> list[str]:
+    """Describes the state in which ``grants_vote`` is called. By then, the server has entered the request's term."""
+    history = f"In term {own_term}, {past.text}."
+    if past.restarted:  # the attributes depend on which of them the solution has made durable
+        return [f"Before the restart, {_log_line(log)}", history]
+    lines = [_log_line(log)]
+    if request_term > own_term:
+        lines += [f"self.term = {request_term}  # {own_term} before this request", "self.vote = None"]
+    else:
+        lines += [f"self.term = {own_term}", f"self.vote = {past.voted_for or None!r}"]
+    return lines if past == PASTS[0] else [*lines, history]
 
 
 def _voter(solution: type[Node], log: Log, term: int, past: Past) -> Bench:
@@ -368,7 +398,7 @@ def _appends(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case
             state = f"Your log is {_log_text(case.log)}"
             if case.committed:
                 state += f". It is committed up to index {case.committed}"
-            yield wrong._replace(text=f"{state}. {wrong.text}.")
+            yield wrong.in_state(state, _log_line(case.log), f"self.committed = {case.committed}")
 
 
 def _wrong_append(solution: type[Node], case: Append, shared: int) -> Case | None:
@@ -403,20 +433,31 @@ def _wrong_append(solution: type[Node], case: Append, shared: int) -> Case | Non
     except _StateMissed as error:
         return Case("arrive", str(error), missed=True)
     except Exception as error:
-        return Case(topic, f"{asked}{f' or {taken}' if fits else ''} {raised(error)}")
+        call = f"{asked} or {taken}" if fits else asked
+        return Case(topic, f"{call} {raised(error)}", facts=facts_of_exception(call, error))
 
     lost = found[:shared] != log[:shared]
     if fits and not accepted:
-        return Case(topic, f"{asked} refused the entries, though they fit")
+        facts = _wrong_decision(asked, False, f"Your log matches the leader's up to index {prev_index}")
+        return Case(topic, f"{asked} refused the entries, though they fit", facts=facts)
     if accepted and not fits:
-        return Case(topic, f"{asked} accepted the entries. {why}", unsafe=True)
+        return Case(topic, f"{asked} accepted the entries. {why}", unsafe=True, facts=_wrong_decision(asked, True, why))
     if fits and found != right:
-        return Case(topic, f"{taken} left {_list_text(found)}, and must leave {_list_text(right)}. {why}", lost)
+        text = f"{taken} left {_list_text(found)}, and must leave {_list_text(right)}. {why}"
+        return Case(topic, text, lost, facts=_wrong_log(taken, found, right, why))
     if fits and len(given) != len(entries) and answer.get("index") != end:
-        return Case(topic, f"{taken} left entries={given}. Change a copy: the answer to the leader counts them")
+        why = "Change a copy: the answer to the leader counts them"
+        facts = CaseFacts(taken, f"entries = {given}", f"entries = {_list_text(entries)}", f"{why}.", "result")
+        return Case(topic, f"{taken} left entries={given}. {why}", facts=facts)
     if not fits and (lost or found != log[: len(found)]):  # removing entries that cannot be correct is allowed
-        return Case(topic, f"{asked} changed it to {_list_text(found)}. The leader may have what you removed", lost)
+        why = "The leader may have what you removed"
+        text = f"{asked} changed it to {_list_text(found)}. {why}"
+        return Case(topic, text, lost, facts=_wrong_log(asked, found, log, why))
     return None
+
+
+def _wrong_log(call: str, found: Log, expected: Log, why: str) -> CaseFacts:
+    return CaseFacts(call, f"self.log = {_list_text(found)}", f"self.log = {_list_text(expected)}", f"{why}.", "result")
 
 
 # -- commit (5.3, 5.4.2)
@@ -446,7 +487,8 @@ def _commits(solution: type[Node], renaming: TermIndexRenaming) -> Iterator[Case
                 match = dict.fromkeys(peers, len(log)) | dict(zip(others, stored))
                 if wrong := _wrong_commit(solution, log, term, match, before=indexes[0]):
                     state = f"You are b and lead in term {term}. Your log is {_log_text(log)}. self.match is {match}"
-                    yield wrong._replace(text=f"{state}. {wrong.text}.")
+                    lines = [_log_line(log), f"self.term = {term}  # you are b, the leader", f"self.match = {match}"]
+                    yield wrong.in_state(state, *lines)
 
 
 def _wrong_commit(solution: type[Node], log: Log, term: int, match: dict[str, int], before: int) -> Case | None:
@@ -463,7 +505,7 @@ def _wrong_commit(solution: type[Node], log: Log, term: int, match: dict[str, in
     except _StateMissed as error:
         return Case("committed", str(error), missed=True)
     except Exception as error:
-        return Case("committed", f"can_commit {raised(error)}")
+        return Case("committed", f"can_commit {raised(error)}", facts=facts_of_exception("can_commit(...)", error))
 
     # The commit index has to lie between ``must`` and ``may``.
     on_majority = sorted(match.values())[(len(match) - 1) // 2]  # the highest index that a majority has stored
@@ -480,10 +522,14 @@ def _wrong_commit(solution: type[Node], log: Log, term: int, match: dict[str, in
     asked = f"can_commit({index})"
     count = f"{sum(stored >= index for stored in match.values())} of {len(match)} servers"
     if committed < must:
-        return Case("committed", f"{asked} was false, though this entry of your term is on {count}")
-    if committed > on_majority:
-        return Case("majority", f"{asked} was true, though this entry is only on {count}", unsafe=True)
-    return Case("earlier", f"{asked} was true, though a later leader can still replace this old entry", unsafe=True)
+        topic, why = "committed", f"this entry of your term is on {count}"
+    elif committed > on_majority:
+        topic, why = "majority", f"this entry is only on {count}"
+    else:
+        topic, why = "earlier", "a later leader can still replace this old entry"
+    has_committed = committed >= must
+    facts = _wrong_decision(asked, has_committed, why.capitalize())
+    return Case(topic, f"{asked} was {facts.result}, though {why}", unsafe=has_committed, facts=facts)
 
 
 def _leader(solution: type[Node], peers: str, log: Log, term: int, committed: int) -> Bench | None:

@@ -1,0 +1,77 @@
+"""The displayed feedback of a failed part."""
+
+from dataclasses import replace
+from itertools import islice
+from random import Random
+
+import pytest
+
+from groupkit import Node, check, exercises
+from groupkit.exercises import Grade, Part
+from groupkit.exercises.builtin.raft.small_states import appends, commits, votes
+from groupkit.exercises.feedback import CaseFacts, Feedback
+from groupkit.textbook import Raft
+
+
+@pytest.mark.further
+@pytest.mark.parametrize(("search", "method"), [(votes, "grants_vote"), (appends, "fits"), (commits, "can_commit")])
+def test_a_student_who_copies_the_state_and_the_call_gets_the_reported_results(search, method):
+    def sometimes_wrong(self, *arguments, **named):
+        right = getattr(Raft, method)(self, *arguments, **named)
+        return bool(right) != (Random(repr((self.log, *arguments, *named.values()))).random() < 0.1)
+
+    class Copied:
+        peers = property(lambda self: list(self.match))
+        others = property(lambda self: [peer for peer in self.match if peer != "b"])
+
+        def __getattr__(self, name):
+            return getattr(Raft, name).__get__(self)
+
+    results = set()
+    for case in islice(search(type("Mine", (Raft,), {method: sometimes_wrong})), 600):
+        if case.renamed:  # in these long logs, an erratic rule can go wrong while the state is still being set up
+            break
+        if case.facts is None or "restart" in case.text:
+            continue
+        node = Copied()
+        exec("\n".join(line for line in case.facts.state if line.startswith("self.")), {"self": node})
+        returned = eval(case.facts.call, {method: sometimes_wrong.__get__(node)})
+        expected = eval(case.facts.call, {method: getattr(node, method)})
+        assert (case.facts.result, case.facts.expected) == (str(returned).lower(), str(bool(expected)).lower()), case
+        results.add(returned)
+    assert results == {True, False}
+
+
+def part_with_facts(value="x"):
+    facts = CaseFacts(value, value, value, value, state=(value,))
+    return Part("rule", False, "stored", _feedback=Feedback("stored", (facts,), value, value))
+
+
+def test_equality_ignores_the_facts():
+    assert {part_with_facts()} == {Part("rule", False, "stored")}
+
+
+def test_the_text_is_shown_if_it_was_replaced_or_if_the_facts_are_missing():
+    part = part_with_facts()
+    assert str(replace(part, text="See me.")) == "FAILED  rule\n        See me."
+    del vars(part)["_feedback"]  # as in an older pickle
+    assert str(part) == "FAILED  rule\n        stored"
+
+
+def test_every_fact_is_escaped():
+    assert Grade("mine", (part_with_facts("<i>"),))._repr_html_().count("&lt;i&gt;") == 7
+
+
+def test_several_failed_parts_may_have_one_cause():
+    log, disk = Part("log", False, "Lost."), Part("disk", False, "Lost after a crash.")
+    assert 'One bug can fail several parts. Fix "log" first.' in str(Grade("raft", (log, disk)))
+    assert "One bug" not in str(Grade("raft", (log, replace(disk, missed=("a crash",)))))
+
+
+def test_the_text_for_a_returned_result_does_not_depend_on_its_display():
+    class Mine(Node):
+        pass
+
+    result = check.linearizable([check.Operation("a", 0, 1, ("read",), 1)], check.RegisterModel)
+    exercise = exercises.Exercise("mine", "", "", parts=[exercises.Section("part", "", [lambda run: result])])
+    assert result.explanation[:150] in exercise.check(Mine).parts[0].text
