@@ -11,10 +11,12 @@ import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import cache
 from importlib import import_module
 from itertools import chain
+from math import inf
 from time import monotonic
-from typing import Any, Final, TypeVar
+from typing import Any, Final, TextIO, TypeVar
 
 from groupkit.internal.printing import silenced
 
@@ -88,10 +90,10 @@ def _in_notebook() -> bool:
     return ipython is not None and hasattr(ipython.get_ipython(), "kernel")
 
 
-def _has_viewer() -> bool:
-    """Whether this program is running in a notebook, or its stderr is a terminal."""
+def _has_viewer(stream: TextIO | None = None) -> bool:
+    """Whether this program is running in Jupyter, or ``stream`` (by default, stderr) is a terminal."""
     try:
-        return _in_notebook() or sys.stderr.isatty()
+        return _in_notebook() or (stream or sys.stderr).isatty()
     except (AttributeError, ValueError):  # there is no stderr, or it is closed
         return False
 
@@ -155,9 +157,37 @@ class _TerminalBar:
 
 
 def progress_bar(**options: Any) -> Any:
-    """Returns a tqdm progress bar. When Python runs in a browser, tqdm's monitor thread is disabled."""
+    """Returns a tqdm progress bar. When Python runs in a browser, tqdm's monitor thread is disabled.
+
+    The bar is redrawn only in a terminal or a notebook, because a log file would keep every version of it.
+    """
     from tqdm.auto import tqdm
 
     if sys.platform == "emscripten":
         tqdm.monitor_interval = 0
-    return tqdm(**options)
+    marimo = sys.modules.get("marimo")
+    if _has_viewer(options.get("file")) or (marimo is not None and marimo.running_in_notebook()):
+        return tqdm(**options)
+    return _logged_bar_class(tqdm)(**options)
+
+
+@cache
+def _logged_bar_class(tqdm: Any) -> Any:
+    """Returns the class of a bar in a log. It is defined here so that importing this module does not load tqdm."""
+
+    class LoggedBar(tqdm):  # type: ignore[misc]
+        """Prints only the line that would remain in a terminal after the bar is closed."""
+
+        def __init__(self, delay: float = 0.0, **options: Any) -> None:
+            self._visible_from = monotonic() + delay
+            super().__init__(delay=inf, **options)  # tqdm neither draws nor erases a bar during its delay
+
+        def display(self, *arguments: Any, **options: Any) -> None:
+            """Does nothing. A change of the bar's text would otherwise draw it in spite of the delay."""
+
+        def close(self) -> None:
+            if not self.disable and self.leave and monotonic() >= self._visible_from:
+                print(self, file=self.fp)
+            super().close()
+
+    return LoggedBar

@@ -105,3 +105,20 @@ def test_a_notebook_shows_the_bar_and_keeps_nothing_of_it(tmp_path):
             assert not page.answers(request, "stream") and not page.answers(request, "error")
         (first,), (*_, last) = (page.answers(request, kind) for kind in ("display_data", "update_display_data"))
         assert "<progress" in str(first) and "replay: playing" in str(first) and "replay" not in str(last["data"])
+
+
+@pytest.mark.parametrize(
+    ("options", "lines"), [({}, 1), ({"leave": False}, 0), ({"delay": 1000}, 0), ({"disable": True}, 0)]
+)
+def test_a_log_gets_only_the_line_that_would_remain_in_a_terminal(options, lines):
+    def written(stream, **options):
+        with progress.progress_bar(total=3, file=stream, mininterval=0, **options) as bar:
+            for step in range(3):
+                bar.update()
+                bar.set_postfix_str(f"step {step}")
+        bar.close()
+        return stream.getvalue()
+
+    log = written(io.StringIO(), **options)
+    assert "\r" not in log and log.count("3/3") == len(log.splitlines()) == lines
+    assert written(Terminal()).count("\r") > 3
