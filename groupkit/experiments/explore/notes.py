@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 from groupkit.check import Linearizable
 from groupkit.check.doubts import kind_of_call, unread_writes
 from groupkit.experiments.explore.can_fail import can_fail
-from groupkit.experiments.explore.models.model import Action, ProtocolModel
+from groupkit.experiments.explore.models.model import Action, Limits, ProtocolModel
 from groupkit.experiments.explore.search import Search
 from groupkit.experiments.explore.walks import MAX_STEPS
 from groupkit.invariants import RAFT_SAFETY
@@ -29,12 +29,17 @@ MOST_HISTORIES: Final = 200  # how many of the shortest histories ``_only_writes
 ROUND_TRIP: Final = 2 * max(USUAL)  # the longest round trip with the default latency, in seconds
 
 
-def assumptions(search: Search) -> Iterator[str]:
-    """Yields the search's assumptions, such as its limits and that links deliver messages in order."""
-    limits, model, goal = search.limits, search.model, search.goal
-    names = ("losses", "duplicates", "crashes", "timers", *(["down"] if goal else []))
+def limits_text(model: ProtocolModel, limits: Limits) -> str:
+    """Returns the limits of a search, such as "3 peers, 1 request, losses=0, ..."."""
+    names = ("losses", "duplicates", "crashes", "timers", *([] if limits.settled is None else ["down"]))
     sizes = [counted(len(model.peers), "peer"), counted(len(limits.requests) + len(limits.voters), "request")]
-    yield "the limits are " + ", ".join([*sizes, *[f"{name}={getattr(limits, name)}" for name in names]])
+    return ", ".join([*sizes, *[f"{name}={getattr(limits, name)}" for name in names]])
+
+
+def assumptions(search: Search) -> Iterator[str]:
+    """Yields the search's assumptions, such as that links deliver messages in order. Its limits come first."""
+    limits, model, goal = search.limits, search.model, search.goal
+    yield f"the limits are {limits_text(model, limits)}"
     if limits.crashes:
         yield "a crash takes no time and loses no messages, unlike a real crash: pass losses= to allow message loss"
     if model.down:
@@ -61,7 +66,10 @@ def assumptions(search: Search) -> Iterator[str]:
 
 
 def notes(search: Search, verdict: str) -> Iterator[str]:
-    """Yields notes on what was not tried, why the search did not finish, and what a counterexample depends on."""
+    """Yields notes on what was not tried, why the search did not finish, and what a counterexample depends on.
+
+    The note on random walks must come first, because ``report.py`` replaces it.
+    """
     walks, model = search.walks, search.model
     if walks is not None:
         tried = f"{search.states:,} states were tried, and the search is exhaustive up to step {search.depth}"

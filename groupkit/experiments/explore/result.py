@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from functools import cached_property
-from html import escape
 from typing import Any
 
 from groupkit.experiments.explore.live_run import STEP, run_live
 from groupkit.experiments.explore.models.model import Limits
 from groupkit.experiments.explore.notes import assumptions, notes
+from groupkit.experiments.explore.report import ReportFacts, as_html, as_text
 from groupkit.experiments.explore.search import Search, Subject, new_judge
-from groupkit.experiments.explore.sequence.picture import as_figure, as_html
+from groupkit.experiments.explore.sequence.picture import as_figure
 from groupkit.experiments.explore.sequence.rows import Diagram, diagram_of
 from groupkit.internal.formulas import without_formulas
 from groupkit.timeline.timeline import Timeline
@@ -37,7 +37,7 @@ class Exploration:
     - ``seconds``: how long the search took, in real time.
     - ``steps``: the counterexample, as a list of sentences. It is usually as short as possible, but may be longer if a
       random walk or the liveness check (``settled``) found it. With ``start``, it begins with the steps of the earlier
-      result. Printing the result also shows the responses that clients received.
+      result. Printing the result also shows the responses that clients received, and the peers' final state.
     - ``waiting``: the peers that are stuck, if the goal passed as ``settled`` cannot be reached.
     - ``assumptions``: what the search assumed, such as its limits and that links deliver messages in order.
     - ``unused``: the names of the handlers that never ran.
@@ -48,6 +48,7 @@ class Exploration:
     """
 
     _replies: Mapping[int, str] = {}  # responses to clients, by step number; missing from older pickles
+    _facts = ReportFacts()
 
     def __init__(self, search: Search, verdict: str, why: str, seconds: float) -> None:
         self.verdict = verdict
@@ -68,6 +69,12 @@ class Exploration:
         self.why = self._model.with_steps(why, self._actions, self._invariants.of_history, search.space.exact_order)
         self._search = search if verdict == "gave up" else None  # kept so that ``start=`` can resume it
         self._stopped = search.stopped  # whether the violation is an exception in a handler
+        wrong = None
+        if self._actions and not self._stopped and not self.waiting:
+            of_history, exact_order = self._invariants.of_history, search.space.exact_order
+            wrong = self._model.wrong_response(why, self._actions, of_history, exact_order)
+        walks = None if search.walks is None else search.walks.count
+        self._facts = ReportFacts(wrong, search.met_limit, walks, len(search.earlier) + search.depth)
 
     def __bool__(self) -> bool:
         return self.verdict == "holds"
@@ -117,29 +124,18 @@ class Exploration:
         return as_figure(self._diagram(), self._steps_with_replies())
 
     def _diagram(self) -> Diagram:
-        return diagram_of(self._model, self._actions, self._subject.ignore, self.why)
-
-    def _lines(self) -> tuple[str, list[str]]:
-        """Returns the headline, and the lines with assumptions, notes and unused handlers."""
-        text = f"{self.verdict}: {self.why} ({self.states:,} states, {self.seconds:.1f} s)"
-        unused = [f"never ran: {', '.join(self.unused)}"] if self.unused and self.verdict != "broken" else []
-        assumed = [f"assumed: {line}" for line in self.assumptions if self and line not in self.notes]
-        return text, [*assumed, *self.notes, *unused]
+        wrong = self._facts.wrong_response
+        return diagram_of(self._model, self._actions, self._subject.ignore, wrong.text if wrong else self.why)
 
     def _steps_with_replies(self) -> list[str]:
         return with_replies(self.steps, self._replies)
 
     def __repr__(self) -> str:
-        headline, more = self._lines()
-        steps = [f"  {number}. {step}" for number, step in enumerate(self._steps_with_replies(), 1)]
-        return "\n".join([headline, *steps, *more])
+        return as_text(self)
 
     @without_formulas
     def _repr_html_(self) -> str:
-        headline, more = self._lines()
-        rest = "".join(f"<div>{escape(line)}</div>" for line in more)
-        picture = as_html(self._diagram(), self._steps_with_replies()) if self.verdict == "broken" else ""
-        return f"<div><div><strong>{escape(headline)}</strong></div>{rest}{picture}</div>"
+        return as_html(self)
 
 
 def with_replies(steps: Sequence[str], replies: Mapping[int, str]) -> list[str]:

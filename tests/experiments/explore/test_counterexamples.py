@@ -7,6 +7,7 @@ import pytest
 from matplotlib.figure import Figure
 
 from groupkit import ExploreWarning, Node, Stepping, check, explore
+from tests.helpers import unwrapped
 
 pytestmark = pytest.mark.further
 
@@ -50,16 +51,20 @@ def test_the_steps_of_calls_and_answers_are_those_of_a_live_run(seed):
     requests = [(writer, ("write", 7)), (reader, ("read",)), (random.choice("ab"), ("write", random.randrange(1, 5)))]
     random.shuffle(requests)
     result = search(requests)
-    lines = dict(re.findall(r"^  (\d+)\. (.*)", repr(result), re.MULTILINE))
+    _, *numbered = re.split(r"(?m)^ +(\d+)\. ", repr(result).partition("\n\n")[0])
+    lines = dict(zip(numbered[::2], map(unwrapped, numbered[1::2])))
     steps = {
         call: (round(call.call / 0.0125), round(call.ret / 0.0125)) for call in result.cluster.history() if call.ret
     }
     for call, (called, answered) in steps.items():
-        assert f"for {call.input!r}" in lines[str(called)]
-        assert re.search(rf"; . answers (.* with )?{call.output!r}$", lines[str(answered)])
+        assert f"request {call.input!r}" in lines[str(called)]
+        response = f"-> client response {call.output!r}" + ("" if called == answered else f" (to step {called})")
+        assert response in lines[str(answered)]
     last = max(steps, key=lambda call: call.ret)
     assert "{} (called in step {}, answered in step {})".format(last.summary(), *steps[last]) in result.why
-    assert sum("answers" in line for line in lines.values()) == len(steps) == result._repr_html_().count(" answers ")
+    assert f"The request in step {steps[last][0]} (read) returned {last.output!r}; expected " in repr(result)
+    assert [int(step) for step, line in lines.items() if " > " in line] == [steps[last][1]]
+    assert sum("response" in line for line in lines.values()) == len(steps) == result._repr_html_().count(" answers ")
     assert not any("answers" in step for step in result.steps)
 
 
@@ -84,7 +89,7 @@ def test_the_figure_has_calls_answers_and_a_stub_for_the_copy():
 
 def test_holds_says_that_a_crash_loses_no_message():
     def assumed(crashes):
-        return repr(
+        return unwrapped(
             explore(Lazy, 2, requests={"a": ("write", 1)}, invariants=[lambda nodes: len(nodes) > 0], crashes=crashes)
         )
 

@@ -147,10 +147,11 @@ def test_holds_names_its_assumptions_and_each_history_is_judged_once(monkeypatch
     )
     requests = {"a": ("put", "x", 1), "b": ("get", "x")}
     result = explore(course.ABDLazy, invariants=[check.Linearizable(check.KeyValueModel)], requests=requests)
-    assert repr(result).splitlines()[1:] == [
-        "assumed: the limits are 3 peers, 2 requests, losses=0, duplicates=0, crashes=0, timers=0",
+    assert repr(result).splitlines()[1:-1] == [
         "assumed: links deliver messages in order: pass ordered=False to try any order",
-        "assumed: a message that a peer sends to itself arrives immediately, and is never lost",
+        "assumed: a message that a peer sends to itself arrives immediately, and is never",
+        "  lost",
+        "limits: 3 peers, 2 requests, losses=0, duplicates=0, crashes=0, timers=0",
     ]
     assert 5 < len(judged) == len(set(judged)) < result.states / 10
     assert len(explore(course.Ring, requests=AB, ordered=False).assumptions) == 1

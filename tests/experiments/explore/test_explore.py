@@ -117,7 +117,7 @@ def test_paxos_that_ignores_accepted_values_breaks():
     assert len(result.steps) == 10  # eight messages and two requests
     assert result.steps[0] == "a client asks a for 'x'"
     assert result.steps[1] == "a -> b: prepare(ballot=1)"
-    assert "\n  10. a -> b: accepted(ballot=2)" in repr(result)
+    assert "\n  10.  a -> b       accepted(ballot=2)" in repr(result)
     nodes = [peer.node for peer in result.cluster]
     assert [node.chosen for node in nodes] == ["x", "y", None]
     assert [violation.property for violation in result.cluster.violations] == ["agreement"]
@@ -398,7 +398,7 @@ def test_handlers_that_never_ran_are_named():
 
     result = explore(Lazy, 2, requests={"a": 1}, progress=False)
     assert result.unused == ("Lazy.on_bye",)
-    assert repr(result).endswith("\nnever ran: Lazy.on_bye")
+    assert repr(result).splitlines()[1] == "never ran: Lazy.on_bye"
     assert "never ran: Lazy.on_bye" in result._repr_html_()
 
 

@@ -51,7 +51,9 @@ def test_walks_that_find_nothing():
     assert result.why == "not everything was tried within 300 states"
     (note,) = result.notes
     assert "walks of up to 120 steps found nothing; 30" in note
-    assert note in repr(result) and note in result._repr_html_()
+    walks, *_, depth = note.split()
+    searched = f"(exhaustive up to step {depth}) and {walks} random walks"
+    assert searched in repr(result) and searched in result._repr_html_()
     assert explore(start=result, progress=False).states == 2_068
 
 

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 
 from groupkit import ExploreWarning, Node, Stepping, explore
+from tests.helpers import unwrapped
 
 search = partial(explore, progress=False)
 
@@ -95,11 +96,11 @@ def test_an_invariant_that_a_stop_alone_breaks_gets_advice_that_works():
         return [node.id for node in nodes] == ["a", "b", "c"]
 
     result = search(Greets, invariants=[all_there], down=1, settled=lambda nodes: True)
-    assert "a is missing from nodes" in str(result) and "if len(nodes) < 3: return True" in str(result)
+    assert "a is missing from nodes" in unwrapped(result) and "if len(nodes) < 3: return True" in unwrapped(result)
     assert search(
         Greets, invariants=[lambda nodes: len(nodes) < 3 or all_there(nodes)], down=1, settled=lambda nodes: True
     )
-    assert "is missing from nodes" not in str(search(Greets, down=1, settled=all_there))
+    assert "is missing from nodes" not in unwrapped(search(Greets, down=1, settled=all_there))
 
 
 def test_a_step_that_an_invariant_has_failed_with_an_exception_leaves_no_memory():
@@ -127,9 +128,9 @@ def test_a_step_that_an_invariant_has_failed_with_an_exception_leaves_no_memory(
 def test_a_list_in_the_order_of_a_set_is_searched_in_one_order_and_named(store):
     assumed = "Collects stores a list in the order of a set, and only one order was tried"
     result = search(partial(Collects, store, False, False), invariants=[lambda nodes: len(nodes["a"].votes) < 3])
-    assert result and f"assumed: {assumed}" in str(result)
+    assert result and f"assumed: {assumed}" in unwrapped(result)
     assert not search(partial(Collects, store, False, False), invariants=[lambda nodes: not nodes["a"].value])
-    assert assumed not in str(search(partial(Collects, sorted, False, False)))
+    assert assumed not in unwrapped(search(partial(Collects, sorted, False, False)))
 
 
 @pytest.mark.parametrize("store", [tuple, "".join, lambda votes: list(votes)[:1], lambda votes: [*votes, *votes][1:]])

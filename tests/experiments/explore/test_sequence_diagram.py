@@ -246,7 +246,7 @@ def test_replies_printed_lines_and_exceptions_stand_at_their_peer():
         ("a", "request 'now'"),
         ("a", "refuses the client: 'busy'"),
         ("a", "request 'later'"),
-        ("a", 'the timer "serve" runs out'),
+        ("a", 'the timer "serve" expires'),
         ("a", "prints: serving"),
         ("a", "answers the client of step 2: 7"),
         ("b", "raises KeyError: 'x'"),

@@ -125,6 +125,16 @@ class StepOutcome(NamedTuple):
 Outcome = StepOutcome  # the name used in pickles from version 0.4.0
 
 
+class WrongResponse(NamedTuple):
+    """The response that makes the history of a counterexample non-linearizable."""
+
+    invariant: str  # the name of the check
+    text: str  # what was returned, and what was expected
+    expected: str  # the correct results, or "" if they are not known
+    request_step: int
+    response_step: int
+
+
 class Wanted(tuple[str, ...]):
     """The set of voters that a client requests in a membership change."""
 
@@ -307,6 +317,12 @@ class ProtocolModel(Protocol):
         the search's setting (see ``with_event``).
         """
         return why
+
+    def wrong_response(
+        self, why: str, way: Sequence[Action], of_history: Sequence[Callable[..., Any]], exact_order: bool
+    ) -> WrongResponse | None:
+        """Returns the wrong response, if ``why`` comes from a linearizability check. See ``with_steps``."""
+        return None
 
     def timer_name(self, action: Action) -> str:
         """Returns the name of the timer that expires in ``action``."""
