@@ -17,8 +17,9 @@ from groupkit.textbook import Raft
 @pytest.mark.parametrize(("search", "method"), [(votes, "grants_vote"), (appends, "fits"), (commits, "can_commit")])
 def test_a_student_who_copies_the_state_and_the_call_gets_the_reported_results(search, method):
     def sometimes_wrong(self, *arguments, **named):
-        right = getattr(Raft, method)(self, *arguments, **named)
-        return bool(right) != (Random(repr((self.log, *arguments, *named.values()))).random() < 0.1)
+        """Ignores the state for some arguments."""
+        draw = Random(repr((self.log[:1], *arguments, *named.values()))).random()
+        return draw < 0.2 if draw < 0.4 else bool(getattr(Raft, method)(self, *arguments, **named))
 
     class Copied:
         peers = property(lambda self: list(self.match))
@@ -29,8 +30,6 @@ def test_a_student_who_copies_the_state_and_the_call_gets_the_reported_results(s
 
     results = set()
     for case in islice(search(type("Mine", (Raft,), {method: sometimes_wrong})), 600):
-        if case.renamed:  # in these long logs, an erratic rule can go wrong while the state is still being set up
-            break
         if case.facts is None or "restart" in case.text:
             continue
         node = Copied()
