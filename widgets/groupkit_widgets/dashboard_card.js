@@ -55,6 +55,7 @@ export class DashboardCard extends CardPanel {
     if (!this.isOpen && !isReplay && !this.#isInUse) return;
 
     this.#isInUse = this.isOpen || isReplay;
+    const hasReplayBegun = isReplay && this.next.hidden;
     this.next.hidden = !isReplay;
     setData(this.root, {
       card: this.isOpen,
@@ -62,6 +63,8 @@ export class DashboardCard extends CardPanel {
       "lends-space": this.isOpen && isReplay && !this.#hadCaptions,
     });
     super.draw(isCovered);
+    // In a wide dashboard, the caption appears below everything else, where it may be off the screen.
+    if (hasReplayBegun && this.root.matches(":focus-within")) this.next.scrollIntoView({ block: "nearest" });
   }
 
   close() {

@@ -298,6 +298,7 @@ export class CardPanel {
     this.#revealed = wanted;
     const lowest = button.offsetTop + button.offsetHeight - body.clientHeight;
     const highest = button.offsetTop - playerRow.offsetHeight;
-    body.scrollTop = Math.min(highest, Math.max(lowest, current ? body.scrollTop : 0));
+    // A card opens at its first step, and the cause above that step must be visible then.
+    body.scrollTop = current === 0 ? 0 : Math.min(highest, Math.max(lowest, body.scrollTop));
   }
 }

@@ -8,9 +8,12 @@ import { clamp, h } from "../base/drawing.js";
 /** @type {Record<string, string>} */
 const COLOURS = PHASE_COLOURS;
 
+/** @param {string} prose Keeps each unit on the same line as its number. */
+const withUnitsKept = (prose) => prose.replace(/(\d) (m?s)\b/g, "$1\u00a0$2");
+
 /** @param {Text} text Every second part is a name, which is set apart so that "a" does not read as an article. */
 export const textNodes = (text) =>
-  text.map((part, position) => (position % 2 ? h("span", { class: "gk-card-name" }, part) : part));
+  text.map((part, position) => (position % 2 ? h("span", { class: "gk-card-name" }, part) : withUnitsKept(part)));
 
 /** @type {(card: Card, time: number) => number} Returns the position of a time on the card's axis. */
 export const percentAt = ({ start, end }, time) => 100 * clamp((time - start) / (end - start || 1), 0, 1);
