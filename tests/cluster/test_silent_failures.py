@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 from groupkit import Cluster, Node, NodeFailed, SafetyViolated, check, explore, run, storm
-from tests.helpers import virtual
+from tests.helpers import unwrapped, virtual
 
 
 class Forgets(Node):
@@ -161,5 +161,5 @@ def test_the_short_storm_blames_no_sound_protocol() -> None:
     given: Any = {"node": Slow, "faults": [], "requests": lambda random: 1}
     assert storm(0, settled=lambda nodes: not unasked(nodes), **given)
     found = storm(0, invariants=[time_goes_on], **given)
-    assert found and "the short storm was skipped because the run changed times" in str(found)
-    assert "Invariants checked: time_goes_on. Requests answered: 0 of " in str(found)
+    assert found and "the short storm was skipped because the run changed times" in unwrapped(found)
+    assert "Invariants checked: time_goes_on Requests answered: 0 of " in unwrapped(found)

@@ -9,6 +9,7 @@ import pytest
 
 from groupkit import storm
 from tests.data.write_storms import FOLDER, STORMS, facts_of, output_of
+from tests.helpers import unwrapped
 
 pytestmark = pytest.mark.further
 
@@ -35,7 +36,7 @@ def test_a_stored_storm_opens_whole_and_fails_again(name):
     assert pickle.loads(pickle.dumps(old)) == old
 
     again = old.shrunk()
-    assert not again and again.harm.splitlines()[0] in as_worded_today(str(old))
+    assert not again and again.harm.splitlines()[0] in as_worded_today(unwrapped(old))
 
 
 @pytest.mark.parametrize("name", STORMS)

@@ -27,18 +27,19 @@ from xml.etree import ElementTree
 from groupkit.cluster.invariants import name_of
 from groupkit.codegen.import_paths import short_path
 from groupkit.experiments.processes import own_processes
-from groupkit.experiments.storm import storm
+from groupkit.experiments.storm import Storm, storm
 from groupkit.experiments.storm.apps import NO_APP
 from groupkit.experiments.storm.hash_seeds import own_hash_seed
-from groupkit.experiments.storm.reached import Reached, checked_text, reached_by, total
-from groupkit.experiments.storm.report import report, with_variable
-from groupkit.experiments.storm.secrets import without_secrets
+from groupkit.experiments.storm.pass_report import TRY_EXPLORE
+from groupkit.experiments.storm.reached import Reached, count_rows, reached_by, total
+from groupkit.experiments.storm.report import remarks, report, with_variable
 from groupkit.experiments.storm.twins.texts import Coverage
 from groupkit.experiments.storm.unchecked import ONLY_WRITES, cannot_fail, needs_history
 from groupkit.experiments.storm.user_files import load_file
 from groupkit.experiments.sweep.runs import error_text
 from groupkit.internal.arguments import check_function
 from groupkit.internal.printing import silence
+from groupkit.internal.report_layout import join_sections, labelled
 from groupkit.internal.warning_types import StormWarning
 from groupkit.internal.whole_files import write_whole
 from groupkit.machines import Counter, KeyValue, Register
@@ -46,6 +47,7 @@ from groupkit.nodes.adapter import Adapter
 from groupkit.nodes.node import Node
 from groupkit.raft.machine import NoOp, StateMachine
 from groupkit.runtime.notebook.interrupts import catch_interrupts
+from groupkit.timeline.sentences import counted
 
 # The arguments of ``storm`` that are taken from the user's file.
 FUNCTIONS: Final = ("requests", "settled", "commands", "queries", "setup", "invariants")
@@ -75,6 +77,7 @@ class SeedResult(NamedTuple):
     invariants: tuple[str, ...]  # the names of the invariants, including the default ones
     check: str  # the name of the final check that ``setup`` returned, or ""
     twins: Coverage | None = None  # what a deep storm of a state machine compared
+    summary: str = ""  # what went wrong, in one line
 
 
 class Failure(NamedTuple):
@@ -83,6 +86,7 @@ class Failure(NamedTuple):
     harm: str = ""
     script: str = ""
     report: str = ""
+    summary: str = ""
 
 
 class CheckSummary(NamedTuple):
@@ -205,9 +209,17 @@ def _run_one(task: StormTask, seed: int) -> SeedResult:
     result = _storm(task, seed, shrink=False)
     seconds = time.monotonic() - begun
     reached = total([reached_by(result.cluster, result.plan), *result.further])
-    harm, invariants = result.harm, tuple(map(name_of, result.plan.invariants))
     return SeedResult(
-        seed, harm, seconds, reached, result.note, result.doubt, invariants, result.check, result.twin_coverage
+        seed=seed,
+        harm=result.harm,
+        seconds=seconds,
+        reached=reached,
+        note=result.note,
+        doubt=result.doubt,
+        invariants=tuple(map(name_of, result.plan.invariants)),
+        check=result.check,
+        twins=result.twin_coverage,
+        summary=_one_line(result),
     )
 
 
@@ -225,8 +237,8 @@ def _shrink_one(task: StormTask, seed: int) -> Failure:
             report=f"storm {seed} passed when it was run again, so it depends on something other than its seed"
         )
     again = with_variable(_command(task, seed), own_hash_seed() or result.hashing.seed)  # PYTHONHASHSEED=1 groupkit ...
-    harm = (result if result.shown is None else result.shown).harm  # ``shown`` is the run of the shrunk plan
-    return Failure(harm, result.script, report(result, again))
+    run = result if result.shown is None else result.shown  # ``shown`` is the run of the shrunk plan
+    return Failure(run.harm, result.script, report(result, again), _one_line(run))
 
 
 def _command(task: StormTask, seed: int) -> str:
@@ -371,27 +383,51 @@ def _table(
     """Returns the command's output: a summary, any seeds that failed, and the report of the first failure."""
     subject = f"{task.subject} ({os.path.basename(task.path)})"
     failed = [result for result in results if result.harm]
-    counts = checked_text(checked.invariants, total([result.reached for result in results]))
-    if not failed and checked.errors:
-        return f"{len(results)} storms over {subject} ran, but checked too little to pass.\n{counts}"
-    if not failed:
-        if issubclass(_class_to_run(task), Node):
-            other = "without" if "deep" in task.options else "with"
-            counts += f"\nAlso run the storms {other} --deep, which can find different bugs."
-        coverages = [result.twins for result in results if result.twins is not None]
-        if coverages:
-            counts += "\n" + without_secrets(str(sum(coverages, Coverage())))
-        return f"All {len(results)} storms over {subject} held, in {seconds:.1f} s.\n{counts}"
+    storms = f"{counted(len(results), 'storm')} over {subject}"
+    reached = total([result.reached for result in results])
+    counts = labelled(count_rows(checked.invariants, reached))
+    if failed:
+        return join_sections(
+            [f"{len(failed)} of {storms} failed, in {seconds:.1f} s."],
+            _failed_seeds(failed, failure),
+            counts,
+            [f"The failure of seed {failed[0].seed}, in the shortest form found:"],
+            [failure.report],
+        )
+    if checked.errors:
+        return join_sections([f"{storms} ran, but checked too little to pass."], counts)
+
+    verdict = f"{'All ' if len(results) > 1 else ''}{storms} held, in {seconds:.1f} s."
+    not_compared, compared = [], []
+    if coverages := [result.twins for result in results if result.twins is not None]:
+        twins = sum(coverages, Coverage())
+        not_compared, compared = twins.not_compared(), twins.compared()
+    return join_sections([verdict, *remarks(not_compared)], counts, remarks([*compared, *_next_steps(task, reached)]))
+
+
+def _failed_seeds(failed: Sequence[SeedResult], failure: Failure) -> list[str]:
+    """Returns a table with one line per seed. It is not wrapped, so that it can be searched with grep."""
     # The shrunk run may fail at a different time or peer. Use its text so that the first row matches the report.
-    failed[0] = failed[0]._replace(harm=failure.harm or failed[0].harm)
-    lines = [
-        " seed  what broke",
-        *[f"{result.seed:5}  {result.harm.splitlines()[0]}" for result in failed[:MAX_FAILURES_SHOWN]],
-    ]
-    if len(failed) > MAX_FAILURES_SHOWN:
-        lines.append(f"       and {len(failed) - MAX_FAILURES_SHOWN} more; use --json FILE to see them all")
-    lines.append(f"\n{counts}\n{len(failed)} of {len(results)} storms over {subject} failed, in {seconds:.1f} s.")
-    return "\n".join([*lines, f"The failure of seed {failed[0].seed}, in the shortest form found:\n", failure.report])
+    rows = [failed[0]._replace(summary=failure.summary or failed[0].summary), *failed[1:MAX_FAILURES_SHOWN]]
+    lines = [" seed  what broke", *[f"{result.seed:5}  {result.summary}" for result in rows]]
+    if len(failed) > len(rows):
+        lines.append(f"       and {len(failed) - len(rows)} more; use --json FILE to see them all")
+    return lines
+
+
+def _one_line(result: Storm) -> str:
+    """Returns what failed, or "" if the storm passed."""
+    details = result.details
+    text = result.harm if details is None else ": ".join(filter(None, [details.headline, details.seen]))
+    return text.partition("\n")[0].removesuffix(":")
+
+
+def _next_steps(task: StormTask, reached: Reached) -> Iterator[str]:
+    subject, is_deep = _class_to_run(task), "deep" in task.options
+    if issubclass(subject, Node) or (subject not in READY_MADE and not is_deep):
+        yield f"Also run the storms {'without' if is_deep else 'with'} --deep, which can find different bugs."
+    if issubclass(subject, Node) and not issubclass(subject, Adapter) and reached.leader_changes is None:
+        yield TRY_EXPLORE
 
 
 def _as_json(task: StormTask, results: Sequence[SeedResult], checked: CheckSummary, failure: Failure) -> str:

@@ -56,6 +56,7 @@ class HashSeed(NamedTuple):
     seed: int | None = None
     note: str = ""
     decides: bool = False  # whether the outcome of the storm depends on the hash seed
+    same_everywhere: bool = False  # whether several hash seeds were tried, and all gave the same failure
 
 
 def own_hash_seed() -> int | None:
@@ -137,7 +138,7 @@ def hash_seed_of(failed: Storm, again: Any) -> HashSeed:
         )
     same_everywhere = ours in outcomes.values() and len(set(outcomes.values())) == 1
     if same_everywhere:
-        return HashSeed(failing[0])
+        return HashSeed(failing[0], same_everywhere=True)
     how = f"passes with {holding[0]}" if holding else "fails differently with other values"
     note = f"the run depends on the order of a set, or on hash(): it fails with PYTHONHASHSEED={failing[0]}, and {how}"
     return HashSeed(failing[0], note, decides=True)

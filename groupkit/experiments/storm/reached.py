@@ -12,8 +12,8 @@ from itertools import pairwise
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from groupkit.experiments.storm.events import changing_rows
 from groupkit.experiments.storm.recovery import answer_counts
-from groupkit.experiments.storm.report import changing_rows
 from groupkit.timeline.analysis.periods import periods_of
 
 if TYPE_CHECKING:
@@ -35,14 +35,6 @@ class Reached(NamedTuple):
     leader_changes: int | None
     messages: int = 0
     early_messages: int = 0  # the messages that were sent before the faults ended
-
-    def __str__(self) -> str:
-        changes = self.leader_changes
-        leaders = "No leader was seen." if changes is None else f"Changes of the leader: {changes:,}."
-        return (
-            f"Requests answered: {self.answered:,} of {self.asked:,}. Faults that hit: {self.faults:,}. {leaders} "
-            f"Messages: {self.messages:,} ({self.early_messages:,} before the faults ended)."
-        )
 
 
 def reached_by(cluster: Cluster, plan: Plan | NodePlan) -> Reached:
@@ -68,9 +60,22 @@ def total(counts: Sequence[Reached]) -> Reached:
     return Reached(sum(answered), sum(asked), sum(faults), sum(known) if known else None, sum(messages), sum(early))
 
 
-def checked_text(invariants: Sequence[str], reached: Reached) -> str:
-    """Returns a line that lists the invariants that were checked, followed by the activity counts."""
-    return f"Invariants checked: {', '.join(invariants) or 'none'}. {reached}"
+def count_rows(invariants: Sequence[str], reached: Reached, *, elects: bool = False) -> list[tuple[str, str]]:
+    """Returns a label and a text for the invariants and for each count.
+
+    If no leader was seen, that is mentioned only if the protocol ``elects`` leaders.
+    """
+    no_leader = "no leader was seen" if elects else ""
+    messages = f"{reached.messages:,}"
+    if reached.early_messages < reached.messages:
+        messages += f" ({reached.early_messages:,} before the faults ended)"
+    return [
+        ("Invariants checked:", ", ".join(invariants) or "none"),
+        ("Requests answered:", f"{reached.answered:,} of {reached.asked:,}"),
+        ("Faults injected:", f"{reached.faults:,}"),
+        ("Leader changes:", no_leader if reached.leader_changes is None else f"{reached.leader_changes:,}"),
+        ("Messages:", messages),
+    ]
 
 
 def _is_repair(verb: str, arguments: tuple[Any, ...], latency: tuple[float, float]) -> bool:

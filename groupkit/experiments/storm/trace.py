@@ -22,7 +22,7 @@ from typing import Any, Final, NamedTuple
 from groupkit.cluster.apps import first_error
 from groupkit.codegen.import_paths import short_path
 from groupkit.experiments.explore.models.global_state import Outside
-from groupkit.experiments.storm.secrets import HIDDEN, SECRET
+from groupkit.experiments.storm.secrets import HIDDEN, is_secret
 from groupkit.nodes.node import Node, Nodes
 from groupkit.plain import attributes, short_repr
 from groupkit.plain.text import cut, valid_xml, without_address
@@ -32,7 +32,6 @@ from groupkit.runtime.notebook.interrupts import jupyter_shell
 
 MAX_TRACEBACK_FRAMES: Final = 6  # only the innermost frames of a traceback are shown
 MAX_SOURCE_LINES: Final = 15  # lines shown per stack frame, ending with the one that failed
-MOST_LINES: Final = 80  # the limit for the listing of the code under test
 MAX_VALUE_CHARS: Final = 300  # the maximum length of a displayed value
 PATH: Final = r"(?<![\w.])[^\W\d]\w*(?:\.[^\W\d]\w*)*"  # matches a variable with its attributes, such as self.jobs
 MISSING: Final = type("Missing", (), {"__repr__": lambda self: "missing"})()
@@ -98,28 +97,18 @@ def used_by(subjects: Sequence[Any]) -> list[Any]:
     return [value for value in found.values() if not inspect.isfunction(value) or value.__module__ in user_code]
 
 
-def source_of(subjects: Sequence[Any], without: str) -> list[str]:
-    """Returns the source lines of ``subjects`` (classes and functions), and of the user's functions that they use.
-
-    Lines that already appear in the text ``without`` are omitted. If the listing would be longer than ``MOST_LINES``,
-    only the locations of the subjects are returned.
-    """
-    used = filter(inspect.isfunction, used_by(subjects))
-    files: dict[str, dict[int, str]] = {}  # for each file, maps line numbers to lines
-    places = []  # where each subject is defined
-    for definition in [*subjects, *used]:
-        with suppress(OSError, TypeError):  # the source is not available
-            source, first = inspect.getsourcelines(definition)
-            file = _file_text(inspect.getfile(definition))
-            files.setdefault(file, {}).update(enumerate(source, first))
-            places += [f"{file}, line {first}: {definition.__name__}"] if definition in subjects else []
-    # Numbered lines are compared without spaces and without the mark ">", since a traceback indents them differently.
-    shown = {re.sub(r"^>|\s", "", line) for line in without.splitlines()}
-    lines = []
-    for file, source_lines in files.items():
-        numbered = [f"{number:6}  {line.rstrip()}" for number, line in sorted(source_lines.items()) if line.strip()]
-        lines += [file, *[line for line in numbered if re.sub(r"\s", "", line) not in shown]]
-    return lines if len(lines) <= MOST_LINES else places
+def location_of(subject: Any) -> str:
+    """Returns the name of a class or function with its file and line, as far as these are known."""
+    name = getattr(subject, "__name__", type(subject).__name__)
+    with suppress(OSError, TypeError, SyntaxError):
+        _, line = inspect.getsourcelines(subject)
+        return f"{name} ({_file_text(inspect.getfile(subject))}, line {line})"
+    # ``inspect`` cannot find a class that was defined in a notebook, but its methods know their cell.
+    for method in filter(inspect.isfunction, getattr(subject, "__dict__", {}).values()):
+        code = inspect.unwrap(method).__code__
+        if linecache.getlines(code.co_filename):
+            return f"{name}.{method.__name__} ({_file_text(code.co_filename)}, line {code.co_firstlineno})"
+    return name
 
 
 def _chain(error: BaseException | None) -> list[BaseException]:
@@ -197,11 +186,7 @@ def _is_data(value: Any) -> bool:
 
 def named_value(name: str, value: Any) -> str:
     """Formats a variable and its value on one line. The value is masked if the name suggests a password."""
-    return f"{name} = {HIDDEN if _is_secret(name) else value_text(value)}"
-
-
-def _is_secret(name: str) -> bool:
-    return re.search(SECRET, name, re.IGNORECASE) is not None
+    return f"{name} = {HIDDEN if is_secret(name) else value_text(value)}"
 
 
 def value_text(value: Any) -> str:
@@ -214,7 +199,7 @@ def value_text(value: Any) -> str:
 
 def _difference(left: str, one: Any, right: str, other: Any) -> Iterator[str]:
     """Yields lines that show the first differences between two large containers, named ``left`` and ``right``."""
-    if max(len(value_text(one)), len(value_text(other))) < 60 or _is_secret(f"{left} {right}"):
+    if max(len(value_text(one)), len(value_text(other))) < 60 or is_secret(f"{left} {right}"):
         return
     if isinstance(one, Set) and isinstance(other, Set):
         yield f"    only in {left}: {value_text(one - other)}; only in {right}: {value_text(other - one)}"

@@ -11,6 +11,7 @@ import pytest
 from groupkit import Adapter, Cluster, Node, storm, sweep
 from groupkit.experiments.storm import hash_seeds
 from groupkit.experiments.storm.command import main
+from tests.helpers import unwrapped
 
 pytestmark = pytest.mark.further
 
@@ -55,7 +56,7 @@ def processes_of_report(result, monkeypatch):
         raise OSError("no process")
 
     monkeypatch.setattr(hash_seeds, "start", start)
-    assert "FAILED" in str(result)
+    assert "FAILED" in unwrapped(result)
     assert "subprocess" not in result.script
     return started
 
@@ -70,9 +71,9 @@ def test_the_report_of_an_adapter_starts_no_process_and_keeps_a_known_hash_seed(
     monkeypatch.setattr(sys.modules["groupkit.experiments.storm.play"], "own_hash_seed", lambda: own)
     result = failed_storm(**arguments)
     assert processes_of_report(result, monkeypatch) == []
-    assert (NOT_CHECKED in str(result)) is (own is None)
-    assert (f"# with PYTHONHASHSEED={own}" in str(result)) is (own is not None)
-    assert "hash_seed=" not in str(result)  # That call would run in a new process.
+    assert (NOT_CHECKED in unwrapped(result)) is (own is None)
+    assert (f"# with PYTHONHASHSEED={own}" in unwrapped(result)) is (own is not None)
+    assert "hash_seed=" not in unwrapped(result)  # That call would run in a new process.
 
 
 def test_the_report_of_a_plain_node_tries_other_hash_seeds(monkeypatch):
@@ -83,7 +84,7 @@ def test_the_report_of_a_plain_node_tries_other_hash_seeds(monkeypatch):
 def test_a_given_hash_seed_starts_no_further_process(monkeypatch):
     result = failed_storm(node=make_wrapped, hash_seed=77)
     assert processes_of_report(result, monkeypatch) == []
-    assert "hash_seed=77)" in str(result)
+    assert "hash_seed=77)" in unwrapped(result)
 
 
 # -- where a patch must stand
@@ -152,7 +153,7 @@ def test_the_real_transport_runs_only_where_the_manual_says_so(place, last_line,
         [sys.executable, *command], cwd=tmp_path, env=variables, capture_output=True, encoding="utf-8", check=False
     )
     assert (tmp_path / "real_transport_ran").exists() is not is_patched
-    assert says in done.stdout, done.stderr
+    assert says in unwrapped(done.stdout), done.stderr
 
 
 # -- folders

@@ -11,6 +11,7 @@ import pytest
 from groupkit import Adapter, Node, StormWarning, storm, textbook
 from groupkit.experiments.storm import flood
 from groupkit.invariants import RAFT_SAFETY, committed_entries_equal, one_leader_a_term
+from tests.helpers import unwrapped
 
 pytestmark = pytest.mark.further
 
@@ -69,7 +70,7 @@ def test_an_idle_adapter_is_warned_of_and_an_idle_node_gets_a_line(sends, answer
     for _ in range(2):
         said, result = warnings_of(node=plain)
         assert said == []
-        assert ("groupkit.Adapter" in str(result)) is not sends
+        assert ("groupkit.Adapter" in unwrapped(result)) is not sends
     assert caplog.messages == ([] if sends and answers else [result.note])
     assert (sends and answers) or result.note.startswith(f"Server: {expected[0]} in this storm")
 
@@ -134,7 +135,7 @@ def test_each_result_names_the_helper_that_draws(holds, caplog):
 
     line = f"Draws: draw in {__name__} uses random.random(), which is not simulated"
     for seed in range(4):
-        assert line in str(storm(seed, node=Draws, invariants=[invariant], **QUICK))
+        assert line in unwrapped(storm(seed, node=Draws, invariants=[invariant], **QUICK))
     assert len(caplog.messages) == 1
 
 
@@ -230,7 +231,7 @@ def test_a_flood_is_logged_and_then_ends_the_storm(deep, monkeypatch, caplog):
     result = storm(0, node=Echo, invariants=[], faults=["drift"], deep=deep)
     assert caplog.messages == ["Echo: 500 messages are on their way, mostly 'echo'. Does each cause more?"]
     assert result.unknown
-    assert "a flood has ended the storm: 3,000 messages are on their way, mostly 'echo'" in str(result)
+    assert "a flood has ended the storm: 3,000 messages are on their way, mostly 'echo'" in unwrapped(result)
 
 
 def test_timers_are_no_flood(monkeypatch, caplog):

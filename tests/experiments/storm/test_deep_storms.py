@@ -15,6 +15,7 @@ from groupkit.__main__ import main
 from groupkit.experiments.storm.play import play
 from groupkit.experiments.storm.script import node_code
 from tests.experiments.explore import raft_mistakes
+from tests.helpers import unwrapped
 from tests.repository.cells import run_cell
 
 pytestmark = pytest.mark.further
@@ -181,7 +182,7 @@ def test_it_learns_the_time_scale(factor):
             return 0.3 * factor, 0.6 * factor
 
     result = deep(1, node=Scaled, faults=["partition"])
-    assert int(re.search(r"Changes of the leader: (\d+)", str(result))[1]) >= 6
+    assert int(re.search(r"Leader changes: +(\d+)", str(result))[1]) >= 6
 
 
 def test_without_a_model_the_requests_are_sent_as_they_come():
@@ -251,7 +252,7 @@ def test_a_pass_counts_all_its_runs():
     result = deep(0, node=Tired, peers=1, faults=[], invariants=[])
     counts = list(answered.values())
     del counts[-2]  # the short storm; this seed adds an extra run after it
-    assert len(counts) > 2 and f"Requests answered: {sum(counts)} of" in str(result)
+    assert len(counts) > 2 and f"Requests answered: {sum(counts)} of" in unwrapped(result)
 
 
 def test_requests_do_not_pile_up_if_no_round_needs_a_failover():
@@ -273,13 +274,13 @@ def test_a_pass_says_what_it_has_reached():
     kills = sum(row[1] == "fault" and row[3] == "kill" for row in result.cluster.recorder.rows)
     leaders = list(timeline.leadership()["leader"])
     changes = sum(leaders[place] != leaders[place - 1] for place in range(1, len(leaders)))
-    counts = f"{answered} of {len(result.plan.requests)}. Faults that hit: {kills}. Changes of the leader: {changes}."
+    counts = f"{answered} of {len(result.plan.requests)} Faults injected: {kills} Leader changes: {changes}"
     sent = timeline.messages()["sent"]
-    messages = f"Messages: {len(sent):,} ({sum(sent <= result.plan.length):,} before the faults ended)."
-    assert f"Requests answered: {counts} {messages}\n" in str(result) and min(answered, kills, changes) > 0
-    assert "with deep=False" in str(result)
-    ordinary = str(storm(2, node=Server, invariants=[], seconds=1))
-    assert "deep=True" in ordinary and "Messages: 0 (" in ordinary and "No leader was seen." in ordinary
+    messages = f"Messages: {len(sent):,} ({sum(sent <= result.plan.length):,} before the faults ended)"
+    assert f"Requests answered: {counts} {messages} " in unwrapped(result) and min(answered, kills, changes) > 0
+    assert "with deep=False" in unwrapped(result)
+    ordinary = unwrapped(storm(2, node=Server, invariants=[], seconds=1))
+    assert "deep=True" in ordinary and "Messages: 0 " in ordinary and "Leader changes" not in ordinary
 
 
 @pytest.mark.slow
@@ -291,6 +292,4 @@ def test_the_command_has_deep_storms(tmp_path, capsys):
     assert main(["storm", f"{path}:Store", "--seeds", "2"]) == 0
     assert "Also run the storms with --deep" in capsys.readouterr().out
     assert main(["storm", f"{path}:AnyLogStore", "--seeds", "3", "--deep"]) == 1
-    assert re.search(
-        r"Changes of the leader: \d+.*again: .*groupkit storm [^\n]* --deep\n", capsys.readouterr().out, re.S
-    )
+    assert re.search(r"Leader changes: +\d+.*again: .*groupkit storm [^\n]* --deep\n", capsys.readouterr().out, re.S)

@@ -8,6 +8,7 @@ import pytest
 from groupkit import Counter, Node, StormWarning, storm
 from groupkit.cluster.peer import peer_names
 from groupkit.experiments.storm.faults import ALL_KINDS, FAULTS, Span
+from tests.helpers import unwrapped
 
 
 class Led(Node):
@@ -81,7 +82,7 @@ def test_a_kind_that_cuts_nothing_is_not_named(kind):
 def test_a_storm_over_a_machine_warns_if_no_kind_is_left():
     check_effect("old entries", "machine", 3)
     result = storm(0, peers=2, seconds=1, faults=["old entries", "partition"], **SUBJECTS["machine"])
-    assert "some faults were left out: 'old entries' cannot be used with commands of your own" in str(result)
+    assert "some faults were left out: 'old entries' cannot be used with commands of your own" in unwrapped(result)
 
 
 def neighbours(kind, count):

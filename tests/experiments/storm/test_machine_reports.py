@@ -14,6 +14,7 @@ from groupkit.experiments.storm.twins.answers import equal_answers
 from groupkit.experiments.storm.twins.other_processes import NotCompared, _pickled
 from groupkit.experiments.storm.twins.texts import EQUAL_SNAPSHOTS
 from tests.experiments.storm.twin_machines import names
+from tests.helpers import unwrapped
 
 GUESS = "as reading a defaultdict does"
 PADDING = "x" * 400
@@ -92,7 +93,7 @@ def test_a_violation_shows_long_texts_where_they_differ():
 def test_a_storm_that_knows_the_cause_lists_no_other():
     result = storm(2, machine=Unequal, peers=2, **SMALL)
     assert "Machines Equal" in result.harm and "differ even without a restart" in result.harm
-    assert GUESS not in str(result)
+    assert GUESS not in unwrapped(result)
 
 
 def test_a_cache_in_the_snapshot_gets_advice():
@@ -183,7 +184,7 @@ def test_a_pass_admits_that_the_order_inside_a_dict_has_differed():
             self.names = data
 
     result = storm(2, machine=Sorting, queries=names, peers=1, deep=True, **SMALL)
-    assert result and "Not compared: the order of items within answers" in str(result)
+    assert result and "Not compared: the order of items within answers" in unwrapped(result)
 
 
 @pytest.mark.parametrize("reads_the_date", [False, True])

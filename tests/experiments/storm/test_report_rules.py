@@ -1,5 +1,6 @@
 """What a storm's report says is compared with the frames of its run, and with what the user's code has seen."""
 
+import inspect
 import os
 import re
 from functools import cache
@@ -10,7 +11,10 @@ import pytest
 from groupkit import Cluster, Node, storm
 from groupkit.experiments.storm import report as storm_report
 from groupkit.experiments.storm import shrink
-from groupkit.experiments.storm.report import LAST_EVENTS, changing_rows, last_arrivals, with_variable
+from groupkit.experiments.storm.events import changing_rows
+from groupkit.experiments.storm.evidence import LAST_EVENTS, last_arrivals, last_events
+from groupkit.experiments.storm.report import with_variable
+from groupkit.experiments.storm.trace import location_of
 from tests.helpers import virtual
 
 pytestmark = pytest.mark.further
@@ -47,8 +51,9 @@ def test_a_report_shows_only_messages_that_have_arrived():
     on_their_way = 0
     for found in map(failed, range(6)):
         messages = found.cluster.timeline.messages()
-        arrived = {(f"{row.arrived:.4f}", row.src, row.dst) for row in messages.dropna(subset="arrived").itertuples()}
-        shown = re.findall(r"([\d.]+) s  .* from (\w) arrives at (\w)$", str(found), re.MULTILINE)
+        arrived = {(f"{row.arrived:.3f}", row.src, row.dst) for row in messages.dropna(subset="arrived").itertuples()}
+        lines = re.findall(r"([\d.]+)  ([\w, ]+) -> ([\w, ]+?)  +(?:word|echo)", str(found))
+        shown = [(time, src, dst) for time, srcs, dsts in lines for src in srcs.split(", ") for dst in dsts.split(", ")]
         assert shown and set(shown) <= arrived
         assert max(float(event.split()[0]) for event in found.events) <= found.time + 1e-4
         on_their_way += (messages.fate == "on its way").sum()
@@ -58,8 +63,8 @@ def test_a_report_shows_only_messages_that_have_arrived():
 def test_a_report_names_each_peer_and_says_which_are_down():
     down = 0
     for found in map(failed, range(6)):
-        state = str(found).partition("the state at the end:\n")[2].partition("\nthe faults")[0]
-        named = ", ".join(re.findall(r"^  (\S.*)$", state, re.MULTILINE)).split(", ")
+        state = str(found).partition("the state at the end:\n")[2].partition("\n \n")[0]
+        named = ", ".join(re.findall(r"^  (\S.*?)  ", state, re.MULTILINE)).split(", ")
         assert sorted(named) == [peer.id if peer.alive else f"{peer.id} (down)" for peer in found.cluster]
         down += sum(not peer.alive for peer in found.cluster if peer.id not in found.harm.split())
     assert down
@@ -198,7 +203,7 @@ class Crowded(Node):
 def test_shrinking_leaves_the_peers_that_a_failure_needs_and_its_cell_gets_as_far(enough, monkeypatch):
     monkeypatch.setattr(Crowded, "enough", enough)
     found = storm(0, node=Crowded, peers=4, seconds=2, faults=[], invariants=[])
-    assert found.smallest.peers == enough and f" on {enough} peers; " in str(found)
+    assert found.smallest.peers == enough and f" on {enough} peers." in str(found)
     assert sum(map(float, re.findall(r"advance\(([\d.]+)\)", found.cell))) >= 1
 
 
@@ -213,7 +218,7 @@ def test_shrinking_ends_at_its_limit_and_says_so(monkeypatch):
 def test_a_report_says_to_which_run_its_events_belong_and_has_no_empty_part(shrunk):
     found = storm(0, node=Crowded, peers=3, seconds=2, faults=[], invariants=[], shrink=shrunk)
     report = str(found).partition("as a script:")[0]
-    assert ("the faults of the shrunk run, and" in report) == shrunk != ("the faults, and" in report)
+    assert ("This run was shrunk" in report) == shrunk
     assert all(report.splitlines()) and "the state at the end" not in report  # these nodes have no attributes
 
 
@@ -231,20 +236,21 @@ def test_a_report_shows_the_last_messages_with_their_fates():
 
 
 @pytest.mark.parametrize("peers", [{"node": TwoMistakes, "peers": 1}, {"peers": {"a": TwoMistakes}}])
-def test_a_report_shows_the_requests_and_the_code_of_nodes_that_raised_nothing(peers):
+def test_a_report_shows_the_requests_and_the_location_of_nodes_that_raised_nothing(peers):
     def few(nodes):
         assert nodes["a"].requests < 2, "counted\ntoo many"
 
     found = storm(0, **peers, seconds=2, faults=[], requests=lambda random: 7, invariants=[few])
     report = str(found).partition("as a script:")[0]
-    assert report.count("a client asks a for 7") == 2 and "shrunk to 2 actions;" in report
-    assert "self.requests += 1" in report.partition("the code under test:")[2]
+    assert report.count("client -> a  request 7") == 2 and "shrunk to 2 actions." in report
+    assert f'test_report_rules.py", line {inspect.getsourcelines(TwoMistakes)[1]})' in report
+    assert "self.requests += 1" not in report
     assert report.count("\nagain: ") == 1 and "_host" not in report
 
 
 def test_after_a_traceback_of_a_node_a_report_has_the_last_events_and_no_further_code():
     report = str(storm(0, node=Crowded, peers=2, seconds=2, faults=[], shrink=False))
-    assert "the last events" in report and "the code under test" not in report
+    assert "events:" in report and "def on_start" not in report
 
 
 def test_a_failure_at_the_end_is_reported_without_the_events_of_the_calm_time():
@@ -264,7 +270,7 @@ def test_a_failure_at_the_end_is_reported_without_the_events_of_the_calm_time():
         return lambda: False
 
     found = storm(0, node=Ticking, peers=2, seconds=1, faults=[], setup=setup, shrink=False)
-    assert "the last lines of the apps" in str(found)
+    assert "printed: begun" in str(found) and "tick()" not in str(found)
     assert found.events and max(float(event.split()[0]) for event in found.events) <= 1
 
 
@@ -296,28 +302,26 @@ def counted():
 
 def test_a_report_has_the_failure_and_the_state_of_the_shrunk_run_and_its_explanation_once():
     text = str(counted()).partition("as a script:")[0]
-    assert len(counted().plan.actions) > 1 and "shrunk to 0 actions;" in text
+    assert len(counted().plan.actions) > 1 and "shrunk to 0 actions." in text
     assert set(re.findall(r"(\d+) requests", text)) == set(re.findall(r"requests = (\d+)", text)) == {"0"}
     assert text.count("WHY") == 1
 
 
 def test_a_report_has_no_empty_line_before_its_script_and_no_line_for_what_is_missing():
     lines = storm_report.report(counted()).partition("\nas a script:")[0].split("\n")
-    assert all(lines) and lines[2].startswith("FAILED: ") and not any(line.startswith("again") for line in lines)
+    assert all(lines) and lines[0].startswith("FAILED: ") and not any(line.startswith("again") for line in lines)
 
 
-@pytest.mark.parametrize("in_notebook", [False, True])
-def test_code_that_the_script_repeats_is_shown_only_in_a_notebook(in_notebook, monkeypatch):
-    found = storm(0, node=Counts, peers=1, seconds=1, faults=[], invariants=[lambda nodes: False], shrink=False)
-    monkeypatch.setattr(storm_report, "module_of", lambda subject: "__main__")
-    monkeypatch.setattr(storm_report, "in_notebook", lambda: in_notebook)
-    assert ("self.requests += 1" in str(found).partition("the code under test:")[2]) == in_notebook
+def test_a_class_without_a_source_file_is_located_by_its_first_method(monkeypatch):
+    monkeypatch.setattr(Counts, "__module__", "builtins")  # as for a class in a notebook, the module has no file
+    line = Counts.on_start.__code__.co_firstlineno
+    assert re.fullmatch(rf'Counts.on_start \(File ".*test_report_rules.py", line {line}\)', location_of(Counts))
 
 
 @pytest.mark.parametrize("at_end", [False, True])
 def test_the_last_events_are_the_last_rows_unless_the_failure_showed_at_the_end(at_end):
     rows = [(float(time), "state", "a", "candidate", time, None) for time in range(20)]
-    times = [float(event.split()[0]) for event in storm_report.last_events(rows, at_end)]
+    times = [float(event.split()[0]) for event in last_events(rows, at_end)]
     assert times == ([] if at_end else [*range(20 - LAST_EVENTS, 20)])
 
 

@@ -14,6 +14,7 @@ import pytest
 
 from groupkit.__main__ import main
 from groupkit.experiments.storm.command import StormTask, _arguments
+from tests.helpers import unwrapped
 
 pytestmark = pytest.mark.further
 
@@ -53,7 +54,7 @@ def test_many_storms_have_a_table_an_exit_status_and_files(tmp_path: Path, capsy
     where = ["--json", str(tmp_path / "r.json"), "--junit", str(tmp_path / "r.xml")]
     assert main(["storm", file, "--seeds", "20-39", "--faults", "crash", "--invariants", "Low", *where]) == 1
     printed = capsys.readouterr().out
-    rows = re.findall(r"^ +(\d+)  Low violated at \S+ s: Low does not hold: too high", printed, re.MULTILINE)
+    rows = re.findall(r"^ +(\d+)  Low violated at \S+ s: too high", printed, re.MULTILINE)
     assert 0 < len(rows) < 20 and f"{len(rows)} of 20 storms over Setter (setter_in_a_table.py) failed" in printed
     assert "from setter_in_a_table import Setter, Low" in printed and ".request(70)" in printed
     data = json.loads((tmp_path / "r.json").read_text(encoding="utf-8"))
@@ -126,7 +127,7 @@ def test_storms_that_check_nothing_do_not_pass(
     file.write_text(STORE + line, encoding="utf-8")
     assert main(["storm", str(file), "--seeds", "1", "--junit", str(report)]) == status
     printed, errors = capsys.readouterr()
-    assert text in errors and re.search(r"Invariants checked: \w+\. Requests answered: 0 of [1-9]", printed)
+    assert text in errors and re.search(r"Invariants checked: \w+ Requests answered: 0 of [1-9]", unwrapped(printed))
     assert ("held" in printed) == (ElementTree.parse(report).find(".//error") is None) == (status == 0)
 
 
@@ -184,7 +185,7 @@ def test_the_command_has_the_default_invariants_of_the_function(line, status, ch
     file = tmp_path / f"reckless_{len(line)}.py"
     file.write_text(RECKLESS + line, encoding="utf-8")
     assert main(["storm", str(file), "--seeds", "1", "--seconds", "5"]) == status
-    assert f"Invariants checked: {checked}" in capsys.readouterr().out
+    assert f"Invariants checked: {checked}" in unwrapped(capsys.readouterr().out)
 
 
 def test_names_that_a_file_only_imports_are_no_arguments(tmp_path: Path) -> None:

@@ -21,6 +21,7 @@ from groupkit.experiments.storm import hash_seeds, shrink
 from groupkit.experiments.storm.play import play
 from groupkit.experiments.storm.secrets import without_secrets
 from groupkit.experiments.storm.user_files import load_file
+from tests.helpers import unwrapped
 
 PROGRAM = """
 import asyncio
@@ -77,7 +78,7 @@ def test_the_wrong_line_is_marked_with_its_values(seed, tmp_path):
         given = {"node": mine.Peer, "requests": Random.random}
     found = storm(seed, **given, invariants=[mine.invariant], peers=1, seconds=1, faults=[], shrink=False)
     for report in str(found), str(pickle.loads(pickle.dumps(found))):
-        where = report.partition("where:")[2].partition("\nthe ")[0]
+        where = report.partition("where:")[2].partition("\n \n")[0]
         assert re.findall(r">\s+(\d+)  ", where)[-1] == str(line) and f'.py", line {line}, in step' in where
         assert f"part = {part!r}" in where and f"table = {{'known': {number}}}" in where
         assert set(re.findall(r'File ".*?(\w+\.py)"', where)) == {file.name}
@@ -109,16 +110,11 @@ def test_the_one_entry_that_differs_is_named():
     ours = "booked['order17'] is 2, but sent['order17'] is 1"
     assert ours in str(checks(returns)) and ours in str(checks(asserts))
     assert "{'order17': 2} != {'order17': 1}" in str(checks(asserts)), "the explanation of pytest"
-    assert "async def idle" in str(checks(returns)).partition("the code under test:")[2]
 
 
-def test_the_code_under_test_has_the_handlers_of_a_table():
-    def pick():
-        return "the first"
-
-    handlers = {"pick": [pick]}
-    report = str(checks(lambda: not handlers))
-    assert '"the first"' in report.partition("the code under test:")[2].partition("as a script")[0]
+def test_the_report_names_the_file_and_line_of_the_setup():
+    line = checks.__code__.co_firstlineno + 1
+    assert re.search(rf'code: setup \(File ".*test_storm_reports.py", line {line}\)', str(checks(lambda: False)))
 
 
 def test_odd_values_do_not_end_the_report_and_passwords_stay_out():
@@ -159,12 +155,13 @@ class Doubles(Node):
 def test_a_shrunk_run_ends_at_the_error_and_has_the_logs(caplog):
     found = storm(1, machine=Third, commands=Random.random, peers=3, seconds=3)
     logged, shrunk = len(caplog.records), found.shrunk()
-    assert shrunk.cluster.clock.now == shrunk.time and shrunk.harm in str(found) and shrunk.harm in repr(found)
-    assert "WARNING third: number 3" in str(found)
+    assert shrunk.cluster.clock.now == shrunk.time and shrunk.harm in repr(found)
+    assert f"{shrunk.time:.3f} {shrunk.stopped} stopped by an exception" in unwrapped(found)
+    assert "WARNING third: number 3" in unwrapped(found)
     assert not storm(1, machine=Third, commands=Random.random, peers=3, seconds=3, shrink=False)
     assert len(caplog.records) == 2 * logged, "the tries log nothing"
     report = str(storm(1, node=Doubles, peers=2, requests=lambda random: random.randrange(10), faults=[]))
-    assert re.search(r"s  copy\(value=(\d)\) from \w arrives at (\w)\n.* s  \2 prints: WARNING doubles: got \1", report)
+    assert re.search(r"-> (\w) +copy\(value=(\d)\)\n.*  \1 +printed: WARNING doubles: got \2", report)
 
 
 # -- Shrinking
@@ -182,6 +179,7 @@ def test_the_work_is_bounded_and_does_not_depend_on_the_clock(monkeypatch, capsy
     quick = failing()
     assert "shrinking reached its limit" in str(quick) and not quick.shrunk() and not capsys.readouterr().err
     monkeypatch.setattr(shrink, "BAR_AFTER", 0)
+    monkeypatch.setattr("sys.stderr.isatty", lambda: True)
     assert failing().smallest == quick.smallest and "shrinking storm 0" in capsys.readouterr().err
 
 
@@ -268,7 +266,7 @@ def test_pytest_shows_one_run_with_its_warning_and_logs(tmp_path):
     (tmp_path / "test_router.py").write_text(ROUTER, encoding="utf-8")
     printed = shell(tmp_path, "pytest -q")
     ((peer, time),) = set(re.findall(r"router has ended on (\w) at ([\d.]+) s", printed))
-    logged = re.search(rf"([\d.]+) s  {peer} prints: WARNING root: looks up None", printed)
+    logged = re.search(rf"([\d.]+)  {peer} +printed: WARNING root: looks up None", printed)
     assert float(logged[1]) == pytest.approx(float(time), abs=0.001)
     assert re.search(r"warning: .*datetime\.now", printed) and "shrunk to" in printed
     log = printed.partition("Captured log call")[2]
@@ -332,7 +330,7 @@ def test_no_part_of_a_report_has_a_password():
             raise ValueError(settings)
 
     found = storm(0, node=Leaks, invariants=[], shrink=False)
-    assert "'user': 'ann', 'password': ***}" in str(found) and "hunter2" not in f"{found} {found!r}"
+    assert "'user': 'ann', 'password': ***}" in unwrapped(found) and "hunter2" not in f"{found} {found!r}"
     for result in (found, found.shrunk(), storm(0, node=Leaks, invariants=[]).shown):
         assert "'password': ***" in result.harm
         assert "hunter2" not in repr(vars(result))
@@ -359,4 +357,4 @@ def test_the_replay_line_checks_the_same_invariants(given):
 def test_the_line_again_has_the_hash_seed_that_was_given(tmp_path):
     unlucky = int(shell(tmp_path, """python -c 'print(hash("x"))'""", 77))
     report = str(storm(1, node=Node, invariants=[lambda nodes: hash("x") != unlucky], hash_seed=77, shrink=False))
-    assert re.search(r"again: .*hash_seed=77\)", report) and "PYTHONHASHSEED=77, and passes with 0" in report
+    assert re.search(r"again: .*hash_seed=77\)", report) and "PYTHONHASHSEED=77, and passes with 0" in unwrapped(report)

@@ -21,6 +21,7 @@ from groupkit import AppFailed, Counter, KeyValue, StateMachine, check, run, sto
 from groupkit.experiments.storm.apps import failure_of
 from groupkit.experiments.storm.command import main
 from tests.experiments.storm import jobs
+from tests.helpers import unwrapped
 from tests.repository.cells import run_cell
 from tests.seeds import seeds
 
@@ -263,7 +264,7 @@ def test_an_app_that_fails_while_the_check_runs_fails_the_storm():
         return check
 
     failed = storm(0, setup=setup, peers=1, seconds=1, shrink=False)
-    assert not failed and failed.culprit.part == "app" and "at the very end" in str(failed)
+    assert not failed and failed.culprit.part == "app" and "at the very end" in unwrapped(failed)
 
 
 def test_two_asserts_of_one_function_are_two_failures():
@@ -342,7 +343,7 @@ def test_a_failed_check_shows_faults_and_lines_and_logs_once(caplog):
     seed = next(seed for seed in range(9) if not storm(seed, shrink=False, **given))
     caplog.clear()
     found = storm(seed, **given)
-    assert found.events == found.shrunk().events and "the faults of the shrunk run" in str(found)
+    assert found.events == found.shrunk().events and "This run was shrunk" in unwrapped(found)
     assert len(caplog.messages) == sum(row[1] == "print" for row in found.cluster.recorder.rows) > 1
     assert sum("was frozen" in line for line in found.events) == found.cell.count("freeze") == 1
     assert all(("frozen" in line or "goes on" in line or "WARNING jobs: leads" in line) for line in found.events)

@@ -20,6 +20,7 @@ from groupkit.experiments.storm.twins.cell import compare_twins
 from tests.experiments.storm import twin_machines as machines
 from tests.experiments.storm.twin_machines import Present, names
 from tests.front_end import front_end
+from tests.helpers import unwrapped
 
 pytestmark = pytest.mark.further
 
@@ -46,7 +47,7 @@ def test_a_right_machine_passes(machine):
     assert result
     if machine not in (machines.Stamped, machines.Sticky):  # Whether their answers differ is up to real chance.
         is_random = machine in (machines.Sampling, machines.Uptime)
-        assert ("Not compared: answers that differ" in str(result)) == is_random
+        assert ("Not compared: answers that differ" in unwrapped(result)) == is_random
 
 
 @pytest.mark.sampled(4)
@@ -131,8 +132,8 @@ def test_a_deep_storm_is_the_ordinary_one_and_200_more_commands():
     assert many[:-200] == few
     assert result.cluster.timeline.digest() == ordinary.cluster.timeline.digest()
     assert "twins" not in str(ordinary)
-    assert f"the results of {len(many)} commands" in str(result)
-    assert "Not compared: answers, since queries= was not passed.\nNot compared: other hash seeds" in str(result)
+    assert f"the results of {len(many)} commands" in unwrapped(result)
+    assert "Not compared: answers, since queries= was not passed. Not compared: other hash seeds" in unwrapped(result)
 
 
 def test_commands_may_end_and_may_be_refused():
@@ -213,7 +214,7 @@ def test_hash_is_found_if_only_an_answer_shows_it():
 @pytest.mark.parametrize("machine", [machines.Buckets, machines.AnyName])
 def test_only_the_state_or_only_an_answer_may_depend_on_the_hash_seed(machine):
     result = deep(machine, seed=0)
-    assert result and "hash seeds: the results, and the answers" in str(result)
+    assert result and "hash seeds: the results, and the answers" in unwrapped(result)
 
 
 @pytest.mark.slow
@@ -229,8 +230,8 @@ def test_a_machine_that_cannot_reach_a_process_is_not_compared_there():
             super().__init__()
 
     result = deep(partial(Guarded, threading.Lock()), seed=0, queries=None)
-    assert result and "Not compared: other hash seeds, since the machine cannot run" in str(result)
-    assert "Compared between processes" not in str(result)
+    assert result and "Not compared: other hash seeds, since the machine cannot run" in unwrapped(result)
+    assert "Compared between processes" not in unwrapped(result)
 
 
 SOURCE = """
@@ -306,7 +307,7 @@ def test_a_failure_inside_the_group_names_the_lost_attribute():
 
     result = storm(1, machine=Numbering, commands=names, peers=3, seconds=10)
     assert result.cluster.violations
-    assert "comes from self.count" in result.harm and "comes from self.count" in str(result)
+    assert "comes from self.count" in result.harm and "comes from self.count" in unwrapped(result)
 
 
 @pytest.mark.parametrize("invariants, lines", [([], 1), ([lambda nodes: False], 0)])

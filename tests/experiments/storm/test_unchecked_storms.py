@@ -29,6 +29,7 @@ from groupkit.__main__ import main
 from groupkit.experiments.storm.unchecked import only_writes
 from groupkit.invariants import RAFT_SAFETY
 from groupkit.nodes.node import Nodes
+from tests.helpers import unwrapped
 
 pytestmark = pytest.mark.further
 
@@ -95,7 +96,7 @@ def test_a_storm_that_checks_too_little_warns(given: dict[str, Any], text: str) 
 @pytest.mark.slow
 def test_a_sound_protocol_may_answer_nothing_in_some_storms() -> None:
     found = [storm(seed, node=OneServer, peers=9, requests=requests, invariants=invariants) for seed in range(30)]
-    assert all(found) and any("answered: 0 of" in str(one) for one in found)
+    assert all(found) and any("answered: 0 of" in unwrapped(one) for one in found)
 
 
 @pytest.mark.parametrize(

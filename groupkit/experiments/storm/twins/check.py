@@ -16,7 +16,7 @@ from groupkit.experiments.storm.report import INTERRUPTED
 from groupkit.experiments.storm.trace import Trace, trace_of_error
 from groupkit.experiments.storm.twins.other_processes import NotCompared, two_processes
 from groupkit.experiments.storm.twins.pair import Difference, Kind, MakeMachine, Pair
-from groupkit.experiments.storm.twins.texts import Coverage, failure_text
+from groupkit.experiments.storm.twins.texts import Coverage, failure_details, failure_text
 from groupkit.experiments.storm.twins.trials import Step, Trial, draw_trials, hash_seed_trial
 from groupkit.experiments.storm.twins.verdict import Finding, certain_difference, find_failure, with_cause
 from groupkit.experiments.storm.twins.workload import Workload
@@ -99,8 +99,8 @@ def _failed(storm: Storm, make: MakeMachine, finding: Finding, note: str) -> Sto
     trace = Trace()
     if finding.difference.error is not None:
         trace = trace_of_error(finding.difference.error, [make])
-    harm = failure_text(make, finding)
-    return replace(storm, harm=harm, twin_trial=finding.trial, trace=trace, note=note, compared=())
+    harm, details = failure_text(make, finding), failure_details(make, finding)
+    return replace(storm, harm=harm, details=details, twin_trial=finding.trial, trace=trace, note=note, compared=())
 
 
 # -- shrinking

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from groupkit.experiments.storm.arguments import without_partial
+from groupkit.experiments.storm.details import Details
 from groupkit.experiments.storm.twins.pair import Kind, MakeMachine
 from groupkit.experiments.storm.twins.verdict import Finding
 from groupkit.plain import short_repr
@@ -45,30 +46,46 @@ def failure_text(make: MakeMachine, finding: Finding) -> str:
     if difference.kind is Kind.APPLY_ERROR:
         return f"{happened}\nThat would stop every server. Return an error, or refuse the command in check_command."
 
-    happened += f", but its twin {difference.twin}"
-    text = _twins_differ(happened, finding)
-    if difference.closer_look:
-        first_line, _, further_lines = text.partition("\n")
-        text = f"{first_line}\n{difference.closer_look}\n{further_lines}"
-    if difference.kind is Kind.SNAPSHOT:
-        text += f"\n{EQUAL_SNAPSHOTS}"
-    return text
+    circumstances, causes = _why_twins_differ(finding)
+    return "\n".join([f"{happened}, but its twin {difference.twin} {circumstances}", *_with_hints(finding, causes)])
 
 
-def _twins_differ(happened: str, finding: Finding) -> str:
-    """Extends ``happened``, which describes how the twins differ, with the circumstances and with lines of advice."""
+def failure_details(make: MakeMachine, finding: Finding) -> Details | None:
+    """Returns the opening of the report for twins that differ. After an exception, ``failure_text`` is used instead."""
+    difference = finding.difference
+    if difference.kind in (Kind.SNAPSHOT_ERROR, Kind.APPLY_ERROR):
+        return None
+    circumstances, advice = _why_twins_differ(finding)
+    if circumstances == CIRCUMSTANCES["miss"]:
+        circumstances = "after catching up from a snapshot"
+    name = getattr(without_partial(make), "__name__", "machine")
+    return Details(
+        headline=f"{name}.{_last_call(finding)} differs {circumstances}",
+        seen="Two instances of the machine, the original and its twin, should agree:",
+        contrast=(("the original", difference.original), ("its twin", difference.twin)),
+        advice=tuple(_with_hints(finding, advice)),
+    )
+
+
+def _with_hints(finding: Finding, advice: list[str]) -> list[str]:
+    """Adds the position of the difference to ``advice``, and a hint if only the snapshots differ."""
+    difference = finding.difference
+    lines = [difference.closer_look, *advice, EQUAL_SNAPSHOTS if difference.kind is Kind.SNAPSHOT else ""]
+    return [line for line in lines if line]
+
+
+def _why_twins_differ(finding: Finding) -> tuple[str, list[str]]:
+    """Returns the circumstances under which the twins differ, and lines of advice."""
     trial, difference = finding.trial, finding.difference
     if trial.hash_seeds:
-        return (
-            f"{happened} in a process with another hash seed\n"
+        return "in a process with another hash seed", [
             "apply must not depend on hash(), the order of a set, or anything else that differs between processes."
-        )
+        ]
     if trial.disturbance is None or not finding.by_disturbance:
-        if difference.kind is Kind.SNAPSHOT:
-            return f"{happened} after the same commands\napply and snapshot {DETERMINISTIC}."
-        return f"{happened} after the same commands\napply {DETERMINISTIC}."
+        methods = "apply and snapshot" if difference.kind is Kind.SNAPSHOT else "apply"
+        return "after the same commands", [f"{methods} {DETERMINISTIC}."]
 
-    lines = [f"{happened} {CIRCUMSTANCES[trial.disturbance]}"]
+    lines = []
     if finding.attributes:
         lines.append(f"The difference comes from {attributes_text(finding.attributes)}.")
     lines.append(ADVICE[trial.disturbance])
@@ -78,7 +95,7 @@ def _twins_differ(happened: str, finding: Finding) -> str:
         lines.append("Also look for code that depends on the order of a set, which restore() can change.")
     if difference.kind is Kind.ANSWER:
         lines.append("If this query asks for a server's own statistics, leave it out of queries=.")
-    return "\n".join(lines)
+    return CIRCUMSTANCES[trial.disturbance], lines
 
 
 def attributes_text(names: Sequence[str]) -> str:
@@ -115,8 +132,12 @@ class Coverage:
         )
 
     def __str__(self) -> str:
+        return "\n".join([*self.compared(), *self.not_compared()])
+
+    def compared(self) -> list[str]:
+        """Returns a sentence for each kind of comparison that was made."""
         if not self.commands:
-            return "Not compared: twins of the machine, since no command was sent."
+            return []
 
         compared = f"the results of {counted(self.commands, 'command')}"
         if self.answers:
@@ -127,10 +148,15 @@ class Coverage:
         if self.hash_seeds:
             what = "the results, and the answers at the end" if self.answers else "the results"
             lines.append(f"Compared between processes with different hash seeds: {what}.")
+        return lines
 
+    def not_compared(self) -> list[str]:
+        """Returns a sentence for each comparison that was not made."""
+        if not self.commands:
+            return ["Not compared: twins of the machine, since no command was sent."]
         gaps = sorted(self.gaps)
         if self.hash_obstacle:
             gaps.append(f"other hash seeds, since {self.hash_obstacle}")
         elif not self.hash_seeds:
             gaps.append("other hash seeds, which are tried only for seeds 0, 10, 20 and so on")
-        return "\n".join([*lines, *[f"Not compared: {gap}." for gap in gaps]])
+        return [f"Not compared: {gap}." for gap in gaps]

@@ -1,0 +1,59 @@
+"""Builds the report of a storm that passed: what was not checked, how much happened, and what to try next."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from groupkit.cluster.invariants import name_of
+from groupkit.cluster.network import nodes_of
+from groupkit.experiments.storm.arguments import without_partial
+from groupkit.experiments.storm.plan import NodePlan, Plan
+from groupkit.experiments.storm.reached import count_rows, reached_by, total
+from groupkit.experiments.storm.report import remarks, settings_text
+from groupkit.internal.report_layout import join_sections, labelled
+from groupkit.plain.user_code import package_of
+
+if TYPE_CHECKING:
+    from groupkit.experiments.storm.play import Storm
+
+TRY_EXPLORE: Final = "Also try groupkit.explore, which can find rare orders of messages that storms miss."
+
+
+def pass_report(storm: Storm) -> str:
+    """Returns the report. It has no counts if the storm was pickled, because these are read from its cluster."""
+    plan, twins = storm.plan, storm.twin_coverage
+    opening = [
+        f"PASSED: {plan.held} in {'deep ' if plan.deep else ''}storm {plan.seed}",
+        *[f"warning: {doubt}" for doubt in storm.doubt.splitlines()],
+        *[f"note: {note}" for note in storm.note.splitlines()],
+        *([] if twins is None else twins.not_compared()),
+    ]
+    closing = [*([] if twins is None else twins.compared()), *_next_steps(storm), f"settings: {settings_text(plan)}"]
+    return join_sections(remarks(opening), labelled(_counts(storm)), remarks(closing))
+
+
+def _counts(storm: Storm) -> list[tuple[str, str]]:
+    if storm.cluster is None:
+        return []
+    plan = storm.plan
+    checks = [*map(name_of, plan.invariants), *filter(None, [storm.check])]
+    if isinstance(plan, Plan) and plan.quorum == "members":
+        checks.append("Raft's safety properties")
+    elects = isinstance(plan, Plan) or bool(nodes_of(storm.cluster).election_hosts())
+    return count_rows(checks, total([reached_by(storm.cluster, plan), *storm.further]), elects=elects)
+
+
+def _next_steps(storm: Storm) -> Iterator[str]:
+    """Suggests the other tests that are possible for this kind of code."""
+    plan = storm.plan
+    if isinstance(plan, NodePlan) or (not plan.deep and _is_users_class(without_partial(plan.machine))):
+        yield f"Also run storms with deep={not plan.deep}, which can find different bugs."
+    if isinstance(plan, NodePlan) and storm.cluster is not None:
+        nodes = nodes_of(storm.cluster)
+        if not nodes.election_hosts() and not nodes.has_adapter():
+            yield TRY_EXPLORE
+
+
+def _is_users_class(machine: object) -> bool:
+    return isinstance(machine, type) and package_of(machine) != "groupkit"

@@ -1,0 +1,93 @@
+"""Shows the attributes of the user's nodes or state machines at the end of a failed storm."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+
+from groupkit.cluster.cluster import Cluster
+from groupkit.cluster.network import run_of
+from groupkit.experiments.storm.secrets import masked
+from groupkit.experiments.storm.trace import named_value
+from groupkit.internal.report_layout import REPORT_WIDTH, labelled, paragraph
+from groupkit.nodes.adapter import declared_state
+from groupkit.nodes.host import NodeHost
+from groupkit.plain import attributes, short_repr
+from groupkit.raft.host import RaftHost
+
+MAX_STATES: Final = 5  # the maximum number of distinct states that are shown
+
+
+class _Attribute(NamedTuple):
+    shown: str  # such as "total = 3"
+    full: str  # distinguishes long values that look the same after truncation
+
+
+States = dict[tuple[_Attribute, ...], list[str]]  # For each state, the peers that have it, such as "a" or "b (down)".
+
+
+def states_of(cluster: Cluster) -> States:
+    """Returns the attributes of the user's nodes or machines, grouping peers with equal states."""
+    groups: States = {}
+    for peer, process in run_of(cluster).world.processes.items():
+        for host in process.hosts.values():
+            state = attributes(host.replica.machine if isinstance(host, RaftHost) else host.node)
+            if isinstance(host, NodeHost) and host.has_adapter:
+                state |= declared_state(host.node, (*host.durable, *host.recording.shows)) | _differing_entries(host)
+            if state:
+                key = tuple(_Attribute(named_value(*item), short_repr(item, sys.maxsize)) for item in state.items())
+                groups.setdefault(key, []).append(peer if process.alive else f"{peer} (down)")
+    return groups
+
+
+def state_lines(states: States) -> tuple[str, ...]:
+    """Returns the value of ``Storm.states``: each group of peers, followed by one line per attribute."""
+    lines = []
+    for state, peers in list(states.items())[:MAX_STATES]:
+        lines += [", ".join(peers), *[f"  {attribute.shown}" for attribute in state]]
+    return tuple(lines)
+
+
+def state_table(states: States) -> list[str]:
+    """Returns the report's section. An attribute that is equal in all states is shown only once."""
+    if not states:
+        return []
+    first, *others = states
+    common = [attribute for attribute in first if others and all(attribute in other for other in others)]
+    rows = [("all", common)] if common else []
+    for state, peers in list(states.items())[:MAX_STATES]:
+        rows.append((", ".join(peers), [attribute for attribute in state if attribute not in common]))
+
+    width = REPORT_WIDTH - max(len(f"  {label}  ") for label, _ in rows)
+    lines = labelled((label, _packed(own, width) or "no other attributes") for label, own in rows)
+    if omitted := [peer for peers in list(states.values())[MAX_STATES:] for peer in peers]:
+        lines += paragraph(f"... omitted: {', '.join(omitted)}", "  ")
+    return ["the state at the end:", *lines]
+
+
+def _packed(state: Iterable[_Attribute], width: int) -> str:
+    """Puts as many whole attributes on each line as fit into ``width`` characters."""
+    lines: list[str] = []
+    for attribute in state:
+        text = masked(attribute.shown)
+        if lines and len(f"{lines[-1]}; {text}") <= width:
+            lines[-1] += f"; {text}"
+        else:
+            lines.append(text)
+    return "\n".join(lines)
+
+
+def _differing_entries(host: NodeHost) -> dict[str, Any]:
+    """Returns the part of an adapter's log that starts at the first entry that conflicts with another peer's log.
+
+    If no entries conflict, the part starts where the shortest log ends. The result is empty if the part would be empty
+    or would be the whole log.
+    """
+    with suppress(Exception):  # the node may have no log, for example after a handler failed
+        log, logs = host.node.log, [other.node.log for other in host.shared.hosts.values()]
+        places = [place for other in logs for place, (ours, theirs) in enumerate(zip(log, other)) if ours != theirs]
+        if 0 < (first := min(places or map(len, logs))) < len(log):
+            return {f"log[{first}:]": log[first:]}
+    return {}
