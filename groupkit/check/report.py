@@ -81,7 +81,7 @@ def notes(result: LinearizabilityResult, initial_option: Show | None = None) -> 
     sentences = []
     if not result.shortest:
         sentences.append("A shorter prefix may fail, too; the search for it took too long.")
-    elif result.order:
+    elif len(result.order) > 1:
         sentences.append(f"Without the marked response, a valid order is: {_order_text(result)}.")
     if result.undecided:
         sentences.append(f"Not everything was searched up to that time{undecided_keys(result)}.")

@@ -64,6 +64,6 @@ class Feedback(NamedTuple):
                 blocks.append("<br>".join(escape(piece).splitlines()))
             else:
                 facts = escape("\n".join(table(piece.rows(), indent="")))
-                style = "margin:4px 12px;background:none;white-space:pre-wrap"
+                style = "margin:4px 12px;background:none;font-family:monospace;white-space:pre-wrap"
                 blocks.append(f'{CASE_TITLE}:<pre style="{style}">{facts}</pre>{escape(piece.why)}')
         return "".join(f'<div style="margin-bottom:6px">{block}</div>' for block in blocks)
