@@ -225,6 +225,14 @@ def test_gestures_and_keys_set_the_traits_and_the_traits_set_the_plot(notebook):
     assert float(ask(nb, "plot.time")) == pytest.approx(7, abs=0.1)
     assert ask(nb, "plot.window") == repr(plot.axis()) and plot.axis()[0] < 6 < 8 < plot.axis()[1] < 12
 
+    # There is no dashboard, so the card appears below the plot.
+    last_step = plot.root.locator(".gk-card-steps > button").last
+    expect(last_step).to_be_in_viewport(timeout=PATIENCE)
+    last_step.click()
+    nb.wait_text(".gk-heading p", r"At [\d.]+ s: . leads")
+    nb.page.keyboard.press("Escape")
+    plot.has_height(460)
+
     ask(nb, "setattr(plot, 'window', (60, 70)), setattr(plot, 'title', '<b>$1 or $2</b>')")
     plot.shows(60, 70)
     expect(plot.heading).to_contain_text("still to come")
