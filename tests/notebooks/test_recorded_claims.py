@@ -113,7 +113,6 @@ async def test_04_the_table_follows_the_window():
 async def test_04_explain_replays_the_crash_and_the_election():
     reader, _ = await bad_day()
     reader.reads("at about 6 seconds", "replays the crash of `d` and the election of `b`", "Most of the outage")
-    reader.names.update(display=lambda *widgets: None, TimelinePlot=lambda cluster: None)
     await reader.run("copy = fork(")
     run = reader["copy"].timeline
     assert can_replay(reader["copy"])
